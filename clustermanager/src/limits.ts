@@ -35,6 +35,17 @@ export const ADD_ANSWERS_MAX = 100_000;
 /** Adds with an idempotency key are tried for so long: until it is known whether they count. */
 export const ADD_TIMEOUT_MS = 25_000;
 
+/** Connections of clients of gRPC, which have many calls each. Further ones are refused. */
+export const GRPC_CONNECTIONS_MAX = 1024;
+/** Calls that a connection has at once; clients have further ones wait. */
+export const GRPC_CALLS_MAX = 256;
+/** What a client may send before it is told that it was read, of a call and of a connection: for long ways. */
+export const GRPC_WINDOW_BYTES: number = 1024 * 1024;
+/** Longest time that a deadline gives an operation. */
+export const CALL_TIMEOUT_MS_MAX = 25_000;
+/** Calls under way when the manager ends have so long. */
+export const GRPC_CLOSE_MS = 1000;
+
 /** Attempts to log in, from one address, that may fail at once; one more is earned back each `LOGIN_REFILL_MS`. */
 export const LOGIN_FAILURES_MAX = 5;
 export const LOGIN_REFILL_MS = 6000;

@@ -54,6 +54,8 @@ export interface ManagerOptions {
   /** Keys of programs. With the first one the manager asks for data; without any it serves none. */
   readonly clientKeys: readonly SharedKey[];
   readonly listen: Address;
+  /** For clients of gRPC; undefined: none can connect. */
+  readonly grpcListen: Address | undefined;
   /** A bearer token that is always accepted; none when undefined. */
   readonly token: string | undefined;
   /** The same for data alone. */

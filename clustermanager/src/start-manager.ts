@@ -1,14 +1,17 @@
 import type { Address, Client } from '@memdb/client';
 import { createApp } from './api/app.js';
+import { type DataContext, dataContextOf } from './api/data/data-context.js';
 import { IdempotentAnswers } from './api/idempotency.js';
 import { AuditLog } from './audit-log.js';
 import { Tokens } from './auth/tokens.js';
 import { ClusterLink } from './cluster/cluster-link.js';
 import { isServing } from './cluster/health.js';
 import { Watcher } from './cluster/watcher.js';
+import { createCalls } from './grpc/calls.js';
 import { EventLog } from './live/event-log.js';
 import { LiveFeed } from './live/live-feed.js';
 import type { ManagerOptions } from './options.js';
+import { GrpcListener } from './platform/grpc-listener.js';
 import { HttpListener } from './platform/http-listener.js';
 import { StaticFiles } from './platform/static-files.js';
 import { realWorld } from './platform/world.js';
@@ -17,6 +20,8 @@ import { realWorld } from './platform/world.js';
 export interface Manager {
   /** Where it listens. */
   readonly address: Address;
+  /** The same for clients of gRPC. */
+  readonly grpcAddress: Address | undefined;
   /** A new certificate, with its key; throws when they do not fit, and goes on with those it has. */
   setTls(tls: { readonly cert: string; readonly key: string }): void;
   close(): Promise<void>;
@@ -51,27 +56,43 @@ export async function startManager(options: ManagerOptions): Promise<Manager> {
     idempotent: new IdempotentAnswers(() => world.monotonicMs()),
   };
   const feed = new LiveFeed(context);
-  const app = createApp(context, StaticFiles.dashboard());
+  const dataContext = dataContextOf(context);
+  const app = createApp(context, dataContext, StaticFiles.dashboard());
   registerGauges(options, watcher, feed);
   const listener = new HttpListener({
     tls: options.tls,
     answer: (request, environment) => app.fetch(request, environment),
     onUpgrade: (request, socket, head) => feed.onUpgrade(request, socket, head),
   });
-  const address = await listener.listen(options.listen);
+  const grpc = await startGrpc(options, dataContext);
+  const address = await listener.listen(options.listen).catch(async (error: unknown) => {
+    await grpc?.close();
+    throw error;
+  });
   link.start();
   data?.start();
   watcher.start();
   return {
     address,
-    setTls: (tls) => listener.setTls(tls),
+    grpcAddress: grpc?.address,
+    setTls: (tls) => {
+      listener.setTls(tls);
+      grpc?.setTls(tls);
+    },
     close: async () => {
       watcher.stop();
       feed.close();
-      await listener.close();
+      await Promise.all([listener.close(), grpc?.close()]);
       await Promise.all([link.close(), data?.close()]);
     },
   };
+}
+
+async function startGrpc({ grpcListen, tls }: ManagerOptions, context: DataContext): Promise<GrpcListener | undefined> {
+  if (grpcListen === undefined) return undefined;
+  const listener = new GrpcListener({ tls, calls: (shutdownSignal) => createCalls(context, { shutdownSignal }) });
+  await listener.listen(grpcListen);
+  return listener;
 }
 
 function registerGauges({ telemetry }: ManagerOptions, watcher: Watcher, feed: LiveFeed): void {

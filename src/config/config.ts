@@ -63,6 +63,8 @@ export interface MemDbConfig {
   /** For `memdb manager` alone. */
   readonly manager: {
     readonly listen: Address;
+    /** For clients of gRPC; undefined: there is no endpoint for them. */
+    readonly grpcListen: Address | undefined;
     /** A file that holds a bearer token that is always accepted; undefined: none. */
     readonly tokenFile: string | undefined;
     readonly dataTokenFile: string | undefined;

@@ -85,6 +85,10 @@ export function crossCheck(config: MemDbConfig, machine: MachineFacts): BrokenRu
     const message = `${key} and ${other.key} are both "${text}": give each its own port, or ${key} = "off"`;
     broken.push({ key, message });
   }
+  if (manager.grpcListen !== undefined && formatAddress(manager.grpcListen) === formatAddress(manager.listen)) {
+    const message = `manager.grpc_listen and manager.listen are both "${formatAddress(manager.listen)}": give each its own port`;
+    broken.push({ key: 'manager.grpc_listen', message });
+  }
   if (cluster.founders > Math.max(1, cluster.seeds.length)) {
     broken.push({
       key: 'cluster.founders',

@@ -68,6 +68,7 @@ function flatten(config: MemDbConfig): Map<string, unknown> {
     ['tls.plain', tls.plain],
     ['redis.listen', redis.listen ?? null],
     ['manager.listen', manager.listen],
+    ['manager.grpc_listen', manager.grpcListen ?? null],
     ['manager.token_file', manager.tokenFile ?? ''],
     ['manager.data_token_file', manager.dataTokenFile ?? ''],
     ['manager.session', manager.sessionMs],

@@ -193,6 +193,12 @@ const schema = {
   ),
 
   managerListen: manager('listen', kind.address, { host: '127.0.0.1', port: 8080 }, 'REST API and dashboard'),
+  managerGrpcListen: manager<Address | null>(
+    'grpc_listen',
+    kind.addressOr('off'),
+    null,
+    'where clients of gRPC connect',
+  ),
   managerTokenFile: manager('token_file', file, '', 'holds a bearer token that is always accepted; empty: none'),
   managerDataTokenFile: manager(
     'data_token_file',
@@ -273,6 +279,7 @@ export function assemble(read: ReadSetting, machine: MachineFacts): MemDbConfig 
     redis: { listen: read(schema.redisListen) ?? undefined },
     manager: {
       listen: read(schema.managerListen),
+      grpcListen: read(schema.managerGrpcListen) ?? undefined,
       tokenFile: read(schema.managerTokenFile) || undefined,
       dataTokenFile: read(schema.managerDataTokenFile) || undefined,
       sessionMs: read(schema.managerSessionMs),

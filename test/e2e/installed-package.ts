@@ -1,6 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createClient } from '@connectrpc/connect';
+import { createGrpcTransport } from '@connectrpc/connect-node';
+import {
+  Health,
+  HealthCheckResponse_ServingStatus,
+} from '@memdb/clustermanager/parts/grpc/generated/grpc/health/v1/health_pb.js';
 import type { ExecutionContext } from 'ava';
 import { freePorts } from './free-ports.js';
 import { Program, repository, withoutMemDb } from './memdb-process.js';
@@ -31,7 +37,7 @@ if (values.join() !== values.map((_, index) => \`\${index}\`).join()) throw new 
 
 /**
  * Uses the package that is installed in a directory as a person would who has nothing else: a cluster by `memdb dev`, a program
- * that imports the client and loses a node, `npx memdb`, and the dashboard.
+ * that imports the client and loses a node, `npx memdb`, the dashboard, and a call of gRPC.
  */
 export async function usePackage(t: ExecutionContext, directory: string): Promise<void> {
   writeFileSync(join(directory, 'program.ts'), program);
@@ -49,6 +55,8 @@ export async function usePackage(t: ExecutionContext, directory: string): Promis
   t.is(run(t, directory, 'npx', '--no', '--', 'memdb', 'get', 'key:7', '--timeout', '60s'), '7');
   const page = await fetch(`http://127.0.0.1:${port + 300}/`);
   t.true((await page.text()).includes('<title>MemDB</title>'));
+  const grpc = createGrpcTransport({ baseUrl: `http://127.0.0.1:${port + 301}` });
+  t.is((await createClient(Health, grpc).check({})).status, HealthCheckResponse_ServingStatus.SERVING);
   dev.signal('SIGINT');
   t.is((await dev.ended).code, 0);
 }

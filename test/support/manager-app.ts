@@ -1,6 +1,7 @@
 import type { Client } from '@memdb/client';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
 import type { ApiContext } from '@memdb/clustermanager/parts/api/context.js';
+import { type DataContext, dataContextOf } from '@memdb/clustermanager/parts/api/data/data-context.js';
 import { IdempotentAnswers } from '@memdb/clustermanager/parts/api/idempotency.js';
 import { AuditLog } from '@memdb/clustermanager/parts/audit-log.js';
 import { Tokens } from '@memdb/clustermanager/parts/auth/tokens.js';
@@ -35,6 +36,8 @@ export interface ManagerAppOptions {
 export interface ManagerApp {
   /** What its routes work with. */
   readonly context: ApiContext;
+  /** What data is served with, over HTTP and over gRPC. */
+  readonly data: DataContext;
   /** Sends a request to the app, without a network. */
   send(request: Request): Promise<Response>;
   /** As a script does: with the token, and a body that is an object. */
@@ -63,6 +66,7 @@ export function managerApp(
     adminKeys: [{ id: 'ops', secret: ADMIN_SECRET }],
     clientKeys: hasClientKey ? [{ id: 'app', secret: CLIENT_SECRET }] : [],
     listen: { host: '127.0.0.1', port: 0 },
+    grpcListen: undefined,
     token,
     dataToken: DATA_TOKEN,
     valueBytesMax: VALUE_BYTES_MAX,
@@ -107,10 +111,12 @@ export function managerApp(
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => clock.nowMs),
   } as unknown as ApiContext;
-  const app = createApp(context, new StaticFiles('/nonexistent'));
+  const data = dataContextOf(context);
+  const app = createApp(context, data, new StaticFiles('/nonexistent'));
   const send = async (request: Request): Promise<Response> => await app.fetch(request);
   return {
     context,
+    data,
     send,
     call: (method, path, body, headers = {}) => {
       const all = { Authorization: `Bearer ${token}`, ...headers };

@@ -58,6 +58,16 @@ test('a configured origin may ask and read, also refusals; another one may not',
   t.is(data.headers.get('access-control-allow-origin'), ORIGIN);
   t.regex(data.headers.get('access-control-expose-headers') ?? '', /ETag/);
 
+  const call = await app.send(
+    new Request('http://manager/memdb.v1.KeyValue/Get', {
+      method: 'POST',
+      headers: { Origin: ORIGIN, 'Content-Type': 'application/grpc-web+proto' },
+      body: '',
+    }),
+  );
+  t.is(call.headers.get('access-control-allow-origin'), ORIGIN);
+  t.regex(call.headers.get('access-control-expose-headers') ?? '', /Grpc-Status/i);
+
   for (const origin of ['https://evil.example', 'http://ops.example', 'https://ops.example.evil', 'null']) {
     t.is(
       (await ask(app, 'OPTIONS', { ...preflight, Origin: origin })).headers.get('access-control-allow-origin'),

@@ -1,9 +1,12 @@
+import { cors as connectCors } from '@connectrpc/connect';
 import type { HonoRequest } from 'hono';
 import { cors } from 'hono/cors';
 import { BODY_BYTES_MAX, VALUE_BODY_BYTES_MAX } from '../limits.js';
 import type { StaticFiles } from '../platform/static-files.js';
 import type { ApiContext } from './context.js';
+import { addCalls } from './data/calls.js';
 import { addData } from './data/data-app.js';
+import type { DataContext } from './data/data-context.js';
 import type { Api } from './environment.js';
 import { authenticate, checkPath, limitBody } from './guards.js';
 import { newApi } from './new-api.js';
@@ -18,8 +21,8 @@ import { registerOperations } from './routes/operations.js';
 
 const PREFIX = '/api/v1';
 
-/** Everything that the manager answers over HTTP. */
-export function createApp(context: ApiContext, files: StaticFiles): Api {
+/** Everything that the manager answers over HTTP/1.1. */
+export function createApp(context: ApiContext, data: DataContext, files: StaticFiles): Api {
   const { options, watcher } = context;
   const app = newApi();
   app.onError((error, request) => {
@@ -32,11 +35,10 @@ export function createApp(context: ApiContext, files: StaticFiles): Api {
   countRequests(app, context);
   const origin = [...options.corsOrigins];
   // These answers are no pages, and have the headers that they need.
-  addData(
-    app,
-    context,
-    origin.length === 0 ? [] : [cors({ origin, exposeHeaders: ['ETag', 'Location', 'Retry-After'] })],
-  );
+  const exposeHeaders = ['ETag', 'Location', 'Retry-After', ...connectCors.exposedHeaders];
+  const before = origin.length === 0 ? [] : [cors({ origin, exposeHeaders })];
+  addData(app, data, before);
+  addCalls(app, data, before);
   app.use('*', async (request, next) => {
     await next();
     for (const [name, value] of SECURITY_HEADERS) request.res.headers.set(name, value);

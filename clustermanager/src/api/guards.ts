@@ -1,20 +1,20 @@
 import type { Context, MiddlewareHandler } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
-import { bearerToken, type TokenRole } from '../auth/tokens.js';
+import { bearerToken, type Principal, type TokenRole } from '../auth/tokens.js';
 import type { ApiContext } from './context.js';
 import type { ApiEnvironment } from './environment.js';
 import { ApiError } from './problem.js';
 
 /**
- * Throws unless the request has a bearer token of one of these roles. Nothing else opens a route: a browser adds cookies by
- * itself, and so to requests that another web page sends.
+ * Whom the request comes from. Throws unless it has a bearer token of one of these roles. Nothing else opens a route: a browser adds
+ * cookies by itself, and so to requests that another web page sends.
  */
-export function authenticate(
-  request: Context<ApiEnvironment>,
+export function principalOf(
+  authorization: string | undefined,
   { tokens, world }: Pick<ApiContext, 'tokens' | 'world'>,
   roles: readonly TokenRole[],
-): void {
-  const principal = tokens.verify(bearerToken(request.req.header('Authorization')), world.wallMs());
+): Principal {
+  const principal = tokens.verify(bearerToken(authorization), world.wallMs());
   if (principal === undefined) {
     throw new ApiError(401, 'not-authenticated', 'Send Authorization: Bearer TOKEN; POST /api/v1/login gives one.');
   }
@@ -23,8 +23,17 @@ export function authenticate(
       'This token opens data alone. POST /api/v1/login gives one for the administration, for an admin key.';
     throw new ApiError(403, 'not-permitted', advice);
   }
-  const address = request.env?.incoming?.socket.remoteAddress ?? '';
-  request.set('actor', { name: principal.name, address });
+  return principal;
+}
+
+/** Lets a request through that has a token of one of these roles, and notes whom it comes from. */
+export function authenticate(
+  request: Context<ApiEnvironment>,
+  context: Pick<ApiContext, 'tokens' | 'world'>,
+  roles: readonly TokenRole[],
+): void {
+  const { name } = principalOf(request.req.header('Authorization'), context, roles);
+  request.set('actor', { name, address: request.env?.incoming?.socket.remoteAddress ?? '' });
 }
 
 /** What cannot be decoded would reach a route as it was written: `%FF` as a name of three letters. */

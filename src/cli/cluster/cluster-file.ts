@@ -31,6 +31,14 @@ export interface ClusterFileHttp {
   readonly token: string;
 }
 
+/** Where clients of gRPC find data. */
+export interface ClusterFileGrpc {
+  /** As in "127.0.0.1:8081", without TLS. */
+  readonly address: string;
+  /** The same as over HTTP. */
+  readonly token: string;
+}
+
 /** `DIR/cluster.json`: present while a development cluster runs, written once every node is serving. */
 export interface ClusterFile {
   readonly clientUrl: string;
@@ -40,6 +48,8 @@ export interface ClusterFile {
   readonly manager: ClusterFileManager | null;
   /** Absent without a manager, which serves it. */
   readonly http?: ClusterFileHttp;
+  /** Absent without a manager, and where its port was taken. */
+  readonly grpc?: ClusterFileGrpc;
   readonly nodes: readonly ClusterFileNode[];
 }
 
@@ -58,11 +68,12 @@ export function parseClusterFile(text: string): ClusterFile | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const file = value as Partial<Record<keyof ClusterFile, unknown>>;
   // Earlier versions wrote no `redisUrl`.
-  const { clientUrl, adminUrl, redisUrl = null, manager, http, nodes } = file;
+  const { clientUrl, adminUrl, redisUrl = null, manager, http, grpc, nodes } = file;
   if (typeof clientUrl !== 'string' || typeof adminUrl !== 'string' || !Array.isArray(nodes)) return undefined;
   if (redisUrl !== null && typeof redisUrl !== 'string') return undefined;
   if (!nodes.every(isNode) || !(manager === null || isManager(manager))) return undefined;
-  return { clientUrl, adminUrl, redisUrl, manager, ...(isHttp(http) ? { http } : {}), nodes };
+  const data = { ...(isHttp(http) ? { http } : {}), ...(isGrpc(grpc) ? { grpc } : {}) };
+  return { clientUrl, adminUrl, redisUrl, manager, ...data, nodes };
 }
 
 function isManager(value: unknown): value is ClusterFileManager {
@@ -74,6 +85,11 @@ function isManager(value: unknown): value is ClusterFileManager {
 function isHttp(value: unknown): value is ClusterFileHttp {
   const { url, token } = (value ?? {}) as Partial<Record<keyof ClusterFileHttp, unknown>>;
   return typeof url === 'string' && typeof token === 'string';
+}
+
+function isGrpc(value: unknown): value is ClusterFileGrpc {
+  const { address, token } = (value ?? {}) as Partial<Record<keyof ClusterFileGrpc, unknown>>;
+  return typeof address === 'string' && typeof token === 'string';
 }
 
 function isNode(value: unknown): value is ClusterFileNode {

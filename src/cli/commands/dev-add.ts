@@ -5,7 +5,7 @@ import { runAttachedNode } from '../dev/attached-node.js';
 import { describeNode } from '../dev/dev-cluster.js';
 import { DevFiles } from '../dev/dev-files.js';
 import { planNodes, planOfRunning } from '../dev/dev-plan.js';
-import { withFreeRedisPort } from '../dev/redis-port.js';
+import { withFreeRedisPort } from '../dev/free-port.js';
 
 /** `memdb dev add`: one more node joins the running development cluster, below this terminal. */
 export function registerDevAdd(dev: Command, context: CliContext): void {

@@ -5,7 +5,7 @@ import { CliError, ExitCode } from '../context/cli-error.js';
 import { runAttachedNode } from '../dev/attached-node.js';
 import { DevFiles } from '../dev/dev-files.js';
 import { planOfRunning } from '../dev/dev-plan.js';
-import { withFreeRedisPort } from '../dev/redis-port.js';
+import { withFreeRedisPort } from '../dev/free-port.js';
 
 /** `memdb dev start NODE`: a node that died or was killed runs again, below this terminal. */
 export function registerDevStart(dev: Command, context: CliContext): void {

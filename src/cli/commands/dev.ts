@@ -9,8 +9,15 @@ import { StopRequest } from '../context/stop-request.js';
 import { DevCluster } from '../dev/dev-cluster.js';
 import { DevFiles } from '../dev/dev-files.js';
 import { type DevNodePlan, devNodesMax, planManager, planNodes } from '../dev/dev-plan.js';
-import { deathText, departedText, restartText, servingText, withoutRedisText } from '../dev/dev-text.js';
-import { withFreeRedisPort } from '../dev/redis-port.js';
+import {
+  deathText,
+  departedText,
+  restartText,
+  servingText,
+  withoutGrpcText,
+  withoutRedisText,
+} from '../dev/dev-text.js';
+import { withFreeGrpcPort, withFreeRedisPort } from '../dev/free-port.js';
 import { registerDevAdd } from './dev-add.js';
 import { registerDevStart } from './dev-start.js';
 
@@ -44,8 +51,10 @@ export function registerDev(program: Command, context: CliContext): void {
       (text) => parseWhole(text, 1, 65_535),
       portDefault,
     )
-    .option('--manager-port <port>', `of the dashboard and REST API (default: ${managerPortDefault})`, (text) =>
-      parseWhole(text, 1, 65_535),
+    .option(
+      '--manager-port <port>',
+      `of the dashboard and HTTP; clients of gRPC have the next one (default: ${managerPortDefault})`,
+      (text) => parseWhole(text, 1, 65_535),
     )
     .option('--fresh', 'remove the data of earlier runs first')
     .action((options: DevOptions) => runDev(options, context));
@@ -77,7 +86,7 @@ async function runDev(options: DevOptions, context: CliContext): Promise<void> {
       onRestart: (plan: DevNodePlan, afterMs) => report.note(restartText(plan, afterMs, options.data)),
       onServingAgain: (plan: DevNodePlan) => report.note(`memdb: ${plan.name} serves again`),
       onDeparted: (plan: DevNodePlan, message) => report.note(departedText(plan, message)),
-      manager: planManager(managerPort, files.directory),
+      manager: await withFreeGrpcPort(planManager(managerPort, files.directory), plans),
       random: new SystemRandom(),
       managerIsOptional: options.managerPort === undefined,
       onNoManager: (why) => report.note(`memdb: no cluster manager runs: ${why}`),
@@ -101,6 +110,9 @@ async function runUntilStopped(
     if (typeof running !== 'string') {
       report.result(running as unknown as JsonValue, servingText(running, options.data));
       for (const plan of plans) if (plan.redis === undefined) report.note(withoutRedisText(plan));
+      if (running.manager !== null && running.grpc === undefined) {
+        report.note(withoutGrpcText(options.managerPort ?? managerPortDefault));
+      }
       await stop.requested;
     }
     report.note('memdb: stopping; the data stays');

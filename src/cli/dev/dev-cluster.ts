@@ -113,7 +113,7 @@ export class DevCluster {
     this.#restarts.add(timer);
   }
 
-  async #startManager(): Promise<Pick<ClusterFile, 'manager' | 'http'>> {
+  async #startManager(): Promise<Pick<ClusterFile, 'manager' | 'http' | 'grpc'>> {
     const { files, plans, manager: plan, environment, timers, random, managerIsOptional, onNoManager } = this.#options;
     const [token, dataToken] = [newToken(random), newToken(random)];
     files.writeManagerConfig(plan, plans, token, dataToken);
@@ -125,7 +125,12 @@ export class DevCluster {
     this.#manager = manager;
     try {
       const url = await manager.listening;
-      return { manager: { url, token, pid: manager.pid }, http: { url, token: dataToken } };
+      const grpc = plan.grpc && { address: formatAddress(plan.grpc), token: dataToken };
+      return {
+        manager: { url, token, pid: manager.pid },
+        http: { url, token: dataToken },
+        ...(grpc === undefined ? {} : { grpc }),
+      };
     } catch (error) {
       if (!managerIsOptional || !(error instanceof CliError)) throw error;
       // A manager that ends because the cluster is stopped is no failure.

@@ -49,12 +49,16 @@ export const dataTokenName = 'data.token';
 export interface DevManagerPlan {
   /** Port 0: any that is free. */
   readonly port: number;
+  /** For clients of gRPC; undefined: they cannot connect, since that port is not free. */
+  readonly grpc: Address | undefined;
   readonly configFile: string;
   readonly logFile: string;
 }
 
+/** Clients of gRPC connect one port above that of the dashboard. */
 export function planManager(port: number, directory: string): DevManagerPlan {
-  return { port, configFile: join(directory, managerConfigName), logFile: join(directory, 'manager.log') };
+  const grpc = port + 1 > portMax ? undefined : { host: loopback, port: port + 1 };
+  return { port, grpc, configFile: join(directory, managerConfigName), logFile: join(directory, 'manager.log') };
 }
 
 /** The configuration file of the manager. */
@@ -70,6 +74,7 @@ keys_file = ${JSON.stringify(keysFileOf(directory))}
 
 [manager]
 listen = ${JSON.stringify(formatAddress({ host: loopback, port: plan.port }))}
+grpc_listen = ${JSON.stringify(plan.grpc === undefined ? 'off' : formatAddress(plan.grpc))}
 token_file = ${JSON.stringify(join(directory, managerTokenName))}
 data_token_file = ${JSON.stringify(join(directory, dataTokenName))}
 `;

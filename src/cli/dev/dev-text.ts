@@ -11,6 +11,7 @@ export function servingText(cluster: ClusterFile, directory: string): string {
   );
   const manager =
     cluster.manager === null ? [] : [`  dashboard  ${cluster.manager.url}  log in with the admin key below`];
+  const grpc = cluster.grpc === undefined ? [] : [`  gRPC       ${cluster.grpc.address}`];
   const findsItself = directory === defaultDataDirectory;
   const environment = findsItself ? [] : [`  export MEMDB_URL='${cluster.clientUrl}'`];
   const data = findsItself ? '' : ` --data ${shellWord(directory)}`;
@@ -22,7 +23,7 @@ export function servingText(cluster: ClusterFile, directory: string): string {
     cluster.http && `  curl -H 'Authorization: Bearer ${cluster.http.token}' '${cluster.http.url}/get?key=greeting'\n`;
   return `MemDB serves: ${members.length} ${members.length === 1 ? 'node' : 'nodes'}, data in ${directory}
 
-${[...rows, ...manager].join('\n')}
+${[...rows, ...manager, ...grpc].join('\n')}
 
 Try it from another terminal, in this directory:
 ${[...environment, '  npx memdb set greeting hello', '  npx memdb get greeting', '  npx memdb quorum-get greeting'].join('\n')}
@@ -42,6 +43,13 @@ export function withoutRedisText({ name, address }: DevNodePlan): string {
   const port = redisPortOf(address);
   const reason = port > portMax ? `there is no port ${port}` : `port ${port} is in use`;
   return `memdb: clients of Redis cannot connect to ${name}: ${reason}`;
+}
+
+/** Why clients of gRPC cannot connect to a manager that runs. */
+export function withoutGrpcText(managerPort: number): string {
+  const port = managerPort + 1;
+  const reason = port > portMax ? `there is no port ${port}` : `port ${port} is in use`;
+  return `memdb: clients of gRPC cannot connect: ${reason}; --manager-port chooses another one, and gRPC has the next`;
 }
 
 export function departedText(plan: DevNodePlan, message: string): string {

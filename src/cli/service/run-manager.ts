@@ -63,9 +63,11 @@ async function start(
   const { manager, cluster, node, auth, tls, limits } = config;
   const { ring, warnings } = loadKeys(auth.keysFile, io, 'admin');
   for (const message of warnings) telemetry.log('warn', 'config-warning', { message });
-  if (credentials === undefined && !isLoopback(manager.listen.host)) {
+  for (const address of [manager.listen, manager.grpcListen]) {
+    if (address === undefined || credentials !== undefined || isLoopback(address.host)) continue;
+    const secret = address === manager.listen ? 'the admin key' : 'tokens and data';
     telemetry.log('warn', 'not-encrypted', {
-      message: `${formatAddress(manager.listen)} is reachable from other machines and the admin key would cross the network in clear: set manager.cert_file and manager.key_file`,
+      message: `${formatAddress(address)} is reachable from other machines and ${secret} would cross the network in clear: set manager.cert_file and manager.key_file`,
     });
   }
   const scripts = new ScriptLibrary(new ScriptQueue(startScriptThread, new SystemTimers()), telemetry);
@@ -78,6 +80,7 @@ async function start(
       adminKeys: ring.all('admin') as unknown as [SharedKey, ...SharedKey[]],
       clientKeys: ring.all('client'),
       listen: manager.listen,
+      grpcListen: manager.grpcListen,
       token: readToken('token_file', manager.tokenFile, io),
       dataToken: readToken('data_token_file', manager.dataTokenFile, io),
       valueBytesMax: limits.valueBytesMax,
@@ -89,12 +92,16 @@ async function start(
       telemetry,
     });
     const url = `${credentials === undefined ? 'http' : 'https'}://${formatAddress(started.address)}`;
-    telemetry.log('info', 'listening', { url });
+    const grpc = started.grpcAddress && formatAddress(started.grpcAddress);
+    telemetry.log('info', 'listening', { url, grpc });
     parent?.send({ kind: 'listening', url });
     return started;
   } catch (error) {
-    const flag = parent === undefined ? '--listen' : 'memdb dev --manager-port';
-    throw isListenFailure(error) ? listenError(manager.listen, flag, error) : error;
+    if (!isListenFailure(error)) throw error;
+    const { grpcListen } = manager;
+    const isGrpc = grpcListen !== undefined && (error as { readonly port?: number }).port === grpcListen.port;
+    const flag = parent !== undefined ? 'memdb dev --manager-port' : isGrpc ? 'manager.grpc_listen' : '--listen';
+    throw listenError(isGrpc ? grpcListen : manager.listen, flag, error);
   }
 }
 

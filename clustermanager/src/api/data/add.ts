@@ -3,6 +3,7 @@ import { MemDbError, type OperationOptions } from '@memdb/client';
 import { ADD_TIMEOUT_MS } from '../../limits.js';
 import { answerOnce, failureAnswer } from '../action.js';
 import type { Api } from '../environment.js';
+import type { Answer } from '../idempotency.js';
 import { keyOf } from '../key-parameter.js';
 import { dataProblemOf } from '../problem.js';
 import { bearer, failures, rawResponse } from '../route-parts.js';
@@ -30,18 +31,29 @@ export function registerAdd(api: Api, context: DataContext): void {
   api.openapi(createRoute({ ...add, middleware: limitJson(context) }), async (request) => {
     const key = keyOf(request.req.valid('param'), request.req.valid('query'));
     const { amount = 1 } = request.req.valid('json');
-    // The client sends it again under one id until it is answered, and a repeat of the request waits for the same answer.
     const isExact = request.req.header('Idempotency-Key') !== undefined;
-    const options: OperationOptions = isExact ? { timeoutMs: ADD_TIMEOUT_MS } : {};
-    const answer = answerOnce(request, context.idempotent, async () => {
-      try {
-        const { sum } = await (await openData(context)).change(key, { then: { add: BigInt(amount) } }, options);
-        if (sum === undefined) throw new MemDbError('counter-overflow', 'The sum would leave the range of 64 bits.');
-        return { status: 200, contentType: 'application/octet-stream', body: `${sum}`, mayRetry: false };
-      } catch (error) {
-        return failureAnswer(dataProblemOf(error));
-      }
-    });
-    return (await answer) as never;
+    const options = isExact ? { timeoutMs: ADD_TIMEOUT_MS } : {};
+    return (await answerOnce(request, context.idempotent, () =>
+      answerAdd(context, key, BigInt(amount), options),
+    )) as never;
   });
+}
+
+/**
+ * Adds to a value. The client sends it again under one id until it is answered or the time is over, and repeats of a request wait for
+ * the same answer. Its body is the sum, or says what failed.
+ */
+export async function answerAdd(
+  context: DataContext,
+  key: Uint8Array,
+  amount: bigint,
+  options: OperationOptions,
+): Promise<Answer> {
+  try {
+    const { sum } = await (await openData(context)).change(key, { then: { add: amount } }, options);
+    if (sum === undefined) throw new MemDbError('counter-overflow', 'The sum would leave the range of 64 bits.');
+    return { status: 200, contentType: 'application/octet-stream', body: `${sum}`, mayRetry: false };
+  } catch (error) {
+    return failureAnswer(dataProblemOf(error));
+  }
 }

@@ -1,9 +1,6 @@
 import type { MiddlewareHandler } from 'hono';
-import { ADD_ANSWERS_MAX } from '../../limits.js';
-import type { ApiContext } from '../context.js';
 import type { Api, ApiEnvironment } from '../environment.js';
 import { authenticate, checkPath } from '../guards.js';
-import { IdempotentAnswers } from '../idempotency.js';
 import { newApi } from '../new-api.js';
 import { registerAdd } from './add.js';
 import { registerBatch } from './batch.js';
@@ -12,28 +9,20 @@ import type { DataContext } from './data-context.js';
 import { registerKeyList } from './key-list.js';
 import { registerKv } from './kv.js';
 import { registerPlain } from './plain.js';
-import { Room } from './room.js';
 
 /**
  * Adds the routes for data. `before` runs before each of them, and then the guard: the paths are taken from the routes
  * themselves, so that none can be forgotten.
  */
-export function addData(app: Api, context: ApiContext, before: readonly MiddlewareHandler<ApiEnvironment>[]): void {
-  const { world } = context;
-  const dataContext: DataContext = {
-    ...context,
-    room: new Room(() => world.monotonicMs()),
-    // Programs do not push out what repeats of administrators need.
-    idempotent: new IdempotentAnswers(() => world.monotonicMs(), ADD_ANSWERS_MAX),
-  };
+export function addData(app: Api, context: DataContext, before: readonly MiddlewareHandler<ApiEnvironment>[]): void {
   const data = newApi();
-  registerKv(data, dataContext);
-  registerAdd(data, dataContext);
-  registerKeyList(data, dataContext);
-  registerBatch(data, dataContext);
-  registerPlain(data, dataContext);
+  registerKv(data, context);
+  registerAdd(data, context);
+  registerKeyList(data, context);
+  registerBatch(data, context);
+  registerPlain(data, context);
   const commands = newApi();
-  registerCommands(commands, dataContext);
+  registerCommands(commands, context);
   for (const [routes, kind] of [
     [data, 'data'],
     [commands, 'commands'],

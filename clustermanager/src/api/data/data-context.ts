@@ -1,13 +1,26 @@
 import type { Client } from '@memdb/client';
 import type { Context } from 'hono';
+import { ADD_ANSWERS_MAX } from '../../limits.js';
 import type { ApiContext } from '../context.js';
 import type { ApiEnvironment } from '../environment.js';
+import { IdempotentAnswers } from '../idempotency.js';
 import { ApiError } from '../problem.js';
-import type { Room } from './room.js';
+import { Room } from './room.js';
 
-/** What the routes for data work with. */
-export interface DataContext extends Pick<ApiContext, 'options' | 'world' | 'data' | 'watcher' | 'idempotent'> {
+/** What serves data works with, over HTTP and over gRPC. */
+export interface DataContext
+  extends Pick<ApiContext, 'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'idempotent'> {
   readonly room: Room;
+}
+
+export function dataContextOf(context: ApiContext): DataContext {
+  const { world } = context;
+  return {
+    ...context,
+    room: new Room(() => world.monotonicMs()),
+    // Programs do not push out what repeats of administrators need.
+    idempotent: new IdempotentAnswers(() => world.monotonicMs(), ADD_ANSWERS_MAX),
+  };
 }
 
 export type DataRequest = Context<ApiEnvironment>;

@@ -19,27 +19,37 @@ const list = createRoute({
 });
 
 export function registerKeyList(api: Api, context: DataContext): void {
-  const { world } = context;
   api.openapi(list, async (request) => {
     const { prefix = '', cursor } = request.req.valid('query');
-    let place = cursor === undefined ? undefined : placeOf(cursor);
-    const found: Uint8Array[] = [];
-    // A page of the cluster may hold no such key.
-    const endMs = world.monotonicMs() + LIST_MS_MAX;
-    do {
-      const page = await (await openData(context)).keysPage(place, { prefix });
-      found.push(...page.keys);
-      place = page.next;
-    } while (place !== undefined && found.length < LIST_KEYS_MIN && world.monotonicMs() < endMs);
+    const page = await listKeys(context, prefix, cursor);
     const keys: string[] = [];
     const keysBase64url: string[] = [];
-    for (const key of found) {
+    for (const key of page.keys) {
       const text = Buffer.from(key).toString();
       if (Buffer.from(text).equals(key)) keys.push(text);
       else keysBase64url.push(Buffer.from(key).toString('base64url'));
     }
-    return request.json({ keys, keysBase64url, cursor: place === undefined ? null : cursorOf(place) }, 200, PRIVATE);
+    return request.json({ keys, keysBase64url, cursor: page.cursor ?? null }, 200, PRIVATE);
   });
+}
+
+/** A page of keys, from the cursor of the page before; without a cursor it was the last. */
+export async function listKeys(
+  context: DataContext,
+  prefix: Uint8Array | string,
+  cursor: string | undefined,
+): Promise<{ readonly keys: readonly Uint8Array[]; readonly cursor: string | undefined }> {
+  const { world } = context;
+  let place = cursor === undefined ? undefined : placeOf(cursor);
+  const keys: Uint8Array[] = [];
+  // A page of the cluster may hold no such key.
+  const endMs = world.monotonicMs() + LIST_MS_MAX;
+  do {
+    const page = await (await openData(context)).keysPage(place, { prefix });
+    keys.push(...page.keys);
+    place = page.next;
+  } while (place !== undefined && keys.length < LIST_KEYS_MIN && world.monotonicMs() < endMs);
+  return { keys, cursor: place && cursorOf(place) };
 }
 
 const CURSOR = /^(\d{1,10})\.(\d{1,10})\.([\w-]*)$/;

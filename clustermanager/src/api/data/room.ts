@@ -24,7 +24,12 @@ export class Room {
 
   /** Throws ApiError `overloaded`. Short ones always have room: there are only so many connections. */
   take(exchange: Exchange | undefined, bytes: number): void {
-    if (exchange === undefined || bytes < LONG_BYTES_MIN) return;
+    if (bytes >= LONG_BYTES_MIN) this.hold(exchange, bytes);
+  }
+
+  /** The same where a connection has many requests at once, so that short ones count too. */
+  hold(exchange: Exchange | undefined, bytes: number): void {
+    if (exchange === undefined) return;
     while (this.#bytes + bytes > ROOM_BYTES_MAX) this.#endOldest(exchange);
     this.#bytes += bytes;
     const held = this.#holders.get(exchange);

@@ -1,0 +1,84 @@
+import {
+  type ConnectRouterOptions,
+  createConnectRouter,
+  createContextValues,
+  type Interceptor,
+} from '@connectrpc/connect';
+import type { UniversalHandler, UniversalServerRequest, UniversalServerResponse } from '@connectrpc/connect/protocol';
+import type { DataContext } from '../api/data/data-context.js';
+import type { Exchange } from '../api/environment.js';
+import { principalOf } from '../api/guards.js';
+import { ApiError, problemOf } from '../api/problem.js';
+import { BODY_BYTES_MAX } from '../limits.js';
+import { callerKey } from './caller.js';
+import { callError } from './failures.js';
+import { Health } from './generated/grpc/health/v1/health_pb.js';
+import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.js';
+import { KeyValue } from './generated/memdb_pb.js';
+import { healthService } from './health.js';
+import { keyValueService } from './key-value.js';
+import { reflectionService } from './reflection.js';
+
+/** Answers a call. The exchange holds the room for long values. */
+export type Call = (
+  request: UniversalServerRequest,
+  exchange: Exchange | undefined,
+) => Promise<UniversalServerResponse>;
+
+/** All calls by their paths, in the protocols that `options` leaves on. */
+export function createCalls(
+  context: DataContext,
+  options: Pick<ConnectRouterOptions, 'grpc' | 'shutdownSignal'>,
+): ReadonlyMap<string, Call> {
+  // Compressing would hold up everything else, and a short request could become a long one.
+  const router = createConnectRouter({ ...options, acceptCompression: [], interceptors: [explainFailures(context)] });
+  router.service(KeyValue, keyValueService(context));
+  const calls = new Map(router.handlers.map((handler) => [handler.requestPath, guarded(handler, context)]));
+  const open = createConnectRouter({ ...options, acceptCompression: [], readMaxBytes: BODY_BYTES_MAX });
+  open.service(Health, healthService(context)).service(ServerReflection, reflectionService);
+  for (const handler of open.handlers) calls.set(handler.requestPath, handler);
+  return calls;
+}
+
+/** Lets nobody in without a token for data, and bounds what is read of a request. */
+function guarded(handler: UniversalHandler, context: DataContext): Call {
+  const bytesMax = 2 * context.options.valueBytesMax + BODY_BYTES_MAX;
+  return (request, exchange) => {
+    const caller = { name: '', exchange };
+    // The error of a body is answered in the terms of each protocol.
+    async function* body(): AsyncGenerator<Uint8Array> {
+      try {
+        caller.name = principalOf(request.header.get('Authorization') ?? undefined, context, ['client', 'admin']).name;
+        // Not a loop over it: that would close the connection after a failure.
+        const source = (request.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
+        let bytes = 0;
+        for (let next = await source.next(); next.done !== true; next = await source.next()) {
+          bytes += next.value.length;
+          if (bytes > bytesMax) {
+            throw new ApiError(413, 'body-too-large', `This request has at most ${bytesMax} bytes (limits.max_value).`);
+          }
+          context.room.hold(exchange, next.value.length);
+          yield next.value;
+        }
+      } catch (error) {
+        throw callError(error);
+      }
+    }
+    const contextValues = createContextValues().set(callerKey, caller);
+    return handler({ ...request, body: body(), contextValues });
+  };
+}
+
+function explainFailures({ options }: DataContext): Interceptor {
+  return (next) => async (request) => {
+    try {
+      return await next(request);
+    } catch (error) {
+      if (problemOf(error).problem.code === 'internal') {
+        const message = error instanceof Error ? error.message : String(error);
+        options.telemetry.log('error', 'request-failed', { message, path: new URL(request.url).pathname });
+      }
+      throw callError(error);
+    }
+  };
+}

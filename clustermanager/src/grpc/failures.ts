@@ -1,0 +1,33 @@
+import { create } from '@bufbuild/protobuf';
+import { Code, ConnectError } from '@connectrpc/connect';
+import { dataProblemOf, type Problem } from '../api/problem.js';
+import { type Failure, FailureSchema, Outcome } from './generated/memdb_pb.js';
+
+/** By the status that the same failure has over HTTP. Many clients repeat `Unavailable`: nothing was done then. */
+const codes: Readonly<Record<number, Code>> = {
+  400: Code.InvalidArgument,
+  401: Code.Unauthenticated,
+  403: Code.PermissionDenied,
+  409: Code.FailedPrecondition,
+  413: Code.InvalidArgument,
+  422: Code.InvalidArgument,
+  501: Code.Unimplemented,
+  503: Code.Unavailable,
+};
+
+/** What a call that failed is answered with. */
+export function callError(error: unknown): ConnectError {
+  return error instanceof ConnectError ? error : errorOf(dataProblemOf(error).problem);
+}
+
+export function errorOf(problem: Problem): ConnectError {
+  const isUnknown = problem.outcome === 'unknown' && problem.code !== 'internal';
+  const code = isUnknown ? Code.DeadlineExceeded : (codes[problem.status] ?? Code.Internal);
+  return new ConnectError(problem.detail, code, undefined, [{ desc: FailureSchema, value: failureOf(problem) }]);
+}
+
+/** The same of one among many keys. */
+export function failureOf({ code, outcome, detail }: Problem): Failure {
+  const known = outcome === 'unknown' ? Outcome.UNKNOWN : Outcome.NOT_APPLIED;
+  return create(FailureSchema, { code, outcome: known, message: detail });
+}

@@ -1,0 +1,185 @@
+import { createHash } from 'node:crypto';
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { durationMs, timestampDate, timestampFromDate } from '@bufbuild/protobuf/wkt';
+import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
+import type { Change, ConsistencyLevel, OperationOptions, Stamp } from '@memdb/client';
+import { answerAdd } from '../api/data/add.js';
+import { type DataContext, openData } from '../api/data/data-context.js';
+import { listKeys } from '../api/data/key-list.js';
+import { ApiError, dataProblemOf, type Problem } from '../api/problem.js';
+import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
+import { callerKey } from './caller.js';
+import { errorOf, failureOf } from './failures.js';
+import {
+  type AddRequest,
+  type ChangeRequest,
+  Consistency,
+  type Failure,
+  type GetResponseSchema,
+  type KeyValue,
+  type SetRequest,
+  type StampSchema,
+} from './generated/memdb_pb.js';
+
+/** The calls for data: each is an operation of the client. */
+export function keyValueService(context: DataContext): ServiceImpl<typeof KeyValue> {
+  const get = async (
+    key: Uint8Array,
+    consistency: Consistency,
+    call: HandlerContext,
+  ): Promise<MessageInitShape<typeof GetResponseSchema>> => {
+    const options = { consistency: levelOf(consistency), ...limitOf(call) };
+    const { bytes, stamp, expiresAt } = await (await openData(context)).getVersion(key, options);
+    context.room.hold(call.values.get(callerKey).exchange, bytes?.length ?? 0);
+    return {
+      ...(bytes === undefined ? {} : { value: bytes }),
+      stamp: stampOf(stamp),
+      ...(expiresAt === undefined ? {} : { expiresAt: timestampFromDate(expiresAt) }),
+    };
+  };
+  const set = async ({ key, value, ttl, consistency }: SetRequest, call: HandlerContext): Promise<void> => {
+    const lifetime = ttl === undefined ? {} : { ttlMs: Math.ceil(durationMs(ttl)) };
+    const options = { consistency: levelOf(consistency), ...lifetime, ...limitOf(call) };
+    await (await openData(context)).set(key, value, options);
+  };
+  return {
+    get: ({ key, consistency }, call) => get(key, consistency, call),
+    set: async (request, call) => {
+      await set(request, call);
+      return {};
+    },
+    delete: async ({ key, consistency }, call) => {
+      await (await openData(context)).delete(key, { consistency: levelOf(consistency), ...limitOf(call) });
+      return {};
+    },
+    change: async (request, call) => {
+      const db = await openData(context);
+      const { applied, beforeBytes, stamp } = await db.change(request.key, changeOf(request), limitOf(call));
+      context.room.hold(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
+      return { applied, stamp: stampOf(stamp), ...(beforeBytes === undefined ? {} : { before: beforeBytes }) };
+    },
+    getMany: async ({ keys, consistency }, call) => {
+      checkCount('keys', keys.length);
+      const results = keys.map((key) =>
+        get(key, consistency, call).then(
+          (value) => ({ result: { case: 'found' as const, value } }),
+          (error: unknown) => ({ result: { case: 'failure' as const, value: failureFrom(error) } }),
+        ),
+      );
+      return { results: await Promise.all(results) };
+    },
+    setMany: async ({ entries }, call) => {
+      checkCount('entries', entries.length);
+      const results = entries.map((entry) =>
+        set(entry, call).then(
+          () => ({}),
+          (error: unknown) => ({ failure: failureFrom(error) }),
+        ),
+      );
+      return { results: await Promise.all(results) };
+    },
+    add: (request, call) => add(context, request, call),
+    scan: async ({ prefix, cursor }) => {
+      const page = await listKeys(context, prefix, cursor === '' ? undefined : cursor);
+      return { keys: [...page.keys], cursor: page.cursor ?? '' };
+    },
+  };
+}
+
+async function add(
+  context: DataContext,
+  { key, amount = 1n, idempotencyKey }: AddRequest,
+  call: HandlerContext,
+): Promise<{ readonly sum: bigint }> {
+  const isExact = idempotencyKey !== '';
+  const run = () => answerAdd(context, key, amount, isExact ? { timeoutMs: ADD_TIMEOUT_MS } : limitOf(call));
+  const request = createHash('sha256').update(`Add ${amount} `).update(key).digest('base64');
+  const { name } = call.values.get(callerKey);
+  const { status, body } = await (isExact ? context.idempotent.answer(name, idempotencyKey, request, run) : run());
+  if (status !== 200) throw errorOf(JSON.parse(body) as Problem);
+  return { sum: BigInt(body) };
+}
+
+/** The time that the client has left. */
+function limitOf(call: HandlerContext): OperationOptions {
+  const leftMs = call.timeoutMs();
+  return leftMs === undefined ? {} : { timeoutMs: Math.max(1, Math.min(Math.ceil(leftMs), CALL_TIMEOUT_MS_MAX)) };
+}
+
+function levelOf(consistency: Consistency): ConsistencyLevel {
+  switch (consistency) {
+    case Consistency.ONE:
+      return 'one';
+    case Consistency.UNSPECIFIED:
+    case Consistency.QUORUM:
+      return 'quorum';
+    case Consistency.ALL:
+      return 'all';
+    case Consistency.SERIAL:
+      return 'serial';
+    default:
+      throw new ApiError(
+        400,
+        'bad-request',
+        `There is no consistency ${consistency}: memdb.proto has those that there are.`,
+      );
+  }
+}
+
+function changeOf({ condition, effect, expiry }: ChangeRequest): Change {
+  return { ...conditionOf(condition), ...effectOf(effect), ...expiryOf(expiry) };
+}
+
+function conditionOf(condition: ChangeRequest['condition']): Pick<Change, 'if'> {
+  switch (condition.case) {
+    case 'ifPresent':
+      return { if: condition.value ? 'present' : 'absent' };
+    case 'ifValue':
+      return { if: { value: condition.value } };
+    case 'ifNotValue':
+      return { if: { not: condition.value } };
+    case 'ifStamp':
+      return { if: { stamp: { counter: Number(condition.value.counter), node: condition.value.node } } };
+    case undefined:
+      return {};
+  }
+}
+
+function effectOf(effect: ChangeRequest['effect']): Pick<Change, 'then'> {
+  switch (effect.case) {
+    case 'set':
+      return { then: { set: effect.value } };
+    case 'append':
+      return { then: { append: effect.value } };
+    case 'delete':
+      return effect.value ? { then: 'delete' } : {};
+    case undefined:
+      return {};
+  }
+}
+
+function expiryOf(expiry: ChangeRequest['expiry']): Pick<Change, 'expiry'> {
+  switch (expiry.case) {
+    case 'ttl':
+      return { expiry: { ttlMs: Math.ceil(durationMs(expiry.value)) } };
+    case 'expiresAt':
+      return { expiry: { at: timestampDate(expiry.value) } };
+    case 'keepExpiry':
+      return { expiry: expiry.value ? 'keep' : 'never' };
+    case undefined:
+      return {};
+  }
+}
+
+function stampOf({ counter, node }: Stamp): MessageInitShape<typeof StampSchema> {
+  return { counter: BigInt(counter), node };
+}
+
+function failureFrom(error: unknown): Failure {
+  return failureOf(dataProblemOf(error).problem);
+}
+
+function checkCount(name: string, count: number): void {
+  if (count >= 1 && count <= BATCH_OPERATIONS_MAX) return;
+  throw new ApiError(400, 'bad-request', `${name}: a call has 1 to ${BATCH_OPERATIONS_MAX} of them, not ${count}.`);
+}

@@ -1,0 +1,66 @@
+import { createRegistry, type DescFile, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
+import { Code, type ServiceImpl } from '@connectrpc/connect';
+import { file_grpc_health_v1_health } from './generated/grpc/health/v1/health_pb.js';
+import {
+  file_grpc_reflection_v1_reflection,
+  type ServerReflection,
+  type ServerReflectionRequest,
+  type ServerReflectionResponseSchema,
+} from './generated/grpc/reflection/v1/reflection_pb.js';
+import { file_memdb } from './generated/memdb_pb.js';
+
+type Answer = NonNullable<MessageInitShape<typeof ServerReflectionResponseSchema>['messageResponse']>;
+
+const roots: readonly DescFile[] = [file_memdb, file_grpc_health_v1_health, file_grpc_reflection_v1_reflection];
+const registry = createRegistry(...roots);
+const services = roots.flatMap((file) => file.services.map(({ typeName }) => ({ name: typeName })));
+const files: ReadonlyMap<string, DescFile> = new Map(
+  roots.flatMap(withImports).map((file) => [file.proto.name, file] as const),
+);
+
+/** Tells tools such as grpcurl the services and messages that there are, so that they need no `.proto`. */
+export const reflectionService: ServiceImpl<typeof ServerReflection> = {
+  async *serverReflectionInfo(requests) {
+    for await (const request of requests) {
+      yield { validHost: request.host, originalRequest: request, messageResponse: answerTo(request) };
+    }
+  },
+};
+
+function answerTo({ messageRequest: asked }: ServerReflectionRequest): Answer {
+  switch (asked.case) {
+    case 'listServices':
+      return { case: 'listServicesResponse', value: { service: services } };
+    case 'fileByFilename':
+      return fileAnswer(files.get(asked.value), asked.value);
+    case 'fileContainingSymbol':
+      return fileAnswer(fileOf(asked.value), asked.value);
+    case 'allExtensionNumbersOfType':
+      return { case: 'allExtensionNumbersResponse', value: { baseTypeName: asked.value } };
+    case 'fileContainingExtension':
+      return fileAnswer(undefined, `an extension of ${asked.value.containingType}`);
+    case undefined:
+      return failure(Code.InvalidArgument, 'The request asks for nothing.');
+  }
+}
+
+/** The file of a type, or of the method, field or value that a type has. */
+function fileOf(symbol: string): DescFile | undefined {
+  const type = registry.get(symbol) ?? registry.get(symbol.slice(0, Math.max(0, symbol.lastIndexOf('.'))));
+  return type && ('file' in type ? type.file : undefined);
+}
+
+function fileAnswer(file: DescFile | undefined, name: string): Answer {
+  if (file === undefined) return failure(Code.NotFound, `There is no ${name} here.`);
+  const fileDescriptorProto = withImports(file).map(({ proto }) => toBinary(FileDescriptorProtoSchema, proto));
+  return { case: 'fileDescriptorResponse', value: { fileDescriptorProto } };
+}
+
+function failure(errorCode: Code, errorMessage: string): Answer {
+  return { case: 'errorResponse', value: { errorCode, errorMessage } };
+}
+
+function withImports(file: DescFile): readonly DescFile[] {
+  return [file, ...file.dependencies.flatMap(withImports)];
+}

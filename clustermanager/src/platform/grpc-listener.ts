@@ -1,0 +1,154 @@
+import {
+  constants,
+  createSecureServer,
+  createServer,
+  type Http2SecureServer,
+  type Http2Server,
+  type Http2ServerRequest,
+  type Http2ServerResponse,
+  type ServerHttp2Session,
+} from 'node:http2';
+import type { Socket } from 'node:net';
+import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
+import type { Address } from '@memdb/client';
+import type { Call } from '../grpc/calls.js';
+import {
+  GRPC_CALLS_MAX,
+  GRPC_CLOSE_MS,
+  GRPC_CONNECTIONS_MAX,
+  GRPC_WINDOW_BYTES,
+  HEADER_BYTES_MAX,
+  REQUEST_TIMEOUT_MS,
+  SILENCE_MS,
+} from '../limits.js';
+import type { ManagerOptions } from '../options.js';
+import { ArrivalWatch } from './arrival-watch.js';
+
+/** Beyond it Node.js refuses calls; before that, there is no room for further long values. */
+const SESSION_MEGABYTES_MAX = 1000;
+
+export interface GrpcListenerOptions {
+  readonly tls: ManagerOptions['tls'];
+  /** By their paths. Those that have no end of their own end with the signal. */
+  readonly calls: (shutdownSignal: AbortSignal) => ReadonlyMap<string, Call>;
+}
+
+/**
+ * HTTP/2 for the calls of gRPC, with a bound on everything that a peer can make large or slow. With TLS also HTTP/1.1, as the client
+ * chooses; in the clear Node.js serves only one of them on a port.
+ */
+export class GrpcListener {
+  readonly #calls: ReadonlyMap<string, Call>;
+  readonly #server: Http2Server | Http2SecureServer;
+  readonly #arrivals: ArrivalWatch = new ArrivalWatch();
+  readonly #sessions: Set<ServerHttp2Session> = new Set();
+  readonly #sockets: Set<Socket> = new Set();
+  readonly #closing: AbortController = new AbortController();
+  #address: Address | undefined;
+
+  constructor({ tls, calls }: GrpcListenerOptions) {
+    this.#calls = calls(this.#closing.signal);
+    const maxSessionMemory = SESSION_MEGABYTES_MAX;
+    const settings = {
+      maxConcurrentStreams: GRPC_CALLS_MAX,
+      maxHeaderListSize: HEADER_BYTES_MAX,
+      initialWindowSize: GRPC_WINDOW_BYTES,
+    };
+    const handle = (request: Http2ServerRequest, response: Http2ServerResponse): void => {
+      void this.#answer(request, response);
+    };
+    this.#server =
+      tls === undefined
+        ? createServer({ maxSessionMemory, settings }, handle)
+        : createSecureServer(
+            { maxSessionMemory, settings, ...tls, allowHTTP1: true, handshakeTimeout: REQUEST_TIMEOUT_MS },
+            handle,
+          );
+    this.#server.maxConnections = GRPC_CONNECTIONS_MAX;
+    this.#server.setTimeout(SILENCE_MS);
+    // Calls that are under way go on, and clients open another connection for further ones.
+    this.#server.on('timeout', (silent?: ServerHttp2Session | Socket) => {
+      if (silent !== undefined && 'close' in silent) silent.close();
+      else silent?.destroy();
+    });
+    this.#server.on('session', (session) => {
+      session.setLocalWindowSize(GRPC_WINDOW_BYTES);
+      this.#sessions.add(session);
+      session.once('close', () => this.#sessions.delete(session));
+    });
+    this.#server.on('connection', (socket) => {
+      this.#sockets.add(socket);
+      socket.once('close', () => this.#sockets.delete(socket));
+    });
+  }
+
+  /** Where it listens, once it does. */
+  get address(): Address | undefined {
+    return this.#address;
+  }
+
+  /** As that of `HttpListener`. */
+  setTls(tls: { readonly cert: string; readonly key: string }): void {
+    if (!('setSecureContext' in this.#server)) throw new Error('this listener was started without TLS');
+    this.#server.setSecureContext(tls);
+  }
+
+  /** Rejects when the address cannot be bound. Port 0: any that is free. */
+  listen({ host, port }: Address): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#server.once('error', reject);
+      this.#server.listen(port, host, () => {
+        this.#server.off('error', reject);
+        const bound = this.#server.address();
+        this.#address = { host, port: typeof bound === 'object' && bound !== null ? bound.port : port };
+        resolve();
+      });
+    });
+  }
+
+  /** Calls under way have a moment to end: what is cut off looks to clients as if it had not been done. */
+  async close(): Promise<void> {
+    this.#arrivals.stop();
+    this.#closing.abort();
+    const timer = setTimeout(() => {
+      for (const socket of this.#sockets) socket.destroy();
+    }, GRPC_CLOSE_MS);
+    await new Promise<void>((resolve) => {
+      this.#server.close(() => resolve());
+      for (const session of this.#sessions) session.close();
+    });
+    clearTimeout(timer);
+  }
+
+  async #answer(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
+    if (request.httpVersionMajor === 1) this.#arrivals.begin(request as never);
+    else boundSilence(request, response);
+    const call = this.#calls.get(request.url);
+    try {
+      if (call === undefined) {
+        // Clients of gRPC take it for `UNIMPLEMENTED`.
+        response.writeHead(404).end();
+        return;
+      }
+      const asked = universalRequestFromNodeRequest(request, response, undefined, undefined);
+      await universalResponseToNodeResponse(await call(asked, response), response);
+    } catch {
+      // The client has gone, or its request has no address that can be read.
+      response.destroy();
+    }
+  }
+}
+
+/** Ends a call whose request does not go on, or whose response is not taken. */
+function boundSilence(request: Http2ServerRequest, { stream }: Http2ServerResponse): void {
+  stream.setTimeout(REQUEST_TIMEOUT_MS, () => {
+    if (!request.complete || stream.writableLength > 0) stream.close(constants.NGHTTP2_CANCEL);
+  });
+  // The rest of a request that was refused would take the room of others.
+  stream.once('wantTrailers', () => {
+    // The trailers, which are the end of the response, are on their way then.
+    setImmediate(() => {
+      if (!request.complete) stream.close(constants.NGHTTP2_NO_ERROR);
+    });
+  });
+}
