@@ -22,6 +22,8 @@ export interface Manager {
   readonly address: Address;
   /** The same for clients of gRPC. */
   readonly grpcAddress: Address | undefined;
+  /** Resolves once nodes have answered: `/health` says so from then on. */
+  readonly connected: Promise<void>;
   /** A new certificate, with its key; throws when they do not fit, and goes on with those it has. */
   setTls(tls: { readonly cert: string; readonly key: string }): void;
   close(): Promise<void>;
@@ -45,7 +47,15 @@ export async function startManager(options: ManagerOptions): Promise<Manager> {
   const link = new ClusterLink({ seeds, nodeTls, role: 'admin', key: adminKeys[0], onConnected }, world);
   const [clientKey] = clientKeys;
   const data = clientKey && new ClusterLink({ seeds, nodeTls, role: 'client', key: clientKey }, world);
-  const watcher: Watcher = new Watcher({ link, world, events, onLook: () => feed.tick() });
+  let onTopology = (): void => {};
+  const hasTopology = new Promise<void>((resolve) => {
+    onTopology = resolve;
+  });
+  const onLook = (): void => {
+    feed.tick();
+    if (watcher.topology !== undefined) onTopology();
+  };
+  const watcher: Watcher = new Watcher({ link, world, events, onLook });
   const tokens = new Tokens([
     { role: 'admin', keys: adminKeys, configured: options.token },
     { role: 'client', keys: clientKeys, configured: options.dataToken },
@@ -75,6 +85,7 @@ export async function startManager(options: ManagerOptions): Promise<Manager> {
   return {
     address,
     grpcAddress: grpc?.address,
+    connected: hasTopology,
     setTls: (tls) => {
       listener.setTls(tls);
       grpc?.setTls(tls);

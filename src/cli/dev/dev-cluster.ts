@@ -34,6 +34,7 @@ const tokenBytes = 32;
 /** A node that ends itself is started again after the first time, then after twice as long, up to the second. */
 const restartMsMin = 1000;
 const restartMsMax = 60_000;
+const connectedMsMax = 10_000;
 
 /** The nodes of one `memdb dev`. */
 export class DevCluster {
@@ -64,8 +65,21 @@ export class DevCluster {
       ...(await manager),
       nodes: this.#nodes.map((node, offset) => describeNode(node, serving[offset])),
     };
+    if (cluster.manager !== null) await this.#managerConnected();
     files.writeCluster(cluster);
     return cluster;
+  }
+
+  /** What is typed right after the start finds a manager that serves. One that reaches no node holds up nothing for long. */
+  #managerConnected(): Promise<void> {
+    const { timers } = this.#options;
+    return new Promise((resolve) => {
+      const timer = timers.start(connectedMsMax, resolve);
+      void this.#manager?.connected.then(() => {
+        timers.stop(timer);
+        resolve();
+      });
+    });
   }
 
   /** Ends every node. Those that `memdb dev start` runs end themselves when `cluster.json` is gone. */

@@ -20,6 +20,8 @@ export interface DevManagerOptions {
 export class DevManager {
   /** Resolves with the URL of the dashboard; rejects when it cannot listen, with what its log says. */
   readonly listening: Promise<string>;
+  /** Resolves once nodes have answered it, or it has ended. */
+  readonly connected: Promise<void>;
   readonly #ended: Promise<void>;
   readonly #child: ChildNode;
   readonly #timers: Timers;
@@ -30,6 +32,10 @@ export class DevManager {
     let ended: () => void = () => {};
     this.#ended = new Promise((resolve) => {
       ended = resolve;
+    });
+    let connected: () => void = () => {};
+    this.connected = new Promise((resolve) => {
+      connected = resolve;
     });
     let listening: (url: string) => void = () => {};
     let failed: (error: Error) => void = () => {};
@@ -49,6 +55,7 @@ export class DevManager {
       logFile: plan.logFile,
       onReport: (report) => {
         if (report.kind === 'failed') fail(report.message);
+        if (report.kind === 'connected') connected();
         if (report.kind !== 'listening') return;
         timers.stop(timer);
         hasListened = true;
@@ -58,6 +65,7 @@ export class DevManager {
         timers.stop(timer);
         fail(`ended (${how})`);
         if (hasListened && !this.#isStopping) onDeath(how);
+        connected();
         ended();
       },
     });

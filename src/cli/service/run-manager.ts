@@ -95,6 +95,7 @@ async function start(
     const grpc = started.grpcAddress && formatAddress(started.grpcAddress);
     telemetry.log('info', 'listening', { url, grpc });
     parent?.send({ kind: 'listening', url });
+    void started.connected.then(() => parent?.send({ kind: 'connected' }));
     return started;
   } catch (error) {
     if (!isListenFailure(error)) throw error;

@@ -2,6 +2,8 @@
 export type NodeReport =
   | { readonly kind: 'serving'; readonly id: string; readonly number: number }
   | { readonly kind: 'listening'; readonly url: string }
+  /** Nodes have answered the manager. */
+  | { readonly kind: 'connected' }
   | { readonly kind: 'waiting'; readonly reason: string }
   /** The cluster goes on without the node, which ends: as it should, when it left. */
   | { readonly kind: 'departed'; readonly message: string; readonly isOrderly: boolean }
@@ -31,7 +33,7 @@ export function openParentChannel(): ParentChannel | undefined {
   };
 }
 
-const kinds: readonly string[] = ['serving', 'listening', 'waiting', 'departed', 'failed'];
+const kinds: readonly string[] = ['serving', 'listening', 'connected', 'waiting', 'departed', 'failed'];
 
 export function isNodeReport(message: unknown): message is NodeReport {
   if (typeof message !== 'object' || message === null || !('kind' in message)) return false;
