@@ -5,7 +5,7 @@ const RANGE = { first: 12_000, end: 31_200 };
 /** Ports of one test process. It listens at the last one, and no other process uses the block. */
 const BLOCK = 1600;
 const CLAIM = BLOCK - 1;
-/** In each: ports of nodes, 100 above them those of REST, 200 above them those for clients of Redis, 300 above them both of the manager. */
+/** In each: ports of nodes, 100 above them those of REST, 200 above them those for clients of Redis, 300 above them those of managers. */
 const PART = 400;
 /** From one cluster to the next. Tests of one process run side by side: a port is given again after all others were. */
 const STRIDE = 10;
@@ -16,7 +16,7 @@ let block: Promise<number> | undefined;
 let started = 0;
 
 /**
- * The first of `nodes` ports in a row that are free, at most 10, with those 100 and 200 above free too, and the two 300 above. No
+ * The first of `nodes` ports in a row that are free, at most 10, with those 100 and 200 above free too, and the three 300 above. No
  * other test process is given them, or looks at them, while this one lives.
  */
 export async function freePorts(nodes: number): Promise<number> {
@@ -27,7 +27,9 @@ export async function freePorts(nodes: number): Promise<number> {
     const start = started++ % STARTS;
     const first = base + PART * Math.floor(start / STARTS_IN_PART) + STRIDE * (start % STARTS_IN_PART);
     const ports = Array.from({ length: nodes }, (_, offset) => [0, 100, 200].map((above) => first + above + offset));
-    const free = await Promise.all([...ports.flat(), first + 300, first + 301].map((port) => listens(port, false)));
+    const free = await Promise.all(
+      [...ports.flat(), first + 300, first + 301, first + 302].map((port) => listens(port, false)),
+    );
     if (free.every((yes) => yes)) return first;
   }
 }
