@@ -11,6 +11,7 @@ const floors = [
   'src/node',
   'src/redis',
   'src/server',
+  'src/watch',
   'src/serial',
   'src/counters',
   'src/keys',
@@ -145,7 +146,7 @@ module.exports = {
     packages('protocol', ['tweetnacl', '@types']),
     packages('ring', []),
     packages('clients/typescript', ['tweetnacl', '@types']),
-    packages('src/(ports|model|storage|cluster|replies|replicas|keys|counters|serial|server|redis)', ['@types']),
+    packages('src/(ports|model|storage|cluster|replies|replicas|keys|counters|serial|watch|server|redis)', ['@types']),
     {
       name: 'no-cycles',
       comment: 'files that need each other are one file cut in two, also when only types tie them',

@@ -15,6 +15,7 @@ export const Opcode = {
   backupOpen: 0x18,
   backupRead: 0x19,
   backupClose: 0x1a,
+  watch: 0x1b,
 
   heartbeat: 0x20,
   streamOpen: 0x21,
@@ -42,6 +43,7 @@ export const Opcode = {
   gossipRelay: 0x39,
   gossipExchange: 0x3a,
   introduce: 0x3b,
+  logNames: 0x3c,
 
   cas: 0x40,
   resolve: 0x41,
@@ -114,15 +116,19 @@ export const Feature = {
   change: 1024,
   /** Operation `counterScan`. */
   counterScan: 2048,
+  /** Operations `watch` and `logNames`. */
+  watch: 4096,
 } as const;
 /** Programs of the first release refuse requests of peers that do not announce these nine; everything newer has them. */
 const FIRST_RELEASE = 511;
 /** What this version announces. */
-export const FEATURES_KNOWN: number = FIRST_RELEASE | Feature.deadline | Feature.change | Feature.counterScan;
+export const FEATURES_KNOWN: number =
+  FIRST_RELEASE | Feature.deadline | Feature.change | Feature.counterScan | Feature.watch;
 
 /** The feature that a request of this kind belongs to as a whole; 0 where the first release has the operation. Hot. */
 export function featureOf(opcode: number): number {
   if (opcode === Opcode.change) return Feature.change;
+  if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;
   return opcode === Opcode.counterScan ? Feature.counterScan : 0;
 }
 

@@ -31,11 +31,14 @@ const NO_BYTES = new Uint8Array(0);
  * Only what lies within reach of **all** pages is judged: beyond the shortest one a replica has not been heard, and
  * its tombstone, or the only copy of a key on this majority, might be there. What is left out comes with the next
  * page, which begins where this one ends.
+ *
+ * `takesAny`: a value on one of the pages is enough, also where another has a newer deletion that no quorum may hold yet.
  */
 export function mergePages(
   pages: readonly ReplicaPage[],
   hashSeed: number,
   present: (key: Uint8Array) => void,
+  takesAny = false,
 ): MergedReach {
   const cursors = pages.map((page) => new PageCursor(page, hashSeed));
   const limit = cursors.map((cursor) => cursor.bound()).reduce((low, bound) => (order(bound, low) < 0 ? bound : low));
@@ -48,17 +51,19 @@ export function mergePages(
     const { after: key, position } = lowest;
     let newest: ScanEntry = lowest.entry;
     let floor = NO_STAMP;
+    let hasValue = false;
     for (const cursor of cursors) {
       if (cursor.isAtEnd || cursor.position !== position || Buffer.compare(cursor.after, key) !== 0) {
         if (isNewer(cursor.floor, floor)) floor = cursor.floor;
         continue;
       }
       if (replaces(cursor.entry, newest)) newest = cursor.entry;
+      hasValue ||= !cursor.entry.absent;
       cursor.move();
     }
     // A value at or below the purge watermark of a replica that lacks the key was read before its deletion came to the other
     // replica, and was purged on this one.
-    if (!newest.absent && (newest.serial || isNewer(newest.stamp, floor))) present(key);
+    if (takesAny ? hasValue : !newest.absent && (newest.serial || isNewer(newest.stamp, floor))) present(key);
   }
   if (limit.position === TWO_32) return { kind: 'end' };
   return { kind: 'place', ...limit };

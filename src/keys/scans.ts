@@ -19,7 +19,7 @@ import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCANS_MAX } from '../model/limits
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
-import type { Request } from '../replies/request.js';
+import type { Asker, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 import { mergePages } from './merge-pages.js';
 import type { ScanPages } from './scan-pages.js';
@@ -47,6 +47,8 @@ class Scan extends QuorumRead {
   pages: ReplicaPage[] = [];
   /** This node's own page, while it waits for the log. */
   own: ReplicaPage | undefined;
+  /** See `mergePages`. */
+  takesAny = false;
 
   constructor(opcode: number, { partition, position, after }: ScanPlace, prefix: Uint8Array) {
     super();
@@ -96,20 +98,24 @@ export class Scans extends QuorumReads<Scan> {
   }
 
   /** A client's request for the next page: the body is `bytes[start, end)`. Throws `ProtocolError`. */
-  scan(
-    { target, opcode, correlation, deadlineMs }: Request,
-    bytes: Uint8Array,
-    view: DataView,
-    start: number,
-    end: number,
-  ): void {
+  scan(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { place, prefix } = decodeScanRequest(bytes, view, start, end);
-    const error = this.#refusalOf(opcode, place);
+    this.#begin(request, new Scan(request.opcode, place, prefix));
+  }
+
+  /** The same with every key that may have a value: for a caller that reads each of them at quorum. */
+  scanCandidates(asker: Asker, place: ScanPlace, prefix: Uint8Array): void {
+    const scan = new Scan(asker.opcode, place, prefix);
+    scan.takesAny = true;
+    this.#begin(asker, scan);
+  }
+
+  #begin({ target, opcode, correlation, deadlineMs }: Asker, scan: Scan): void {
+    const error = this.#refusalOf(opcode, scan);
     if (error !== undefined) {
       this.#options.replies.error(target, opcode, correlation, error);
       return;
     }
-    const scan = new Scan(opcode, place, prefix);
     scan.target = target;
     scan.correlation = correlation;
     scan.deadlineMs = deadlineMs;
@@ -178,10 +184,11 @@ export class Scans extends QuorumReads<Scan> {
   protected override finish(scan: Scan): void {
     const { hashSeed, sets } = this.#options;
     const seed = scan.namespace === Namespace.counter ? counterSeed(hashSeed) : hashSeed;
-    const reach = mergePages(scan.pages, seed, (key) => {
+    const present = (key: Uint8Array): void => {
       appendScanKey(scan.keys, key);
       scan.count++;
-    });
+    };
+    const reach = mergePages(scan.pages, seed, present, scan.takesAny);
     const { partition } = scan;
     if (reach.kind === 'place') {
       this.#answer(scan, { partition, position: reach.position, after: reach.after });

@@ -391,3 +391,48 @@ export const SERIAL_SETTLE_AFTER_MS = 30_000;
  * change of files is one more sync: at 70 MB/s one of 512 KiB is full after 7 ms, and a fifth of the writes is lost to that.
  */
 export const LOG_FILE_SHARE = 8;
+
+/** Bounds of the change feed that simulations lower, so that pages end early, steps leave keys unread, and deletions go soon. */
+export interface WatchLimits {
+  /** Records that a node looks at for one page of names: each is verified, which takes 2 ms for all. */
+  readonly walkRecords: number;
+  /** Keys that one step reads. */
+  readonly stepKeys: number;
+  /** How long a node keeps deletions while its log is followed. */
+  readonly deletionsKeptMs: number;
+}
+export const WATCH_LIMITS: WatchLimits = { walkRecords: 32_768, stepKeys: 32_768, deletionsKeptMs: 60_000 };
+
+/** Bytes of the records that a node looks at for one page of names, once reached. */
+export const LOG_WALK_BYTES: number = 8 * 1024 * 1024;
+/** Names in such a page, in bytes, once reached: as many short ones as a step reads. */
+export const LOG_PAGE_BYTES: number = 1024 * 1024;
+/** Places in its log at which a node expects the next pages to begin: 100 bytes each. */
+export const LOG_CURSORS_KEPT = 64;
+/** A node that waits for news of a log is answered after this long in any case: it has begun another step by then. */
+export const LOG_WAIT_MS = 2000;
+/** A step goes on without a log that has not answered by then, where most have: longer than a busy disk takes to sync. */
+export const LOG_PATIENCE_MS = 1000;
+/** How long deletions are kept where memory is short: still far longer than `WATCH_IDLE_MS`. */
+export const DELETIONS_KEPT_SHORT_MS = 5000;
+
+/** Requests for changes that wait at a node, in bytes: 60,000 of them, or fewer with long prefixes. */
+export const WATCHERS_BYTES_MAX: number = 64 * 1024 * 1024;
+/** How often they are looked at, and how often a step moves their positions while none of their keys changes. */
+export const WATCH_SWEEP_MS = 50;
+export const WATCH_IDLE_MS = 1000;
+/** A step reads no further keys once it has so many bytes. One wave of reads may overrun that, up to the second bound. */
+export const WATCH_STEP_BYTES: number = 4 * 1024 * 1024;
+export const WATCH_STEP_BYTES_MAX: number = 32 * 1024 * 1024;
+/** Reads that a step begins with, and the most that it has under way: 2 ms of work. */
+export const WATCH_READS_FIRST = 16;
+export const WATCH_READS_WAVE = 512;
+/** Once the replies of a step have so many bytes, the other watchers wait for the next one. */
+export const WATCH_STEP_REPLY_BYTES: number = 32 * 1024 * 1024;
+/**
+ * The pause behind a step: at least, and more for each watcher and each reply. It is some twenty times what those cost. So many
+ * watchers get more changes in each reply, and take no more of a node than a few do.
+ */
+export const WATCH_PAUSE_MS = 1;
+export const WATCH_PAUSE_MS_PER_WATCHER = 0.02;
+export const WATCH_PAUSE_MS_PER_REPLY = 0.4;

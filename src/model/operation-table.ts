@@ -10,6 +10,7 @@ export type Part =
   | 'scans'
   | 'serial'
   | 'counters'
+  | 'watches'
   | 'backups'
   | 'changes'
   | 'self'
@@ -19,6 +20,7 @@ export type Part =
   | 'acceptor'
   | 'entries'
   | 'comparison'
+  | 'log'
   | 'pressure'
   | 'traces'
   | 'epochs'
@@ -57,6 +59,8 @@ const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   counterAdd: ['client', 'counters', 'writes'],
   counterGet: ['client', 'counters', 'reads'],
   counterScan: ['client', 'scans', 'reads'],
+  // It waits on purpose, so it is not timed.
+  watch: ['client', 'watches'],
   // Clients inspect the state of a key with it.
   serialRead: ['client', 'acceptor'],
 
@@ -85,6 +89,7 @@ const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   auditTable: ['node', 'comparison'],
   auditList: ['node', 'comparison'],
   auditFetch: ['node', 'comparison'],
+  logNames: ['node', 'log'],
   memoryPressure: ['node', 'pressure'],
   trace: ['node', 'traces'],
   pledge: ['node', 'epochs'],

@@ -1,4 +1,11 @@
-import { frameEpoch, type MemDbError, SERIAL_OPERATIONS_MAX, type WireTopology } from '@memdb/protocol';
+import {
+  frameEpoch,
+  frameOpcode,
+  type MemDbError,
+  Opcode,
+  SERIAL_OPERATIONS_MAX,
+  type WireTopology,
+} from '@memdb/protocol';
 import { Changes } from '../cluster/changes/changes.js';
 import { nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
@@ -10,8 +17,12 @@ import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import { Transfers } from '../cluster/rebalance/transfers.js';
 import { clusterSettingRefusal } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
+import { WATCH_LIMITS } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
+import type { Operations } from '../server/operations.js';
+import { OperationsForWatches } from '../server/operations-for-watches.js';
 import { Replication } from '../server/replication.js';
+import { Watches } from '../watch/watches.js';
 import type { NodeConfig, NodePorts } from './options.js';
 import type { NodeRooms } from './recovery.js';
 
@@ -21,6 +32,7 @@ export interface ClusterRooms {
   readonly replica: Replica;
   readonly membership: Membership;
   readonly replication: Replication;
+  readonly watches: Watches;
   readonly changes: Changes;
   readonly transfers: Transfers;
   /** How far this node is with joining, as a sentence; undefined once it is a member. */
@@ -41,6 +53,7 @@ export interface ClusterOptions {
   /** What this node tells of itself, its epoch and its log excepted. */
   readonly describe: () => Omit<SelfDescription, 'epoch' | 'logEnd'>;
   readonly link: PeerLinkContext;
+  readonly operations: Operations;
   /** An epoch is in force from now on: told before anything else of the cluster is. */
   readonly onEpoch: (topology: WireTopology) => void;
   /** This node must end: it is a copy, or another one has its place. */
@@ -72,7 +85,10 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
     events: {
       onLinked: (peer) => epochs.onUp(peer),
       onUp: (peer) => replication.onUp(peer),
-      onDown: (peer) => replication.onDown(peer),
+      onDown: (peer) => {
+        replication.onDown(peer);
+        watches.logs.onLost(peer.number);
+      },
       onUnlinked: (peer) => transfers.onDown(peer),
       onFrame: (peer, bytes, view, start, end) => {
         const epoch = frameEpoch(view, start);
@@ -80,7 +96,8 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
         if (transfers.onReply(peer, bytes, view, start, end)) return;
         if (replication.onReply(peer, bytes, view, start, end)) return;
         if (changes.onReply(peer, bytes, view, start, end)) return;
-        if (!epochs.onReply(peer, bytes, view, start, end)) membership.onReply(peer, bytes, view, start, end);
+        if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
+        else if (!epochs.onReply(peer, bytes, view, start, end)) membership.onReply(peer, bytes, view, start, end);
       },
     },
     self: {
@@ -101,7 +118,10 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
       turn.wake();
       if (member.profile.epoch > epochs.current.epoch) epochs.onShown(number, member.profile.epoch);
     },
-    onLiveness: (number, reachable) => replication.onLiveness(number, reachable),
+    onLiveness: (number, reachable) => {
+      replication.onLiveness(number, reachable);
+      if (!reachable) watches.logs.onLost(number);
+    },
     onAdmitted: () => turn.wake(),
     onRefused: options.onRefused,
   });
@@ -126,6 +146,20 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
     links: membership.links,
     reachable: (member) => membership.reachable(member),
   });
+  const watches = new Watches({
+    self,
+    topology,
+    store,
+    sets: replication.sets,
+    replies,
+    reads: new OperationsForWatches(options.operations, replication, timers),
+    turn,
+    timers,
+    telemetry,
+    limits: config.limits.watch ?? WATCH_LIMITS,
+    links: membership.links,
+    reachable: (member) => membership.reachable(member),
+  });
   const epochs = new Epochs({
     self,
     generation: identity.generation,
@@ -141,7 +175,10 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
     onAccepted: () => changes.onAccepted(),
     onEpoch: (next) => {
       options.onEpoch(next);
-      membership.setMembers(placesOf(next), () => replication.onEpoch(next));
+      membership.setMembers(placesOf(next), () => {
+        replication.onEpoch(next);
+        watches.onEpoch(next);
+      });
       transfers.onEpoch(next);
       changes.onEpoch();
     },
@@ -185,5 +222,5 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
   };
   membership.start(placesOf(topology));
   records.forgetAllBut((uuid) => membership.swim.others.has(uuid));
-  return { epochs, replica, membership, replication, changes, transfers, joining };
+  return { epochs, replica, membership, replication, watches, changes, transfers, joining };
 }

@@ -254,6 +254,7 @@ export class Node {
     const server = this.#serving?.server;
     server?.stopAccepting();
     this.#redis?.stopAccepting();
+    this.#cluster?.watches.refuseAll(SHUTTING_DOWN);
     for (const guest of server?.guests ?? []) this.#rooms?.replies.goodbye(guest, SHUTTING_DOWN);
     const { timers, clock } = this.#options;
     const beganMs = clock.monotonicMs();
@@ -283,6 +284,7 @@ export class Node {
     this.#cluster?.replication.saveCursors();
     this.#endOfTurn();
     this.#cluster?.replication.stop();
+    this.#cluster?.watches.stop();
     this.#serving?.snapshots.stop();
     this.#founding?.stop();
     this.#cluster?.changes.stop();
@@ -316,9 +318,9 @@ export class Node {
 
   #listen(done: (error?: Error) => void): void {
     const { telemetry } = this.#options;
-    const founding = this.#makeFounding();
+    const founding = this.#makeFounding((topology) => this.#onFounded(topology, serving));
     this.#founding = founding;
-    const serving = makeServer(this, {
+    const serving: Serving = makeServer(this, {
       ports: this.#options,
       turn: this.#turn,
       rooms: this.#recovered(),
@@ -369,7 +371,7 @@ export class Node {
     });
   }
 
-  #makeFounding(): Founding {
+  #makeFounding(onFounded: (topology: WireTopology) => void): Founding {
     const { timers } = this.#options;
     const { cluster } = this.#config;
     const { store } = this.#recovered();
@@ -384,7 +386,7 @@ export class Node {
       store,
       timers,
       link: this.#linkContext(),
-      onFounded: (topology) => this.#onFounded(topology),
+      onFounded,
       onRemoved: () => this.#depart(undefined),
     });
   }
@@ -396,7 +398,7 @@ export class Node {
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
 
-  #onFounded(topology: WireTopology): void {
+  #onFounded(topology: WireTopology, { operations }: Serving): void {
     const { telemetry } = this.#options;
     const rooms = this.#recovered();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
@@ -416,8 +418,9 @@ export class Node {
       describe: () => ({
         ...this.#description(),
         release: RELEASE,
-        load: this.#serving?.operations.metrics.perSecond ?? 0,
+        load: operations.metrics.perSecond,
       }),
+      operations,
       link: this.#linkContext(),
       onRefused: this.#options.onFatal,
       onEpoch: (next) => this.#onEpoch(next),
@@ -474,6 +477,7 @@ export class Node {
   #onDurable(lsn: number): void {
     this.#rooms?.held.onDurable(lsn);
     this.#cluster?.replication.onDurable(lsn);
+    this.#cluster?.watches.pages.onDurable();
     this.#serving?.server.onDurable(lsn);
     this.#turn.wake();
   }

@@ -1,5 +1,6 @@
 import type { KeyAgreement } from '@memdb/protocol';
 import type { ClusterSettings } from '../config/cluster-settings.js';
+import type { WatchLimits } from '../model/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { Disk } from '../ports/disk.js';
 import type { HostProcess } from '../ports/host-process.js';
@@ -50,6 +51,8 @@ export interface NodeConfig {
     readonly requestTimeoutMs: number;
     /** Operations that a serial key remembers at most, 63 to 1023; no setting: simulations have it forget sooner. */
     readonly serialOperationsMax?: number;
+    /** No setting either. */
+    readonly watch?: WatchLimits;
   };
 }
 

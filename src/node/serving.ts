@@ -57,6 +57,7 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     telemetry,
     operationLog,
     replication: () => admitted()?.replication,
+    watches: () => admitted()?.watches,
     limits,
   });
   const clientRequests = new ClientRequests({
@@ -94,6 +95,7 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     acceptor: () => admitted()?.replication.serial.acceptor,
     audit: new ComparisonReplica(store, replies),
     scanPages: () => cluster()?.replication.scanPages,
+    logPages: () => cluster()?.watches.pages,
     onPressure: (member, keys) => cluster()?.replication.onPressure(member, keys),
     clock,
     traces: () => cluster()?.replication.traces,

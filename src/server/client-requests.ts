@@ -5,6 +5,7 @@ import {
   decodeCounterAdd,
   decodeSerialAdd,
   decodeSerialRequest,
+  decodeWatchRequest,
   encodeTopology,
   Flag,
   FRAME_HEADER_BYTES,
@@ -148,6 +149,9 @@ export class ClientRequests {
         return this.#onCounter(request, bytes, view, body, end);
       case 'scans':
         this.#options.operations.scan(request, bytes, view, body, end);
+        return undefined;
+      case 'watches':
+        this.#options.operations.watch(request, decodeWatchRequest(bytes, view, body, end));
         return undefined;
       case 'acceptor': {
         if (operation.asker !== 'client') return PEERS_ONLY;

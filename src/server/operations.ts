@@ -9,6 +9,7 @@ import {
   Opcode,
   type SerialAdd,
   type SerialRequest,
+  type WatchRequest,
 } from '@memdb/protocol';
 import { levelOf } from '../model/operation-table.js';
 import { deadlineAfter } from '../model/record.js';
@@ -20,6 +21,7 @@ import type { OperationLog } from '../replies/operation-log.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
 import { type Request, RequestTarget } from '../replies/request.js';
 import { longestValue, type SerialTask, serialOperation, serialTask } from '../serial/operation.js';
+import type { Watches } from '../watch/watches.js';
 import { OperationMetrics } from './operation-metrics.js';
 import {
   BAD_CONSISTENCY,
@@ -43,6 +45,7 @@ export interface OperationsOptions {
   readonly operationLog: OperationLog;
   /** Undefined until the cluster is founded. */
   readonly replication: () => Replication | undefined;
+  readonly watches: () => Watches | undefined;
   readonly limits: () => RequestLimits;
 }
 
@@ -104,7 +107,7 @@ export class Operations {
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
     if (request.tellsDeadline) request.target = new RequestTarget(request.target, true);
-    this.#watch(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
+    this.#sample(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     replication.keys.run(request, set);
     return undefined;
   }
@@ -157,7 +160,7 @@ export class Operations {
     keyValue.hash = hash;
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
-    this.#watch(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
+    this.#sample(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     const { target } = request;
     if (!set.coordinates) {
       const name = keyValue.copyKey();
@@ -192,6 +195,13 @@ export class Operations {
     else replication.scans.scan(request, bytes, view, start, end);
   }
 
+  /** What has changed since a token; the answer may wait for a change. */
+  watch(request: Request, asked: WatchRequest): void {
+    const watches = this.#options.watches();
+    if (watches === undefined) this.refuse(request, NOT_FOUNDED);
+    else watches.watch(request, asked);
+  }
+
   /** An add to the register of a counter: at consistency `serial`. */
   addSerially(request: Request, add: SerialAdd): void {
     const refusal = this.#addSerially(request, add);
@@ -222,12 +232,12 @@ export class Operations {
     request.keyValue.hash = hash;
     request.consistency = Consistency.serial;
     if (request.tellsDeadline) request.target = new RequestTarget(request.target, true);
-    this.#watch(request, 'serial', replication);
+    this.#sample(request, 'serial', replication);
     replication.keys.runSerially(serialOperation({ namespace, key, hash }, task, request, id, isRepeated), request);
   }
 
   /** Times and traces the operation if it is one of the sample. Hot. */
-  #watch(request: Request, path: string, { traces }: Replication): void {
+  #sample(request: Request, path: string, { traces }: Replication): void {
     if (this.metrics.isDue()) this.metrics.watch(request, path, () => traces.nextId());
   }
 }

@@ -1,4 +1,5 @@
 import {
+  decodeLogNamesRequest,
   decodeScanRequest,
   decodeTrace,
   encodeTopology,
@@ -38,6 +39,7 @@ import { type Replies, refusal } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
 import type { SerialAcceptor } from '../serial/acceptor-requests.js';
 import type { Store } from '../storage/store.js';
+import type { LogPages } from '../watch/log-pages.js';
 import type { ClientRequests } from './client-requests.js';
 import type { Operations } from './operations.js';
 import { NOT_FOUNDED } from './refusals.js';
@@ -65,6 +67,7 @@ export interface PeerRequestsOptions {
   readonly acceptor: () => SerialAcceptor | undefined;
   readonly audit: ComparisonReplica;
   readonly scanPages: () => ScanPages | undefined;
+  readonly logPages: () => LogPages | undefined;
   /** A member holds so many keys beyond its bounds. */
   readonly onPressure: (member: number, keys: number) => void;
   readonly clock: Clock;
@@ -122,6 +125,12 @@ export class PeerRequests {
         if ((frameFlags(view, start) & Flag.forwarded) !== 0) this.#scan(session, bytes, view, start, end);
         else this.#options.clientRequests.onRequest(session, bytes, view, start, end);
         return;
+      case 'log': {
+        const request = decodeLogNamesRequest(bytes, view, body, end);
+        if (!this.#admits(session, view, start)) return;
+        this.#options.logPages()?.answer(session, request, this.#request(session, view, start).answer);
+        return;
+      }
       case 'gossip':
         this.#onGossip(session, bytes, view, start, end);
         return;

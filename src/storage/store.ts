@@ -1,5 +1,6 @@
 import { copyBytes, Namespace, type SerialState } from '@memdb/protocol';
 import { contentHash, copyHashed } from '../model/content-hash.js';
+import { EVICTION_CEILING_START_PART } from '../model/limits.js';
 import {
   expiryBytes,
   paddedRecordBytes,
@@ -258,6 +259,12 @@ export class Store {
   /** What the memory bound counts: touched memory of segments, and the index. */
   get accountedBytes(): number {
     return this.#log.touchedBytes + this.#compactor.copyBytes + this.#directory.index.bytes;
+  }
+
+  /** Whether the memory bound is near: evictions keep a node there. */
+  get isShortOfMemory(): boolean {
+    const max = this.#options.memoryBytesMax;
+    return max > 0 && this.accountedBytes > max * EVICTION_CEILING_START_PART;
   }
 
   /**

@@ -50,10 +50,17 @@ export class VersionAudit {
   readonly #metas: MetaKeeper;
   /** Of the last `tableOf`: tables that are equal speak of what has an LSN up to here. */
   comparableLsn: number = Number.POSITIVE_INFINITY;
+  /** Nothing above this LSN is purged for now: watchers may not have heard of it. */
+  purgeableLsn: number = Number.POSITIVE_INFINITY;
 
   constructor(directory: KeyDirectory, metas: MetaKeeper) {
     this.#directory = directory;
     this.#metas = metas;
+  }
+
+  /** No purge has erased a record above this LSN. */
+  get purgedLsn(): number {
+    return this.#directory.floors.highestLsn;
   }
 
   floorOf(partition: number): Floor {
@@ -192,7 +199,7 @@ export class VersionAudit {
    */
   purge(partition: number, evidenceLsn: number, cutoffMs: number, clock: number): number {
     if (this.#metas.room(FLOOR_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return 0;
-    const plan = planPurge(this.#directory, partition, evidenceLsn, cutoffMs);
+    const plan = planPurge(this.#directory, partition, Math.min(evidenceLsn, this.purgeableLsn), cutoffMs);
     if (plan === undefined) return 0;
     // A node that holds a version has moved its clock past it; a later write there must not be stamped below the floor.
     if (plan.floor.counter > clock) throw new Error(`floor ${plan.floor.counter} is above an owner's clock, ${clock}`);

@@ -15,6 +15,11 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'serial-expiry': [1, 4],
   'serial-forgetting': [1, 2],
   'serial-moves': [253085646],
+  watch: [1, 2, 15],
+  'watch-cuts': [1],
+  'watch-moves': [1],
+  // A position had passed the newest record of a key for a later one, which was an older version.
+  'watch-purge': [25],
 };
 
 for (const [kind, seeds] of Object.entries(KEPT)) {

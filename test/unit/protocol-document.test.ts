@@ -4,8 +4,10 @@ import {
   ackLsn,
   ackRefusals,
   ackStreamId,
+  appendLogName,
   appendScanEntry,
   appendScanKey,
+  appendWatchedVersion,
   type CasReply,
   type ChangeReply,
   ClientHandshake,
@@ -33,6 +35,8 @@ import {
   decodeIntroduction,
   decodeKeyChange,
   decodeKill,
+  decodeLogNames,
+  decodeLogNamesRequest,
   decodeMembers,
   decodeQuorumGetReply,
   decodeRelay,
@@ -58,6 +62,8 @@ import {
   decodeTransferPage,
   decodeTransferPageRequest,
   decodeTransferProgress,
+  decodeWatchReply,
+  decodeWatchRequest,
   ErrorCode,
   type ErrorCodeName,
   encodeAuditDiffering,
@@ -79,6 +85,7 @@ import {
   encodeIntroduction,
   encodeKeyChange,
   encodeKill,
+  encodeLogNamesRequest,
   encodeMembers,
   encodeRelay,
   encodeRelayed,
@@ -102,6 +109,7 @@ import {
   encodeTransferPage,
   encodeTransferPageRequest,
   encodeTransferProgress,
+  encodeWatchRequest,
   errorDefaults,
   Flag,
   FRAME_HEADER_BYTES,
@@ -112,6 +120,7 @@ import {
   frameFlags,
   frameOpcode,
   type KeyChange,
+  LOG_NAMES_HEAD_BYTES,
   MemDbError,
   Namespace,
   NO_OPERATIONS,
@@ -152,15 +161,18 @@ import {
   type WireRequest,
   type WireSnapshot,
   type WireTopology,
+  watchReplyHeadBytes,
   writeCounter,
   writeCounterList,
   writeErrorReply,
+  writeLogNamesHead,
   writePressure,
   writeQuorumGetReply,
   writeStamp,
   writeStreamAckHeader,
   writeStreamRunHeader,
   writeTrace,
+  writeWatchReplyHead,
 } from '@memdb/protocol';
 import test from 'ava';
 import { CounterSum } from '../../src/counters/sum.js';
@@ -197,6 +209,27 @@ function example(name: string): Uint8Array {
 }
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
+
+const watchRequest = {
+  namespace: 0,
+  prefix: text('c/'),
+  token: Uint8Array.of(0xaa, 0xbb),
+  isFromNow: false,
+  waitMs: 10_000,
+  due: [text('c/x')],
+};
+const watchReply = {
+  isGap: false,
+  isListing: false,
+  nowMs: 1_700_000_000_000,
+  token: Uint8Array.of(0xaa, 0xcc),
+  versions: [
+    { key: text('c/a'), value: text('yellow'), stamp: { counter: 23, node: 2 }, expiresAtMs: 1_700_000_060_000 },
+    { key: text('c/x'), value: undefined, stamp: { counter: 20, node: 1 }, expiresAtMs: 0 },
+  ],
+};
+const logNamesRequest = { namespace: 0, afterLsn: 100, prefixes: [text('c/')], waits: false };
+const logNames = { reachLsn: 120, endLsn: 130, erasedLsn: 40, names: ['c/a'], lsns: [105] };
 
 const topology: WireTopology = {
   epoch: 3,
@@ -472,6 +505,25 @@ const writers: Readonly<Record<string, () => Uint8Array>> = {
   'counter-scan': () => {
     const body = encodeScanRequest({ partition: 0, position: 0, after: text('') }, text('hits:'));
     return written((out) => writeFrame(out, Opcode.counterScan, 0, 12, 1500, 22, 3, body));
+  },
+  watch: () => written((out) => writeFrame(out, Opcode.watch, 0, 13, 15_000, 22, 3, encodeWatchRequest(watchRequest))),
+  'watch-reply': () => {
+    const body = written((out) => {
+      writeWatchReplyHead(out, out.reserve(watchReplyHeadBytes(watchReply)), watchReply);
+      for (const version of watchReply.versions) appendWatchedVersion(out, version);
+    });
+    return written((out) => writeFrame(out, Opcode.watch, Flag.reply, 13, 0, 24, 3, body));
+  },
+  'log-names': () =>
+    written((out) => writeFrame(out, Opcode.logNames, 0, 7, 0, 90, 3, encodeLogNamesRequest(logNamesRequest))),
+  'log-names-reply': () => {
+    const body = written((out) => {
+      out.reserve(LOG_NAMES_HEAD_BYTES);
+      writeLogNamesHead(out, logNames);
+      const bytes = text('c/a');
+      appendLogName(out, 105, { bytes, view: viewOf(bytes) }, 0, 3);
+    });
+    return written((out) => writeFrame(out, Opcode.logNames, Flag.reply, 7, 0, 91, 3, body));
   },
   'scan-reply': () => {
     const keys = written((out) => {
@@ -764,6 +816,10 @@ test('the code reads the scan frames of PROTOCOL.md', (t) => {
     place: { partition: 0, position: 0, after: text('') },
     prefix: text('hits:'),
   });
+  t.deepEqual(body('watch', decodeWatchRequest), watchRequest);
+  t.deepEqual(body('watch-reply', decodeWatchReply), watchReply);
+  t.deepEqual(body('log-names', decodeLogNamesRequest), logNamesRequest);
+  t.deepEqual(body('log-names-reply', decodeLogNames), logNames);
   t.deepEqual(body('scan-reply', decodeScanReply), {
     next: { partition: 1, position: 2 ** 31 + 9, after: text('yz') },
     keys: [text('x'), text('yz')],
@@ -779,6 +835,8 @@ test('the code reads the scan frames of PROTOCOL.md', (t) => {
   });
   for (const [name, decode] of [
     ['scan', decodeScanRequest],
+    ['watch', decodeWatchRequest],
+    ['log-names', decodeLogNamesRequest],
     ['scan-reply', decodeScanReply],
     ['scan-page', decodeReplicaPage],
   ] as const) {

@@ -21,6 +21,7 @@ import { type Change, type ChangeResult, changeAsk, readChange, wireChangeAsk } 
 import { Counter } from './calls/counter.js';
 import { explain, type KeyExplanation } from './calls/explain.js';
 import { KeyScan, SCAN_START } from './calls/key-scan.js';
+import { KeyWatch } from './calls/key-watch.js';
 import { NodeSnapshot } from './calls/node-snapshot.js';
 import {
   addAsk,
@@ -50,6 +51,7 @@ import type {
   ReadOptions,
   SetOptions,
   Value,
+  WatchOptions,
   WriteOptions,
 } from './options.js';
 import type { ClientPorts, Timer } from './ports.js';
@@ -394,6 +396,18 @@ export class Client {
    */
   async keysPage(place?: ScanPlace, options?: KeysOptions): Promise<ScanReply> {
     return this.#scanPage(Opcode.scan, place ?? SCAN_START, prefixOf(options?.prefix ?? ''), options);
+  }
+
+  /**
+   * Tells of every key with `prefix` that changes, with what it holds at quorum then; several changes of a key may come as the
+   * last one. It begins with the first `next()`, and ends when its loop is left or the client is closed. Throws MemDbError for
+   * options that cannot be.
+   *
+   * @example for await (const { kind, key, value, token } of db.watch({ prefix: 'config/', from: saved })) …
+   */
+  watch(options: WatchOptions = {}): KeyWatch {
+    const { clock, timers, random } = this.#ports;
+    return new KeyWatch({ clock, timers, random, ask: this.#calls.held.bind(this.#calls) }, options);
   }
 
   /**

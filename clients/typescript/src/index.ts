@@ -12,6 +12,7 @@ export type { Change, ChangeResult } from './calls/change.js';
 export type { Counter } from './calls/counter.js';
 export type { KeyExplanation, OwnerConsensus, OwnerVersion } from './calls/explain.js';
 export type { KeyScan } from './calls/key-scan.js';
+export type { DeleteEvent, KeyWatch, MarkEvent, PutEvent, WatchEvent } from './calls/key-watch.js';
 export type { NodeSnapshot, SnapshotSegment } from './calls/node-snapshot.js';
 export type { Settlement } from './calls/serial-operation.js';
 export { Client, type CompareAndSetResult, type CreateClientOptions, createClient } from './client.js';
@@ -33,6 +34,7 @@ export type {
   ReadOptions,
   TlsOptions,
   Value,
+  WatchOptions,
   WriteOptions,
 } from './options.js';
 export type {

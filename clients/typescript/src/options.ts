@@ -85,6 +85,22 @@ export interface KeysOptions extends OperationOptions {
   readonly prefix?: Key;
 }
 
+export interface WatchOptions {
+  /** Only keys that begin so: a string stands for its UTF-8. Default: all keys. */
+  readonly prefix?: Key | undefined;
+  /**
+   * The `token` of an event: the watch goes on behind it. Default `start`: a `gap`, all that exists, and `synced` come first.
+   * `now` begins with `synced` alone.
+   */
+  readonly from?: string | null | undefined;
+  /** Watches counters in the place of keys. Their values come in decimal digits. */
+  readonly counters?: boolean | undefined;
+  /** The watch fails once no node has answered for so many milliseconds. Default: it tries on for ever. */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the watch with the error `aborted`. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 export interface SetOptions extends WriteOptions {
   /**
    * Milliseconds after which the value is absent, 1 to 315,360,000,000 (10 years). The node that takes the write fixes

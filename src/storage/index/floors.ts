@@ -42,6 +42,8 @@ export class Floors {
   cutoffs: Float64Array = new Float64Array(0);
   /** No floor has a higher counter: what is above it needs no look at its partition. */
   highestCounter = 0;
+  /** No purge has erased a record above this LSN. */
+  highestLsn = 0;
 
   reset(partitions: number): void {
     this.counters = new Float64Array(partitions);
@@ -59,11 +61,12 @@ export class Floors {
   }
 
   /** The caller keeps the meta record; a floor never falls. */
-  raise(partition: number, floor: Floor): void {
+  raise(partition: number, floor: KeptFloor): void {
     const own = compareStamps(floor.counter, floor.node, this.counters[partition], this.nodes[partition]);
     if (own < 0 || floor.cutoffMs < this.cutoffs[partition]) throw new Error(`floor of partition ${partition} falls`);
     this.counters[partition] = floor.counter;
     this.highestCounter = Math.max(this.highestCounter, floor.counter);
+    this.highestLsn = Math.max(this.highestLsn, floor.lsn);
     this.nodes[partition] = floor.node;
     this.cutoffs[partition] = floor.cutoffMs;
   }

@@ -90,6 +90,14 @@ export class LogCursor {
     }
   }
 
+  /** Another cursor that goes on from here. */
+  copy(): LogCursor {
+    const copy = new LogCursor(this.#segments, this.lsn);
+    copy.segment = this.segment;
+    copy.#nextOffset = this.#nextOffset;
+    return copy;
+  }
+
   /** The record that `next` has just moved to comes again. */
   stepBack(): void {
     this.#nextOffset = this.offset;

@@ -299,6 +299,17 @@ export class CounterLoad {
     }
   }
 
+  get names(): string[] {
+    return this.#ledgers.map(({ name }) => name);
+  }
+
+  /** What the first owner makes of a counter, in digits; undefined where that is out of range. */
+  valueOf(name: string): string | undefined {
+    const [held] = this.#held(name);
+    const value = held && sumOf(held);
+    return value === undefined || BigInt.asIntN(64, value) !== value ? undefined : String(value);
+  }
+
   #judgeReads({ name, rises, adds, reads }: Ledger): void {
     for (const { value, begun, answered } of reads) {
       let least = 0n;
@@ -336,11 +347,7 @@ export class CounterLoad {
     }
     const register = BigInt(first[0].slice('register '.length));
     this.#judgeRegister(name, adds, register);
-    let value = register;
-    for (const entry of first) {
-      const [, added, subtracted] = / \+(\d+) -(\d+)$/.exec(entry) ?? [];
-      value += BigInt(added ?? 0) - BigInt(subtracted ?? 0);
-    }
+    const value = sumOf(first);
     let least = 0n;
     let most = 0n;
     for (const { outcome, amount, level } of adds) {
@@ -370,4 +377,14 @@ export class CounterLoad {
 
 function sizeOf(value: bigint): bigint {
   return value < 0n ? -value : value;
+}
+
+/** Of the register and the entries that one owner holds. */
+function sumOf(held: readonly string[]): bigint {
+  let value = BigInt(held[0].slice('register '.length));
+  for (const entry of held) {
+    const [, added, subtracted] = / \+(\d+) -(\d+)$/.exec(entry) ?? [];
+    value += BigInt(added ?? 0) - BigInt(subtracted ?? 0);
+  }
+  return value;
 }

@@ -17,6 +17,8 @@ export interface HeldVersion {
   readonly absent: boolean;
   /** It has a deadline: it may be purged on one replica and still stand on another. */
   readonly expires: boolean;
+  /** Unix milliseconds; 0 without a deadline. */
+  readonly expiresAtMs: number;
   /** The node says so, and its disk bears it out. */
   readonly durable: boolean;
   /** The value as text; undefined for a tombstone, and for a key that it never had. */
@@ -66,12 +68,28 @@ export function versionAt(
   if (!isThere) {
     // An absent key answers with the floor of its partition.
     const { counter, node } = store.found;
-    return { node: name, stamp: { counter, node }, absent: true, expires: false, durable: true, text: () => undefined };
+    return {
+      node: name,
+      stamp: { counter, node },
+      absent: true,
+      expires: false,
+      expiresAtMs: 0,
+      durable: true,
+      text: () => undefined,
+    };
   }
   const { counter, node, expiresAtMs } = store.found;
   const durable = store.found.durable && isOnDisk(world, cluster, name, store.found);
   const text = textOf(store.found);
-  return { node: name, stamp: { counter, node }, absent: false, expires: expiresAtMs !== 0, durable, text };
+  return {
+    node: name,
+    stamp: { counter, node },
+    absent: false,
+    expires: expiresAtMs !== 0,
+    expiresAtMs,
+    durable,
+    text,
+  };
 }
 
 function versionsOf(

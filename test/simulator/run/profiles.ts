@@ -1,5 +1,5 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
-import { SERIAL_REMEMBERED } from '../../../src/model/limits.js';
+import { SERIAL_REMEMBERED, WATCH_LIMITS, type WatchLimits } from '../../../src/model/limits.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
 
@@ -63,6 +63,8 @@ export interface Profile {
   readonly spares: number;
   /** Mean time between two changes of who owns what; 0: that stays. */
   readonly moveMs: number;
+  /** Programs that follow the changes, and the bounds of the nodes for that; undefined: there are none. */
+  readonly watch?: { readonly programs: number; readonly limits: WatchLimits };
 }
 
 type ProfileMaker = (random: SimRandom) => Profile;
@@ -182,6 +184,23 @@ const BACKUP_OF_MOVED: Partial<Profile> = {
   syncMsMax: 3,
   backupMs: 1500,
 };
+
+/** The same while programs follow the changes. */
+function watched(profile: Profile, random: SimRandom): Profile {
+  const limits = {
+    walkRecords: random.pick([4, 40, WATCH_LIMITS.walkRecords]),
+    stepKeys: random.pick([4, 40, WATCH_LIMITS.stepKeys]),
+    deletionsKeptMs: random.pick([0, 0, 3000, WATCH_LIMITS.deletionsKeptMs]),
+  };
+  return { ...profile, backupMs: 0, watch: { programs: 2 + random.below(4), limits } };
+}
+
+/** The loads that `watch` draws from. */
+const WATCHED: readonly string[] = [
+  ...['default', 'hot', 'wide', 'large', 'churn', 'expiry', 'clocks', 'scans', 'full', 'slow', 'losses', 'forgetful'],
+  ...['purge', 'sediment', 'lru', 'rot', 'counters', 'upgrades', 'epochs', 'moves', 'moves'],
+  ...['serial', 'serial-detours', 'serial-expiry', 'serial-moves'],
+];
 
 /** Workloads by name: `npm run sim -- --workload NAME`. */
 export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
@@ -427,6 +446,21 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     faultMs: random.pick([300, 800, 2000]),
     faults: { always: [], others: true },
   }),
+  /** Any load while programs watch, stop, and go on from their tokens. */
+  watch: (random) => watched(PROFILES[random.pick(WATCHED)](random), random),
+  /** The logs of the other owners hide what one log fails to tell, unless links are cut and few writes follow. */
+  'watch-cuts': (random) => {
+    const always: FaultKind[] = ['cut', 'one-way-cut', 'power-loss', 'slow-disk'];
+    const faults = { always, others: random.chance(0.3) };
+    return watched({ ...mixed(random), keys: 200, syncMsMax: 40, faults, faultMs: 200 }, random);
+  },
+  /** Deletions are purged, and compacted away, while programs are away or slow. */
+  'watch-purge': (random) => {
+    const profile = watched({ ...PROFILES.sediment(random), keys: 60, deleteShare: 0.5 }, random);
+    return { ...profile, watch: { programs: 5, limits: { walkRecords: 40, stepKeys: 4, deletionsKeptMs: 0 } } };
+  },
+  /** Partitions move meanwhile. */
+  'watch-moves': (random) => watched({ ...PROFILES.moves(random), deleteShare: 0.5, silenceMs: 1000 }, random),
 };
 
 /** How often each is drawn when none is named. */
@@ -450,6 +484,7 @@ const DRAWN: readonly string[] = [
 
 /** What stands for a kind of load in some of the runs that draw it: chosen apart, so that no other run changes. */
 const VARIANTS: Readonly<Record<string, readonly string[]>> = {
+  client: ['client', 'watch'],
   expiry: ['expiry', 'clocks'],
   serial: ['serial', 'serial-expiry', 'serial-forgetting'],
 };
@@ -488,4 +523,8 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   'serial-forgetting': ['serial_operations_total'],
   'serial-detours': ['serial_operations_total', 'audit_repaired_total'],
   'serial-moves': ['serial_operations_total', 'transfer_partitions_total'],
+  watch: ['watch_reads_total', 'watch_gaps_total'],
+  'watch-cuts': ['watch_reads_total'],
+  'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],
+  'watch-moves': ['watch_gaps_total', 'transfer_partitions_dropped_total'],
 };

@@ -1,6 +1,7 @@
 import { CounterLoad } from '../actors/counter-load.js';
 import { Mover } from '../actors/mover.js';
 import { Operator } from '../actors/operator.js';
+import { WatchActor } from '../actors/watch-actor.js';
 import { BrokenPromises } from '../checks/broken-promise.js';
 import { checkExpiry } from '../checks/check-expiry.js';
 import { checkHistory, checkStamps } from '../checks/check-history.js';
@@ -46,6 +47,8 @@ const CATCH_UP_MS = 20_000;
 /** And by then every replica must hold the same, looked at in steps. */
 const CONVERGE_MS = 30_000;
 const STEP_MS = 250;
+/** By then every program that watches must have heard of everything. */
+const WATCHED_MS = 90_000;
 /** How often in a run the cursors are compared with what the peers hold. */
 const CURSOR_CHECKS = 3;
 /** By then a change that was begun must have come to its end. */
@@ -170,6 +173,7 @@ class Run {
   readonly #late: LateEpochs;
   readonly #owed: OwedWatch;
   readonly #bitRot: BitRot;
+  readonly #watchers: readonly WatchActor[];
 
   constructor(world: SimWorld, workload: string, options: SimulateOptions, broken: BrokenPromises, journal: Journal) {
     const { random } = world;
@@ -203,6 +207,7 @@ class Run {
       entriesMax,
       eviction,
       serialOperationsMax,
+      watchLimits: profile.watch?.limits,
       features: older.features,
       onEnd: (name, node) => {
         bitRot.onEnd(name);
@@ -300,6 +305,9 @@ class Run {
     };
     this.#counters = new CounterLoad(world, this.#cluster, counterOptions, broken, journal);
     this.#floors = new FloorWatch(world, this.#cluster, this.#keys, this.load.history, broken);
+    this.#watchers = Array.from({ length: profile.watch?.programs ?? 0 }, (_, index) => {
+      return new WatchActor(this.load.context, `watcher-${index}`, this.#counters);
+    });
   }
 
   /** What the load brought about, as far as it must. */
@@ -312,6 +320,7 @@ class Run {
     const endMs = world.nowMs + this.#loadMs;
     this.load.run(endMs + CALM_MS);
     this.#counters.run(endMs + CALM_MS);
+    for (const watcher of this.#watchers) watcher.run(endMs + CALM_MS);
     this.faults.run(endMs);
     this.#operator?.run(endMs);
     this.#mover?.run(endMs);
@@ -339,7 +348,19 @@ class Run {
       this.#broken.add(`owners still change, or a node is not admitted, ${MOVED_MS / 1000} s after everything healed`);
     }
     this.#cluster.awaitReady();
+    await this.#judgeWatchers();
     this.#judge();
+  }
+
+  /** Once all is quiet, what each program has made of its events is what the owners hold. */
+  async #judgeWatchers(): Promise<void> {
+    const world = this.#world;
+    const differences = (): string[] => this.#watchers.flatMap((watcher) => watcher.differences());
+    for (let waitedMs = 0; waitedMs < WATCHED_MS && differences().length > 0; waitedMs += STEP_MS) {
+      await world.play(world.nowMs + STEP_MS);
+    }
+    for (const difference of differences()) this.#broken.add(difference);
+    for (const watcher of this.#watchers) watcher.stop();
   }
 
   /** Nodes that ended of themselves. */

@@ -116,7 +116,7 @@ export class Workload {
   done = 0;
   /** Writes that failed with an unknown outcome so far. */
   unknown = 0;
-  readonly #context: WorkloadContext;
+  readonly context: WorkloadContext;
   readonly #actors: Actor[] = [];
   readonly custody: CustodyWatch;
   readonly #random: SimRandom;
@@ -133,21 +133,21 @@ export class Workload {
     journal: Journal,
   ) {
     this.serial = new SerialHistory(world);
-    this.#context = { world, cluster, options, history: this.history, broken, journal, workload: this };
+    this.context = { world, cluster, options, history: this.history, broken, journal, workload: this };
     this.custody = new CustodyWatch(world, cluster, epochs, options, broken);
     this.#random = world.random.fork('workload');
     for (let index = 0; index < options.bareClients; index++) {
-      this.#actors.push(new BareActor(this.#context, `bare-${index}`, index % 2 === 0));
+      this.#actors.push(new BareActor(this.context, `bare-${index}`, index % 2 === 0));
     }
     const token = { counter: 0 };
     for (let index = 0; index < options.realClients; index++) {
       // Some programs hand their session token on to each other.
-      this.#actors.push(new ClientActor(this.#context, `client-${index}`, index % 2 === 0 ? token : { counter: 0 }));
+      this.#actors.push(new ClientActor(this.context, `client-${index}`, index % 2 === 0 ? token : { counter: 0 }));
     }
     for (let index = 0; index < options.serialClients; index++) {
-      this.#actors.push(new SerialActor(this.#context, `serial-${index}`));
+      this.#actors.push(new SerialActor(this.context, `serial-${index}`));
     }
-    if (options.backupMs > 0) this.#backups = new BackupActor(this.#context, options.backupMs);
+    if (options.backupMs > 0) this.#backups = new BackupActor(this.context, options.backupMs);
   }
 
   /** Backups that were taken. */
@@ -175,7 +175,7 @@ export class Workload {
 
   /** Half of all requests go to the first few keys. */
   pickKey(random: SimRandom): string {
-    const { keys } = this.#context.options;
+    const { keys } = this.context.options;
     return random.chance(0.5) ? keys[random.below(Math.min(4, keys.length))] : random.pick(keys);
   }
 
@@ -183,7 +183,7 @@ export class Workload {
   serialKey(random: SimRandom): string {
     const at = random.below(SERIAL_KEYS);
     const known = this.#serialKeys[at];
-    if (known !== undefined && this.serial.count(known) < this.#context.options.serialKeyOperations) return known;
+    if (known !== undefined && this.serial.count(known) < this.context.options.serialKeyOperations) return known;
     const key = `serial-${this.#serialNames++}`;
     this.#serialKeys[at] = key;
     return key;
@@ -208,7 +208,7 @@ export class Workload {
   }
 
   beginWrite(random: SimRandom, key: string, isSet: boolean, level: number, who: string, ttlMs = 0): WriteEvent {
-    const { journal, world } = this.#context;
+    const { journal, world } = this.context;
     const id = this.history.writes.length;
     const write: WriteEvent = {
       id,
@@ -234,7 +234,7 @@ export class Workload {
    * `line`: the connection or client whose writes to one key keep their order.
    */
   acknowledge(write: WriteEvent, stamp: SeenStamp | undefined, token: number, line: object): void {
-    const { journal, broken, world } = this.#context;
+    const { journal, broken, world } = this.context;
     write.answered = this.history.moment();
     write.answeredMs = world.nowMs;
     write.outcome = 'acknowledged';
@@ -261,16 +261,16 @@ export class Workload {
 
   failWrite(write: WriteEvent, outcome: Exclude<WriteOutcome, 'acknowledged'>, why: string): void {
     write.answered = this.history.moment();
-    write.answeredMs = this.#context.world.nowMs;
+    write.answeredMs = this.context.world.nowMs;
     write.outcome = outcome;
     if (outcome === 'unknown') this.unknown++;
-    this.#context.journal.note(write.key, () => `write ${write.id} failed, ${outcome}: ${why}`);
+    this.context.journal.note(write.key, () => `write ${write.id} failed, ${outcome}: ${why}`);
   }
 
   beginRead(key: string, what: string): Begun {
     this.begun++;
-    const begun = { moment: this.history.moment(), ms: this.#context.world.nowMs };
-    this.#context.journal.note(key, () => `${what} (${begun.moment})`);
+    const begun = { moment: this.history.moment(), ms: this.context.world.nowMs };
+    this.context.journal.note(key, () => `${what} (${begun.moment})`);
     return begun;
   }
 
@@ -284,7 +284,7 @@ export class Workload {
     counts = true,
   ): void {
     const answered = this.history.moment();
-    const answeredMs = this.#context.world.nowMs;
+    const answeredMs = this.context.world.nowMs;
     if (counts) this.done++;
     const { moment, ms: begunMs } = begun;
     if (stamp !== undefined && stamp.counter > 0) {
@@ -293,19 +293,19 @@ export class Workload {
       else this.custody.onRead(key, promised, 'what was read');
     }
     this.history.reads.push({ key, quorum, begun: moment, answered, begunMs, answeredMs, stamp, content });
-    this.#context.journal.note(key, () => {
+    this.context.journal.note(key, () => {
       const what = content.kind === 'value' ? valueText(content.value) : content.kind;
       return `read ${quorum ? 'at quorum' : 'at one'} (begun at ${moment}): ${what} @${stamp ? stampText(stamp) : '?'}`;
     });
   }
 
   failRead(key: string, outcome: string, why: string): void {
-    if (outcome !== 'not-applied') this.#context.broken.add(`a read failed with the outcome ${outcome}`, key);
-    this.#context.journal.note(key, () => `a read failed: ${why}`);
+    if (outcome !== 'not-applied') this.context.broken.add(`a read failed with the outcome ${outcome}`, key);
+    this.context.journal.note(key, () => `a read failed: ${why}`);
   }
 
   #next(actor: Actor): void {
-    const { world, options } = this.#context;
+    const { world, options } = this.context;
     const atMs = this.#afterSilence(world.nowMs - Math.log(1 - this.#random.unit()) * options.intervalMs);
     if (atMs > this.#untilMs) return;
     world.at(atMs, () => {
@@ -316,14 +316,14 @@ export class Workload {
 
   /** The moment, or that of the next burst. */
   #afterSilence(atMs: number): number {
-    const { silenceMs } = this.#context.options;
+    const { silenceMs } = this.context.options;
     const since = atMs % (BURST_MS + silenceMs);
     return since < BURST_MS ? atMs : atMs - since + BURST_MS + silenceMs + (since % BURST_MS);
   }
 
   /** Every value names its write, but for some empty ones. */
   #value(random: SimRandom, id: number): string {
-    const { largeShare, valueBytesMax } = this.#context.options;
+    const { largeShare, valueBytesMax } = this.context.options;
     if (random.chance(0.03)) return '';
     const bytes = random.chance(largeShare)
       ? random.pick([valueBytesMax, random.below(valueBytesMax), random.below(valueBytesMax)])
@@ -334,7 +334,7 @@ export class Workload {
   /** The stamp of a write that was acknowledged at this very moment, found at an owner that holds its value. */
   #stampOf(write: WriteEvent): SeenStamp | undefined {
     if (write.value === undefined || write.value === '') return undefined;
-    const { world, cluster } = this.#context;
+    const { world, cluster } = this.context;
     for (const version of ownersOf(world, cluster, write.key)) {
       if (version !== 'down' && version.text() === write.value) return version.stamp;
     }

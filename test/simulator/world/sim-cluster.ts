@@ -1,4 +1,5 @@
 import type { WireTopology } from '@memdb/protocol';
+import type { WatchLimits } from '../../../src/model/limits.js';
 import type { Departure } from '../../../src/node/departure.js';
 import { createNode, type Node } from '../../../src/node/node.js';
 import type { NodeConfig } from '../../../src/node/options.js';
@@ -27,6 +28,7 @@ export interface SimClusterOptions {
   readonly eviction?: 'reject' | 'lru';
   readonly compression?: boolean;
   readonly serialOperationsMax?: number;
+  readonly watchLimits?: WatchLimits | undefined;
   /** What a handshake takes of a node's time; default: nothing. */
   readonly handshakeMs?: number;
   /** By node: protocol versions other than those of this program. */
@@ -294,6 +296,7 @@ export class SimCluster {
         inflightMax: 8192,
         requestTimeoutMs: 2000,
         ...(options.serialOperationsMax === undefined ? {} : { serialOperationsMax: options.serialOperationsMax }),
+        ...(options.watchLimits === undefined ? {} : { watch: options.watchLimits }),
       },
     };
   }

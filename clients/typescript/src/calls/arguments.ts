@@ -16,6 +16,7 @@ import type {
   ReadOptions,
   SetOptions,
   Value,
+  WatchOptions,
 } from '../options.js';
 import { badArgument, keyError, valueTooLarge } from '../request/failures.js';
 import { byteLength } from '../request/text.js';
@@ -64,6 +65,7 @@ type Name = keyof (ConnectOptions &
   SetOptions &
   CasOptions &
   KeysOptions &
+  WatchOptions &
   QuorumGetOptions &
   KillOptions);
 
@@ -75,6 +77,8 @@ const NAMES: Readonly<Record<Name | 'ports', true>> = {
   ttlMs: true,
   replies: true,
   prefix: true,
+  from: true,
+  counters: true,
   graceful: true,
   connectTimeoutMs: true,
   connectionsPerNode: true,

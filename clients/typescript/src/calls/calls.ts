@@ -5,7 +5,7 @@ import type { Statistics } from '../dispatch/statistics.js';
 import type { CasOptions, Key, OperationOptions, ReadOptions, Settings, Value } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
-import { abortedBeforeError, closedError, keyError } from '../request/failures.js';
+import { abortedBeforeError, closedError, keyError, tooManyWatchesError } from '../request/failures.js';
 import { Form, type Operation } from '../request/operation.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
@@ -39,6 +39,8 @@ export class Calls {
   /** Serial operations that have not ended. Between two copies of one, the dispatcher has no operation for it. */
   #serialsUnderWay = 0;
   #whenSerialsEnd: () => void = noop;
+  /** Ends each request that a node holds. */
+  readonly #held: Set<AbortController> = new Set();
   #resolve: (value: never) => void = noop;
   #reject: (error: MemDbError) => void = noop;
 
@@ -53,6 +55,7 @@ export class Calls {
   /** Takes no more calls, and calls `callback` once all that were made before have ended. */
   close(callback: () => void): void {
     this.#isClosed = true;
+    for (const stopper of this.#held) stopper.abort();
     this.#whenSerialsEnd = (): void => this.#dispatcher.operations.whenIdle(callback);
     if (this.#serialsUnderWay === 0) this.#whenSerialsEnd();
   }
@@ -91,6 +94,21 @@ export class Calls {
     const operation = this.#prepare(options, undefined, isUnderWay);
     operation.prepared = request;
     return this.#launch(operation, request.opcode, Form.prepared, '', '');
+  }
+
+  /** A request that a node holds until it has something to tell. `stopper` ends it, and so does `close`. */
+  async held(request: PreparedRequest, timeoutMs: number, stopper: AbortController): Promise<unknown> {
+    // They must leave room for all other requests on a connection.
+    const most = Math.floor(this.#settings.maxInFlight / 2);
+    if (this.#held.size >= most) throw tooManyWatchesError(most);
+    this.#held.add(stopper);
+    try {
+      return await this.prepared(request, { timeoutMs, signal: stopper.signal });
+    } catch (error) {
+      throw this.#isClosed ? closedError() : error;
+    } finally {
+      this.#held.delete(stopper);
+    }
   }
 
   /** Whether a write with these options is to be a serial one. */

@@ -377,7 +377,8 @@ export class Link implements ConnectionHandler, Carrier {
   }
 
   #onWritten(operation: Operation, bytes: number): void {
-    this.pending.charge(operation.correlation, this.window.onRequest(bytes, !operation.isWrite));
+    const cost = operation.prepared?.isHeld === true ? 0 : this.window.onRequest(bytes, !operation.isWrite);
+    this.pending.charge(operation.correlation, cost);
     if (this.#out.end > FLUSH_BYTES) this.flush();
     else this.#planFlush();
   }
@@ -385,7 +386,7 @@ export class Link implements ConnectionHandler, Carrier {
   /** The node did what it was asked to. */
   #onDone(operation: Operation, bytes: number): void {
     this.#refusals = 0;
-    if (!operation.isWrite) this.window.onRead(bytes);
+    if (!operation.isWrite && operation.prepared?.isHeld !== true) this.window.onRead(bytes);
   }
 
   #writeBatch(operation: Operation, part: BatchPart): void {

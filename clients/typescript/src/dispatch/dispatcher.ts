@@ -213,12 +213,12 @@ export class Dispatcher implements OperationHandler {
     if (delayMs === 0) this.#tryAgain(operation);
     else {
       operation.state = State.backingOff;
-      this.operations.watch.at(operation, nowMs + delayMs);
+      this.operations.dueTimes.at(operation, nowMs + delayMs);
     }
   }
 
   #tryAgain(operation: Operation): void {
-    this.operations.watch.follow(operation);
+    this.operations.dueTimes.follow(operation);
     this.dispatch(operation);
   }
 
@@ -233,10 +233,12 @@ export class Dispatcher implements OperationHandler {
       this.#tryAgain(operation);
       return;
     }
-    this.operations.watch.follow(operation);
+    this.operations.dueTimes.follow(operation);
     if (link === undefined) return;
     const isQueued = state === State.queued;
-    if (isQueued ? !link.isSilent : state !== State.sent || link.chunks !== operation.heardAt) return;
+    // Pings show whether a node is there that is to hold a request.
+    const goesByOthers = isQueued || (state === State.sent && operation.prepared?.isHeld === true);
+    if (goesByOthers ? !link.isSilent : state !== State.sent || link.chunks !== operation.heardAt) return;
     link.isSilent = true;
     if (operation.acts || operation.form === Form.own) return;
     const other = this.routes?.any();

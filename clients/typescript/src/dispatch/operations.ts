@@ -7,10 +7,10 @@ import type { Batch, BatchPart } from '../request/batch.js';
 import { crowdedError, queueFullError } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, OperationList, State } from '../request/operation.js';
+import { DueTimes } from './due-times.js';
 import { OperationPool } from './operation-pool.js';
 import { SignalWatch } from './signal-watch.js';
 import type { Statistics } from './statistics.js';
-import { Watch } from './watch.js';
 import { WriteOrder } from './write-order.js';
 
 /** How long an operation waits before it is told that too many wait before it. */
@@ -29,7 +29,7 @@ export interface OperationsContext {
  */
 export class Operations {
   readonly turn: Turn;
-  readonly watch: Watch;
+  readonly dueTimes: DueTimes;
   readonly order: WriteOrder = new WriteOrder();
   readonly #pool: OperationPool = new OperationPool();
   readonly #signals: SignalWatch;
@@ -50,7 +50,7 @@ export class Operations {
     onAbort: (operation: Operation) => void,
   ) {
     this.turn = new Turn(ports.clock, ports.timers);
-    this.watch = new Watch(this.#pool, this.turn, ports.timers, onDue);
+    this.dueTimes = new DueTimes(this.#pool, this.turn, ports.timers, onDue);
     this.#signals = new SignalWatch(onAbort);
     this.#scratch = scratch;
     this.#statistics = statistics;
@@ -76,7 +76,7 @@ export class Operations {
   begin(operation: Operation): void {
     if (operation.form === Form.own) this.#own++;
     operation.deadlineAt = this.turn.nowMs() + operation.timeoutMs;
-    this.watch.follow(operation);
+    this.dueTimes.follow(operation);
     if (operation.signal !== undefined) this.#signals.add(operation, operation.signal);
   }
 
@@ -95,7 +95,7 @@ export class Operations {
     fork.signal = operation.signal;
     fork.part = part;
     if (fork.signal !== undefined) this.#signals.add(fork, fork.signal);
-    this.watch.follow(fork);
+    this.dueTimes.follow(fork);
     return fork;
   }
 
@@ -207,7 +207,7 @@ export class Operations {
 
   /** No operation will come any more. */
   stop(): void {
-    this.watch.stop();
+    this.dueTimes.stop();
   }
 
   /**
@@ -226,7 +226,7 @@ export class Operations {
       this.unbind(operation);
       operation.lastError = crowdedError(link.node, queue.length);
       operation.state = State.backingOff;
-      this.watch.at(operation, this.turn.nowMs() + TURNED_AWAY_MS);
+      this.dueTimes.at(operation, this.turn.nowMs() + TURNED_AWAY_MS);
     }
   }
 

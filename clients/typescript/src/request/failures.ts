@@ -147,6 +147,13 @@ export function connectFailedError(
   });
 }
 
+export function tooManyWatchesError(most: number): MemDbError {
+  const advice = 'End some, watch a shorter prefix that covers several, or raise maxInFlight.';
+  return new MemDbError('queue-full', `This client has ${most} watches, half of maxInFlight. ${advice}`, {
+    retryable: false,
+  });
+}
+
 export function queueFullError(maxQueued: number): MemDbError {
   return new MemDbError(
     'queue-full',

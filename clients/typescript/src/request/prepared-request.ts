@@ -30,6 +30,8 @@ export interface PreparedRequest {
   readonly acts?: boolean;
   /** True if it is known by an id: `resolve` tells what became of it. */
   readonly hasId?: boolean;
+  /** True if the node may hold it for seconds: that is no silence, and takes no room from other requests. */
+  readonly isHeld?: boolean;
   /** Reads the body `bytes[start, end)` of the reply. Throws ProtocolError. */
   readonly read: (bytes: Uint8Array, view: DataView, start: number, end: number) => unknown;
 }

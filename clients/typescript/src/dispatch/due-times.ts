@@ -11,7 +11,7 @@ const SILENCE_PARTS = 4;
  * Calls `onDue` for operations whose time has come: at their deadline, after a back-off, or when their node may be silent.
  * One timer, set to the earliest of these times, serves all operations.
  */
-export class Watch {
+export class DueTimes {
   readonly #pool: OperationPool;
   readonly #turn: Turn;
   readonly #timers: Timers;

@@ -1,0 +1,199 @@
+import {
+  decodeWatchReply,
+  encodeWatchRequest,
+  keyHash,
+  MemDbError,
+  Namespace,
+  Opcode,
+  type WatchNews,
+  type WatchReply,
+  type WatchRequest,
+  WatchState,
+} from '@memdb/protocol';
+import type { WatchOptions } from '../options.js';
+import type { ClientPorts } from '../ports.js';
+import { abortedBeforeError, badArgument } from '../request/failures.js';
+import type { PreparedRequest } from '../request/prepared-request.js';
+import type { Stamp } from '../request/quorum-result.js';
+import { backoffMs } from '../request/retry.js';
+import { readText } from '../request/text.js';
+import { checkOptionNames, checkSignal, prefixOf } from './arguments.js';
+import { checkTimeoutMs } from './settings.js';
+
+/** A key holds this value now. `key` and `value` are `keyBytes` and `bytes` read as UTF-8. */
+export interface PutEvent {
+  readonly kind: 'put';
+  readonly key: string;
+  readonly keyBytes: Uint8Array;
+  readonly value: string;
+  readonly bytes: Uint8Array;
+  readonly stamp: Stamp;
+  /** When the value is over; undefined when it stays. */
+  readonly expiresAt: Date | undefined;
+  /** `watch({ from: token })` goes on behind this event. */
+  readonly token: string;
+}
+
+/** A key has no value now. `expiresAt` is the deadline of its last value, where the watch saw that expire. */
+export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> {
+  readonly kind: 'delete';
+  readonly value: undefined;
+  readonly bytes: undefined;
+}
+
+/**
+ * `gap`: changes may have been missed, and a `put` of every key that exists follows. `synced`: those have all come, so a key that
+ * was not named since the gap does not exist.
+ */
+export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind' | 'token'>, undefined>> {
+  readonly kind: 'gap' | 'synced';
+  readonly token: string;
+}
+
+export type WatchEvent = PutEvent | DeleteEvent | MarkEvent;
+
+export interface WatchPort extends Pick<ClientPorts, 'clock' | 'timers' | 'random'> {
+  readonly ask: (request: PreparedRequest, timeoutMs: number, stopper: AbortController) => Promise<unknown>;
+}
+
+/** How long a node may take beyond the time that it is to wait. */
+const ANSWER_MS = 5000;
+/** Pauses after a failure: the first, and the longest. */
+const PAUSE_FIRST_MS = 20;
+const PAUSE_MAX_MS = 1000;
+const DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
+
+/**
+ * The changes of the keys with a prefix; made by `db.watch`. It holds one reply, and asks for the next when the program has taken
+ * all of that: a slow program costs no memory, here or on a node. It goes on at another node by itself.
+ *
+ * After an error `next()` may be called again, and goes on where the watch stood.
+ */
+export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
+  readonly #port: WatchPort;
+  readonly #state: WatchState;
+  readonly #signal: AbortSignal | undefined;
+  readonly #timeoutMs: number;
+  /** Chooses the node. Watches of one prefix go to the same one, which reads each key once for all of them. */
+  #partition: number;
+  #news: readonly WatchNews[] = [];
+  #index = 0;
+  #token: string;
+  #isEnded = false;
+  /** Ends the request, or the pause, under way. */
+  readonly #stopper: AbortController = new AbortController();
+  /** Calls to `next` are served one after the other. */
+  #last: Promise<unknown> = Promise.resolve();
+
+  /** Throws MemDbError. */
+  constructor(port: WatchPort, options: WatchOptions) {
+    checkOptionNames(options);
+    const { from, counters = false, signal, timeoutMs } = options;
+    if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
+    if (signal !== undefined) checkSignal(signal);
+    const prefix = prefixOf(options.prefix ?? '');
+    this.#port = port;
+    this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined);
+    this.#token = this.#state.token;
+    this.#signal = signal;
+    this.#timeoutMs = timeoutMs === undefined ? Number.POSITIVE_INFINITY : checkTimeoutMs(timeoutMs);
+    this.#partition = keyHash(prefix, new DataView(prefix.buffer, prefix.byteOffset), 0, prefix.length, 0);
+  }
+
+  /** The token of the last event that `next` gave, or a newer one where nothing has changed since. */
+  get token(): string {
+    return this.#token;
+  }
+
+  next(): Promise<IteratorResult<WatchEvent, undefined>> {
+    const step = (): Promise<IteratorResult<WatchEvent, undefined>> => this.#step();
+    const result = this.#last.then(step, step);
+    this.#last = result;
+    return result;
+  }
+
+  /** Ends the watch, and a `next` that waits; called by a `for await` that is left early. */
+  async return(): Promise<IteratorResult<WatchEvent, undefined>> {
+    this.#isEnded = true;
+    this.#stopper.abort();
+    return DONE;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async #step(): Promise<IteratorResult<WatchEvent, undefined>> {
+    for (;;) {
+      if (this.#isEnded) return DONE;
+      if (this.#signal?.aborted === true) throw abortedBeforeError(this.#signal);
+      const news = this.#news[this.#index];
+      if (news !== undefined) {
+        this.#index++;
+        this.#token = news.token;
+        return { done: false, value: eventOf(news) };
+      }
+      this.#token = this.#state.token;
+      this.#news = [];
+      this.#index = 0;
+      const stop = (): void => this.#stopper.abort();
+      this.#signal?.addEventListener('abort', stop);
+      try {
+        this.#news = await this.#ask();
+      } finally {
+        this.#signal?.removeEventListener('abort', stop);
+      }
+    }
+  }
+
+  /** Asks one node after the other until one answers, or the watch is stopped. */
+  async #ask(): Promise<WatchNews[]> {
+    const { clock, random, ask } = this.#port;
+    const { signal } = this.#stopper;
+    const endMs = clock.monotonicMs() + this.#timeoutMs;
+    for (let failures = 0; !signal.aborted; failures++) {
+      const leftMs = endMs - clock.monotonicMs();
+      const request = this.#state.request(leftMs / 2);
+      const timeoutMs = Math.max(1, Math.ceil(Math.min(leftMs, request.waitMs + ANSWER_MS)));
+      try {
+        return this.#state.take((await ask(this.#prepared(request), timeoutMs, this.#stopper)) as WatchReply);
+      } catch (error) {
+        if (!(error instanceof MemDbError)) throw error;
+        if (error.code === 'client-closed') this.#isEnded = true;
+        if (signal.aborted || this.#isEnded) break;
+        const pauseMs = backoffMs(failures, PAUSE_FIRST_MS, PAUSE_MAX_MS, random);
+        if (!error.retryable || clock.monotonicMs() + pauseMs >= endMs) throw error;
+        this.#partition++;
+        await this.#pause(pauseMs, signal);
+      }
+    }
+    return [];
+  }
+
+  #prepared(request: WatchRequest): PreparedRequest {
+    const target = { kind: 'partition', partition: this.#partition } as const;
+    return { opcode: Opcode.watch, body: encodeWatchRequest(request), target, isHeld: true, read: decodeWatchReply };
+  }
+
+  #pause(ms: number, signal: AbortSignal): Promise<void> {
+    const { timers } = this.#port;
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timers.stop(timer);
+        signal.removeEventListener('abort', end);
+        resolve();
+      };
+      const timer = timers.start(ms, end);
+      signal.addEventListener('abort', end);
+    });
+  }
+}
+
+function eventOf(news: WatchNews): WatchEvent {
+  if (!('key' in news)) return news;
+  const { key: keyBytes, value: bytes, stamp, expiresAtMs, token } = news;
+  const key = readText(keyBytes, 0, keyBytes.length);
+  const expiresAt = expiresAtMs === 0 ? undefined : new Date(expiresAtMs);
+  if (bytes === undefined) return { kind: 'delete', key, keyBytes, value: undefined, bytes, stamp, expiresAt, token };
+  return { kind: 'put', key, keyBytes, value: readText(bytes, 0, bytes.length), bytes, stamp, expiresAt, token };
+}

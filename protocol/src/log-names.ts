@@ -1,0 +1,106 @@
+import { BodyReader } from './body-reader.js';
+import { writeCounter } from './frame.js';
+import type { OutgoingBuffer } from './outgoing-buffer.js';
+import { Namespace } from './serial-messages.js';
+
+/** A node with watchers asks a member which keys its log has records of (PROTOCOL.md, "Names in a log"). */
+export interface LogNamesRequest {
+  /** A `Namespace`. */
+  readonly namespace: number;
+  /** Only records above this LSN are looked at. */
+  readonly afterLsn: number;
+  readonly prefixes: readonly Uint8Array[];
+  /** The reply is empty, and comes once there is something to ask for. */
+  readonly waits: boolean;
+}
+
+export interface LogNamesHead {
+  /** The page has the names of all records up to here. */
+  readonly reachLsn: number;
+  /** The log ends here, and is on disk. */
+  readonly endLsn: number;
+  /** Records up to here may have been erased without a newer one of their key. */
+  readonly erasedLsn: number;
+}
+
+export interface LogNames extends LogNamesHead {
+  /** In the order of their records; each byte of a key is one character. */
+  readonly names: readonly string[];
+  readonly lsns: readonly number[];
+}
+
+/** Prefixes in one request: as many as there are first bytes. */
+export const LOG_PREFIXES_MAX = 256;
+
+const REQUEST_FIXED_BYTES = 12;
+export const LOG_NAMES_HEAD_BYTES = 24;
+const NAME_FIXED_BYTES = 10;
+
+export function encodeLogNamesRequest({ namespace, afterLsn, prefixes, waits }: LogNamesRequest): Uint8Array {
+  const body = new Uint8Array(prefixes.reduce((sum, prefix) => sum + 2 + prefix.length, REQUEST_FIXED_BYTES));
+  const view = new DataView(body.buffer);
+  view.setUint8(0, namespace);
+  view.setUint8(1, Number(waits));
+  view.setUint16(2, prefixes.length, true);
+  writeCounter(view, 4, afterLsn);
+  let at = REQUEST_FIXED_BYTES;
+  for (const prefix of prefixes) {
+    view.setUint16(at, prefix.length, true);
+    body.set(prefix, at + 2);
+    at += 2 + prefix.length;
+  }
+  return body;
+}
+
+/** Throws ProtocolError. */
+export function decodeLogNamesRequest(bytes: Uint8Array, view: DataView, start: number, end: number): LogNamesRequest {
+  const body = new BodyReader('logNames', bytes, view, start, end);
+  const namespace = body.flag('namespace') ? Namespace.counter : Namespace.key;
+  const waits = body.flag('waits');
+  const count = body.u16('number of prefixes');
+  if (count > LOG_PREFIXES_MAX) body.fail(`${count} prefixes`);
+  const afterLsn = body.u64('LSN');
+  const prefixes = Array.from({ length: count }, () => body.bytes(body.u16('length of a prefix'), 'prefix'));
+  body.finish();
+  return { namespace, afterLsn, prefixes, waits };
+}
+
+/** Fills in the first `LOG_NAMES_HEAD_BYTES` of a reply. */
+export function writeLogNamesHead({ view }: OutgoingBuffer, { reachLsn, endLsn, erasedLsn }: LogNamesHead): void {
+  writeCounter(view, 0, reachLsn);
+  writeCounter(view, 8, endLsn);
+  writeCounter(view, 16, erasedLsn);
+}
+
+/** Appends the name `source.bytes[start, start + length)`. Hot. */
+export function appendLogName(
+  out: OutgoingBuffer,
+  lsn: number,
+  source: { readonly bytes: Uint8Array; readonly view: DataView },
+  start: number,
+  length: number,
+): void {
+  const at = out.reserve(NAME_FIXED_BYTES);
+  writeCounter(out.view, at, lsn);
+  out.view.setUint16(at + 8, length, true);
+  out.appendRange(source.bytes, source.view, start, length);
+}
+
+/** Throws ProtocolError. */
+export function decodeLogNames(bytes: Uint8Array, view: DataView, start: number, end: number): LogNames {
+  const body = new BodyReader('logNames reply', bytes, view, start, end);
+  const reachLsn = body.u64('reach');
+  const endLsn = body.u64('end');
+  const erasedLsn = body.u64('erased');
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const names: string[] = [];
+  const lsns: number[] = [];
+  while (body.at < end) {
+    lsns.push(body.u64('LSN'));
+    const length = body.u16('length of a name');
+    if (length === 0) body.fail('an empty name');
+    const at = body.skip(length, 'name');
+    names.push(text.toString('latin1', at, at + length));
+  }
+  return { reachLsn, endLsn, erasedLsn, names, lsns };
+}

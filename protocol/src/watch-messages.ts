@@ -1,0 +1,139 @@
+import { BodyReader } from './body-reader.js';
+import { writeCounter } from './frame.js';
+import type { OutgoingBuffer } from './outgoing-buffer.js';
+import { Namespace } from './serial-messages.js';
+import { type WireStamp, writeStamp } from './stamp.js';
+
+/** A client asks what has changed (PROTOCOL.md, "Watch"). */
+export interface WatchRequest {
+  /** A `Namespace`: keys, or counters. */
+  readonly namespace: number;
+  readonly prefix: Uint8Array;
+  /** That of the last reply; empty at the beginning. Only nodes understand it. */
+  readonly token: Uint8Array;
+  /** Without a token: the watch begins now, and what is there already is not listed. */
+  readonly isFromNow: boolean;
+  /** How long the node may hold the request while it has nothing to tell. */
+  readonly waitMs: number;
+  /** Keys that are told as they are now, changed or not: those whose values should have expired. */
+  readonly due: readonly Uint8Array[];
+}
+
+/** What a key held when it was read for a watch. */
+export interface WatchedVersion {
+  readonly key: Uint8Array;
+  /** Undefined where the key has no value. Of a counter: its value in decimal digits. */
+  readonly value: Uint8Array | undefined;
+  readonly stamp: WireStamp;
+  /** Unix milliseconds; 0: the value stays. */
+  readonly expiresAtMs: number;
+}
+
+export interface WatchReplyHead {
+  /** Changes may have been missed. All keys that exist are told from here on. */
+  readonly isGap: boolean;
+  /** Not all keys that exist have been told yet since the last gap. */
+  readonly isListing: boolean;
+  /** The time by which the node judges deadlines, Unix milliseconds. */
+  readonly nowMs: number;
+  readonly token: Uint8Array;
+}
+
+export interface WatchReply extends WatchReplyHead {
+  readonly versions: readonly WatchedVersion[];
+}
+
+/** Keys in `WatchRequest.due`, and their bytes together once reached: a request stays below the 64 KiB that every node takes. */
+export const WATCH_DUE_MAX = 1024;
+export const WATCH_DUE_BYTES: number = 16 * 1024;
+
+const REQUEST_FIXED_BYTES = 12;
+const REPLY_FIXED_BYTES = 12;
+/** has a value 1 + zero 1 + key bytes 2 + value bytes 4 + stamp 12 + deadline 8. */
+const VERSION_FIXED_BYTES = 28;
+
+export function encodeWatchRequest({ namespace, prefix, token, isFromNow, waitMs, due }: WatchRequest): Uint8Array {
+  const dueBytes = due.reduce((sum, key) => sum + 2 + key.length, 0);
+  const body = new Uint8Array(REQUEST_FIXED_BYTES + prefix.length + token.length + dueBytes);
+  const view = new DataView(body.buffer);
+  view.setUint8(0, namespace);
+  view.setUint8(1, Number(isFromNow));
+  view.setUint16(2, prefix.length, true);
+  view.setUint16(4, token.length, true);
+  view.setUint16(6, due.length, true);
+  view.setUint32(8, waitMs, true);
+  body.set(prefix, REQUEST_FIXED_BYTES);
+  body.set(token, REQUEST_FIXED_BYTES + prefix.length);
+  let at = REQUEST_FIXED_BYTES + prefix.length + token.length;
+  for (const key of due) {
+    view.setUint16(at, key.length, true);
+    body.set(key, at + 2);
+    at += 2 + key.length;
+  }
+  return body;
+}
+
+/** Throws ProtocolError. */
+export function decodeWatchRequest(bytes: Uint8Array, view: DataView, start: number, end: number): WatchRequest {
+  const body = new BodyReader('watch', bytes, view, start, end);
+  const namespace = body.flag('namespace') ? Namespace.counter : Namespace.key;
+  const isFromNow = body.flag('from now');
+  const prefixBytes = body.u16('length of a prefix');
+  const tokenBytes = body.u16('length of a token');
+  const count = body.u16('number of keys');
+  if (count > WATCH_DUE_MAX) body.fail(`${count} keys that are due`);
+  const waitMs = body.u32('time to wait');
+  const prefix = body.bytes(prefixBytes, 'prefix');
+  const token = body.bytes(tokenBytes, 'token');
+  const due = Array.from({ length: count }, () => body.bytes(body.u16('length of a key'), 'key'));
+  if (due.some(({ length }) => length === 0)) body.fail('an empty key');
+  body.finish();
+  return { namespace, prefix, token, isFromNow, waitMs, due };
+}
+
+/** Bytes of a reply in front of its versions. */
+export function watchReplyHeadBytes({ token }: WatchReplyHead): number {
+  return REPLY_FIXED_BYTES + token.length;
+}
+
+/** Writes what stands in front of the versions, into room that was reserved at `at`. */
+export function writeWatchReplyHead({ bytes, view }: OutgoingBuffer, at: number, head: WatchReplyHead): void {
+  view.setUint8(at, Number(head.isGap));
+  view.setUint8(at + 1, Number(head.isListing));
+  view.setUint16(at + 2, head.token.length, true);
+  writeCounter(view, at + 4, Math.max(0, Math.floor(head.nowMs)));
+  bytes.set(head.token, at + REPLY_FIXED_BYTES);
+}
+
+export function appendWatchedVersion(out: OutgoingBuffer, { key, value, stamp, expiresAtMs }: WatchedVersion): void {
+  const at = out.reserve(VERSION_FIXED_BYTES);
+  out.view.setUint32(at, Number(value !== undefined) | (key.length << 16), true);
+  out.view.setUint32(at + 4, value?.length ?? 0, true);
+  writeStamp(out.view, at + 8, stamp.counter, stamp.node);
+  writeCounter(out.view, at + 20, expiresAtMs);
+  out.append(key);
+  if (value !== undefined) out.append(value);
+}
+
+/** Throws ProtocolError. */
+export function decodeWatchReply(bytes: Uint8Array, view: DataView, start: number, end: number): WatchReply {
+  const body = new BodyReader('watch reply', bytes, view, start, end);
+  const isGap = body.flag('gap');
+  const isListing = body.flag('listing');
+  const tokenBytes = body.u16('length of a token');
+  const nowMs = body.u64('time');
+  const token = body.bytes(tokenBytes, 'token');
+  const versions: WatchedVersion[] = [];
+  while (body.at < end) {
+    const hasValue = body.flag('has a value');
+    body.zeros(1);
+    const keyBytes = body.u16('length of a key');
+    const valueBytes = body.u32('length of a value');
+    if (!hasValue && valueBytes !== 0) body.fail('a deletion with a value');
+    const stamp = body.stamp();
+    const expiresAtMs = body.u64('deadline');
+    const key = body.bytes(keyBytes, 'key');
+    versions.push({ key, value: hasValue ? body.bytes(valueBytes, 'value') : undefined, stamp, expiresAtMs });
+  }
+  return { isGap, isListing, nowMs, token, versions };
+}

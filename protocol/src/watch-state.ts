@@ -1,0 +1,166 @@
+import { byteText, textBytes } from './byte-text.js';
+import { MemDbError } from './errors.js';
+import { Namespace } from './serial-messages.js';
+import { compareStamps, type WireStamp } from './stamp.js';
+import {
+  WATCH_DUE_BYTES,
+  WATCH_DUE_MAX,
+  type WatchedVersion,
+  type WatchReply,
+  type WatchRequest,
+} from './watch-messages.js';
+
+/** One thing that a watch tells, and the token from which it goes on behind that. */
+export type WatchNews =
+  /** Of a deletion `expiresAtMs` is the deadline at which the value expired; 0 where it was deleted. */
+  | (WatchedVersion & { readonly kind: 'put' | 'delete'; readonly token: string })
+  | { readonly kind: 'gap' | 'synced'; readonly token: string };
+
+/** The token of a watch that begins with a gap and lists what is there, and that of one that leaves both out. */
+const FROM_START = 'start';
+const FROM_NOW = 'now';
+/** The longest token of a cluster has 11,000 characters. */
+const TOKEN = /^[\w-]{1,12000}$/;
+
+/** A quiet watch asks so often, which keeps its token far younger than the minute for which nodes keep deletions. */
+const WAIT_MS = 10_000;
+/** The stamps of so many keys are remembered at least: all owners of a key name one change, and may do so in two replies. */
+const TOLD_KEYS = 4096;
+/** Deadlines that are remembered, in bytes: each takes 64 and its key. */
+const DEADLINES_BYTES_MAX: number = 4 * 1024 * 1024;
+const DEADLINE_BYTES = 64;
+/** Deadlines are looked through at most so often. */
+const DUE_EVERY_MS = 200;
+const NO_BYTES = new Uint8Array(0);
+
+type Told = WireStamp & { readonly hasValue: boolean };
+
+/**
+ * The client's side of a watch, without any I/O: what to ask next, and what a reply tells. Nodes keep nothing of a watch between
+ * two requests, so each may go to any of them, and may be repeated (docs/design/watch.md).
+ */
+export class WatchState {
+  readonly #namespace: number;
+  readonly #prefix: Uint8Array;
+  #token: Uint8Array;
+  #isFromNow: boolean;
+  #isListing = false;
+  /** The last version of keys that were told lately, and of those that were told before them. */
+  #told: Map<string, Told> = new Map();
+  #toldBefore: Map<string, Told> = new Map();
+  /** An expiry writes no record, so the watch asks for keys again whose deadlines have come. */
+  readonly #deadlines: Map<string, number> = new Map();
+  #deadlinesBytes = 0;
+  #nextDueMs: number = Number.POSITIVE_INFINITY;
+  #due: Uint8Array[] = [];
+  /** By the clock of the last node that answered. */
+  #nowMs = 0;
+
+  /** `from`: a token, `start` or `now`. Throws MemDbError. */
+  constructor(namespace: number, prefix: Uint8Array, from: string = FROM_START) {
+    const given = typeof from === 'string' ? from.trim() || FROM_START : '';
+    if (!TOKEN.test(given)) {
+      throw new MemDbError('bad-request', "from is the token of an event, 'start' or 'now'; this one is none of them.");
+    }
+    this.#namespace = namespace;
+    this.#prefix = prefix;
+    this.#isFromNow = given === FROM_NOW;
+    this.#token = given === FROM_NOW || given === FROM_START ? NO_BYTES : Buffer.from(given, 'base64url');
+  }
+
+  /**
+   * From where another watch goes on once all that `take` gave is dealt with. Between `gap` and `synced` it begins again: its
+   * program would not know which keys were named before.
+   */
+  get token(): string {
+    if (this.#isFromNow) return FROM_NOW;
+    return this.#isListing || this.#token.length === 0 ? FROM_START : Buffer.from(this.#token).toString('base64url');
+  }
+
+  /** What to ask next. The node may hold it for `waitMs`, which is `waitMsMax` at most. */
+  request(waitMsMax: number = WAIT_MS): WatchRequest {
+    const waitMs = Math.max(0, Math.floor(Math.min(waitMsMax, WAIT_MS, this.#nextDueMs - this.#nowMs)));
+    const [namespace, prefix, token] = [this.#namespace, this.#prefix, this.#token];
+    return { namespace, prefix, token, isFromNow: this.#isFromNow, waitMs, due: this.#due };
+  }
+
+  /** What a reply tells that is new, in its order. */
+  take(reply: WatchReply): WatchNews[] {
+    const isSynced = (this.#isListing || this.#isFromNow || reply.isGap) && !reply.isListing;
+    const before = reply.isGap ? FROM_START : this.token;
+    const news: WatchNews[] = [];
+    if (reply.isGap) {
+      this.#forget();
+      news.push({ kind: 'gap', token: before });
+    }
+    this.#token = reply.token;
+    this.#isFromNow = false;
+    this.#isListing = reply.isListing;
+    this.#nowMs = reply.nowMs;
+    if (this.#told.size >= TOLD_KEYS) [this.#toldBefore, this.#told] = [this.#told, new Map()];
+    for (const version of reply.versions) {
+      const told = this.#newsOf(version, before);
+      if (told !== undefined) news.push(told);
+    }
+    if (isSynced) news.push({ kind: 'synced', token: before });
+    // The new token speaks of the whole reply.
+    const last = news.pop();
+    if (last !== undefined) news.push({ ...last, token: this.token });
+    this.#findDue();
+    return news;
+  }
+
+  /** Undefined for a version that was told before. */
+  #newsOf({ key, value, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
+    const hasValue = value !== undefined;
+    const kind = hasValue ? 'put' : 'delete';
+    // Counters have no stamps, and no deadlines.
+    if (this.#namespace === Namespace.counter) return { kind, key, value, stamp, expiresAtMs, token };
+    const name = byteText(key);
+    const deadlineMs = this.#noteDeadline(name, expiresAtMs);
+    const last = this.#told.get(name) ?? this.#toldBefore.get(name);
+    // At equal stamps a deletion is the newer one: an eviction, or the end of the value.
+    const order =
+      last && (compareStamps(stamp.counter, stamp.node, last.counter, last.node) || +last.hasValue - +hasValue);
+    if (order !== undefined && order <= 0) return undefined;
+    this.#told.set(name, { counter: stamp.counter, node: stamp.node, hasValue });
+    const endMs = hasValue ? expiresAtMs : deadlineMs <= this.#nowMs ? deadlineMs : 0;
+    return { kind, key, value, stamp, expiresAtMs: endMs, token };
+  }
+
+  /** Returns the deadline that the key had; 0 for none. */
+  #noteDeadline(name: string, expiresAtMs: number): number {
+    const before = this.#deadlines.get(name) ?? 0;
+    const bytes = DEADLINE_BYTES + name.length;
+    if (this.#deadlines.delete(name)) this.#deadlinesBytes -= bytes;
+    if (expiresAtMs === 0 || this.#deadlinesBytes > DEADLINES_BYTES_MAX || name.length > WATCH_DUE_BYTES) return before;
+    this.#deadlines.set(name, expiresAtMs);
+    this.#deadlinesBytes += bytes;
+    this.#nextDueMs = Math.min(this.#nextDueMs, Math.max(expiresAtMs, this.#nowMs + DUE_EVERY_MS));
+    return before;
+  }
+
+  #findDue(): void {
+    this.#due = [];
+    if (this.#nowMs < this.#nextDueMs) return;
+    let soonestMs = Number.POSITIVE_INFINITY;
+    let bytes = 0;
+    for (const [name, deadlineMs] of this.#deadlines) {
+      soonestMs = Math.min(soonestMs, deadlineMs);
+      if (deadlineMs > this.#nowMs) continue;
+      // The rest is asked for with the next request.
+      if (this.#due.length === WATCH_DUE_MAX || bytes > WATCH_DUE_BYTES) return;
+      this.#due.push(textBytes(name));
+      bytes += name.length;
+    }
+    this.#nextDueMs = Math.max(soonestMs, this.#nowMs + DUE_EVERY_MS);
+  }
+
+  /** All that exists is told again. */
+  #forget(): void {
+    this.#told.clear();
+    this.#toldBefore.clear();
+    this.#deadlines.clear();
+    this.#deadlinesBytes = 0;
+  }
+}

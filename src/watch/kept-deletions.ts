@@ -1,0 +1,43 @@
+import { DELETIONS_KEPT_SHORT_MS } from '../model/limits.js';
+import type { Store } from '../storage/store.js';
+
+/**
+ * Keeps the deletions of the last minute from being purged while watchers follow this log, and for a minute after. A watcher that
+ * comes back within that time goes on without a gap (docs/design/watch.md#gaps).
+ */
+export class KeptDeletions {
+  readonly #store: Store;
+  readonly #keptMs: number;
+  /** Where the log ended at times gone by, the oldest first. Empty while the log is not followed. */
+  #marks: { readonly atMs: number; readonly lsn: number }[] = [];
+  #followedMs = 0;
+
+  constructor(store: Store, keptMs: number) {
+    this.#store = store;
+    this.#keptMs = keptMs;
+  }
+
+  onFollowed(nowMs: number): void {
+    this.#followedMs = nowMs;
+    if (this.#marks.length === 0) this.#mark(nowMs);
+  }
+
+  /** Lets go of what is old enough. False once nothing is kept. */
+  tick(nowMs: number): boolean {
+    if (this.#marks.length === 0) return false;
+    const keptMs = this.#store.isShortOfMemory ? Math.min(this.#keptMs, DELETIONS_KEPT_SHORT_MS) : this.#keptMs;
+    if (nowMs - this.#followedMs > keptMs) {
+      this.#marks = [];
+      this.#store.audit.purgeableLsn = Number.POSITIVE_INFINITY;
+      return false;
+    }
+    while (this.#marks.length > 1 && nowMs - this.#marks[1].atMs >= keptMs) this.#marks.shift();
+    this.#mark(nowMs);
+    return true;
+  }
+
+  #mark(atMs: number): void {
+    this.#marks.push({ atMs, lsn: this.#store.lastLsn });
+    this.#store.audit.purgeableLsn = this.#marks[0].lsn;
+  }
+}

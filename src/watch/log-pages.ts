@@ -1,0 +1,181 @@
+import {
+  appendLogName,
+  LOG_NAMES_HEAD_BYTES,
+  type LogNamesRequest,
+  Namespace,
+  OutgoingBuffer,
+  writeLogNamesHead,
+} from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { LOG_CURSORS_KEPT, LOG_PAGE_BYTES, LOG_WAIT_MS, LOG_WALK_BYTES, type WatchLimits } from '../model/limits.js';
+import { ENTRY_ID_BYTES, isData, namespaceOf, RecordKind } from '../model/record.js';
+import type { Timer, Timers } from '../ports/timers.js';
+import type { Turn } from '../ports/turn.js';
+import type { LogCursor } from '../storage/log/log-cursor.js';
+import type { Store } from '../storage/store.js';
+import { KeptDeletions } from './kept-deletions.js';
+import { PrefixSet } from './prefix-set.js';
+
+export interface LogPagesOptions {
+  readonly store: Store;
+  readonly sets: ReplicaSets;
+  readonly timers: Timers;
+  readonly turn: Turn;
+  readonly limits: WatchLimits;
+}
+
+/** A walk along the log in search of the names that one request asks for. */
+class Walk {
+  readonly cursor: LogCursor;
+  /** Of the name at which the cursor stands. */
+  nameLength = 0;
+  readonly #request: LogNamesRequest;
+  readonly #prefixes: PrefixSet;
+  #recordsLeft: number;
+  #bytes = 0;
+
+  constructor(request: LogNamesRequest, cursor: LogCursor, recordsMax: number) {
+    this.#recordsLeft = recordsMax;
+    this.cursor = cursor;
+    this.#request = request;
+    this.#prefixes = new PrefixSet(request.prefixes);
+  }
+
+  /** It has taken as long as one request may. */
+  get isLong(): boolean {
+    return this.#recordsLeft === 0 || this.#bytes >= LOG_WALK_BYTES;
+  }
+
+  /** Moves to the next record with such a name; false at the end of the log, and once the walk is long. Hot. */
+  next(): boolean {
+    const { cursor } = this;
+    const { afterLsn, namespace } = this.#request;
+    while (!this.isLong && cursor.next()) {
+      const { kind } = cursor;
+      if (cursor.lsn <= afterLsn) continue;
+      this.#recordsLeft--;
+      this.#bytes += cursor.bytes;
+      // A bare promise counts too: compaction drops the plain record whose version it has taken over.
+      if (!isData(kind) || (namespaceOf(kind) === Namespace.key) !== (namespace === Namespace.key)) continue;
+      this.nameLength = cursor.keyLength - (kind === RecordKind.counterEntry ? ENTRY_ID_BYTES : 0);
+      if (this.#prefixes.matches(cursor.segment.bytes, cursor.keyStart, this.nameLength)) return true;
+    }
+    return false;
+  }
+}
+
+/** A request that is answered once the log has something for it. */
+interface Waiting {
+  readonly asker: object;
+  readonly namespace: number;
+  readonly walk: Walk;
+  readonly untilMs: number;
+  readonly done: (body: Uint8Array) => void;
+}
+
+const SWEEP_MS = 250;
+const NO_BYTES = new Uint8Array(0);
+
+/** Tells nodes with watchers which keys this node's log has records of (docs/design/watch.md#logs-name-keys). */
+export class LogPages {
+  readonly #options: LogPagesOptions;
+  readonly #deletions: KeptDeletions;
+  /** Where the last pages ended, by LSN. The next ones begin there, and a new cursor would begin at the start of a segment. */
+  readonly #cursors: Map<number, LogCursor> = new Map();
+  #waiting: Waiting[] = [];
+  /** Up to where this node had dropped partitions that it owns again, as of an epoch. */
+  #dropped = { epoch: 0, lsn: 0 };
+  #timer: Timer | undefined;
+
+  constructor(options: LogPagesOptions) {
+    this.#options = options;
+    this.#deletions = new KeptDeletions(options.store, options.limits.deletionsKeptMs);
+  }
+
+  /** Calls `done` with the body of the reply, in this turn or a later one. `asker`: what the request came through. */
+  answer(asker: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
+    const { turn, timers, limits } = this.#options;
+    const { namespace } = request;
+    if (namespace === Namespace.key) this.#deletions.onFollowed(turn.nowMs);
+    this.#timer ??= timers.start(SWEEP_MS, this.#sweep);
+    const walk = new Walk(request, this.#cursorAt(request.afterLsn), limits.walkRecords);
+    if (!request.waits) {
+      this.#makePage(walk, namespace, done);
+      return;
+    }
+    this.#answerWaiting((earlier) => earlier.asker === asker && earlier.namespace === namespace);
+    if (walk.next() || walk.isLong) done(NO_BYTES);
+    else this.#waiting.push({ asker, namespace, walk, untilMs: turn.nowMs + LOG_WAIT_MS, done });
+  }
+
+  /** The log has grown. */
+  onDurable(): void {
+    if (this.#waiting.length !== 0) this.#answerWaiting(({ walk }) => walk.next() || walk.isLong);
+  }
+
+  stop(): void {
+    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+  }
+
+  #makePage(walk: Walk, namespace: number, done: (body: Uint8Array) => void): void {
+    const { store } = this.#options;
+    const { cursor } = walk;
+    const out = new OutgoingBuffer();
+    out.reserve(LOG_NAMES_HEAD_BYTES);
+    while (out.end < LOG_PAGE_BYTES && walk.next()) {
+      appendLogName(out, cursor.lsn, cursor.segment, cursor.keyStart, walk.nameLength);
+    }
+    const endLsn = store.lastLsn;
+    const reachLsn = out.end >= LOG_PAGE_BYTES || walk.isLong ? cursor.lsn : endLsn;
+    writeLogNamesHead(out, { reachLsn, endLsn, erasedLsn: this.#erasedLsn(namespace) });
+    this.#cursors.delete(reachLsn);
+    this.#cursors.set(reachLsn, cursor);
+    for (const oldest of this.#cursors.keys()) {
+      if (this.#cursors.size <= LOG_CURSORS_KEPT) break;
+      this.#cursors.delete(oldest);
+    }
+    // Not only up to the reach: compaction may have dropped a record for a newer one that a power cut would take back.
+    store.syncNow(() => done(out.bytes.subarray(0, out.end)));
+  }
+
+  /** Counters are never purged. */
+  #erasedLsn(namespace: number): number {
+    const { store, sets } = this.#options;
+    if (this.#dropped.epoch !== sets.epoch) {
+      // An owner never drops anything, so this stays as it is all through an epoch.
+      let lsn = 0;
+      for (let partition = 0; partition < sets.partitions; partition++) {
+        if (sets.ofPartition(partition).coordinates) lsn = Math.max(lsn, store.droppedLsn(partition));
+      }
+      this.#dropped = { epoch: sets.epoch, lsn };
+    }
+    return Math.max(this.#dropped.lsn, namespace === Namespace.key ? store.audit.purgedLsn : 0);
+  }
+
+  /** A cursor at this LSN, or not far before it. */
+  #cursorAt(afterLsn: number): LogCursor {
+    const { store } = this.#options;
+    let nearest = -1;
+    for (const lsn of this.#cursors.keys()) if (lsn <= afterLsn && lsn > nearest) nearest = lsn;
+    const kept = this.#cursors.get(nearest);
+    // One at the end of the log is found at once.
+    const isNear = kept !== undefined && afterLsn < store.lastLsn && afterLsn <= kept.segment.lastLsn;
+    return isNear ? kept.copy() : store.logCursor(Math.min(afterLsn, store.lastLsn));
+  }
+
+  #answerWaiting(isDue: (waiting: Waiting) => boolean): void {
+    const due = this.#waiting.filter(isDue);
+    if (due.length !== 0) this.#waiting = this.#waiting.filter((waiting) => !due.includes(waiting));
+    for (const { done } of due) done(NO_BYTES);
+  }
+
+  readonly #sweep = (): void => {
+    const { turn, timers } = this.#options;
+    const { nowMs } = turn;
+    this.#answerWaiting(({ untilMs }) => untilMs <= nowMs);
+    for (const [lsn, { segment }] of this.#cursors) if (segment.retired) this.#cursors.delete(lsn);
+    const goesOn = this.#deletions.tick(nowMs) || this.#waiting.length !== 0;
+    if (!goesOn) this.#cursors.clear();
+    this.#timer = goesOn ? timers.start(SWEEP_MS, this.#sweep) : undefined;
+  };
+}

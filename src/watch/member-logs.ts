@@ -1,0 +1,145 @@
+import {
+  decodeLogNames,
+  encodeLogNamesRequest,
+  Feature,
+  Flag,
+  FRAME_HEADER_BYTES,
+  frameCorrelation,
+  frameEpoch,
+  frameFlags,
+  type LogNames,
+  type LogNamesRequest,
+  Opcode,
+} from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { PeerLink } from '../cluster/links/peer-link.js';
+import { LOG_PATIENCE_MS } from '../model/limits.js';
+import { viewOf } from '../model/view-of.js';
+import type { Timers } from '../ports/timers.js';
+import type { LogPages } from './log-pages.js';
+
+export interface MemberLogsOptions {
+  readonly self: number;
+  readonly sets: ReplicaSets;
+  readonly timers: Timers;
+  /** Of this node's own log. */
+  readonly pages: LogPages;
+  /** By member number. */
+  readonly links: readonly (PeerLink | undefined)[];
+  readonly reachable: (member: number) => boolean;
+}
+
+/** What is asked of the logs of `members`: each from its own position on. */
+export interface LogsRequest extends Pick<LogNamesRequest, 'namespace' | 'prefixes'> {
+  readonly members: readonly number[];
+  readonly after: readonly number[];
+}
+
+/** A request to one member that is not answered yet. `done` gets nothing where the member refused, or was lost. */
+interface Asked {
+  readonly member: number;
+  readonly waits: boolean;
+  readonly done: (page: LogNames | undefined) => void;
+}
+
+/** Asks the logs of all members, that of this node too, which keys they have records of. */
+export class MemberLogs {
+  readonly #options: MemberLogsOptions;
+  /** By correlation id. */
+  readonly #asked: Map<number, Asked> = new Map();
+  /** Members that were not waited for any longer. None is asked again before it has answered. */
+  readonly #late: Set<number> = new Set();
+  #correlation = 0;
+
+  constructor(options: MemberLogsOptions) {
+    this.#options = options;
+  }
+
+  /** A connected member of a release whose log cannot be followed; undefined where there is none. */
+  get olderMember(): number | undefined {
+    return this.#options.links.find((link) => link?.isUp === true && (link.features & Feature.watch) === 0)?.number;
+  }
+
+  /**
+   * Calls `done` with a page for each member, undefined for those that cannot be asked. Once more than half of them have answered,
+   * the others are waited for until `LOG_PATIENCE_MS` are over.
+   */
+  pages({ namespace, prefixes, members, after }: LogsRequest, done: (pages: (LogNames | undefined)[]) => void): void {
+    const { timers } = this.#options;
+    const pages: (LogNames | undefined)[] = members.map(() => undefined);
+    const awaited = new Set(members);
+    let heard = 0;
+    let isPatient = true;
+    let isOver = false;
+    const look = (): void => {
+      if (isOver || (awaited.size !== 0 && (isPatient || 2 * heard <= members.length))) return;
+      isOver = true;
+      timers.stop(timer);
+      for (const member of awaited) this.#late.add(member);
+      done(pages);
+    };
+    const timer = timers.start(LOG_PATIENCE_MS, () => {
+      isPatient = false;
+      look();
+    });
+    for (const [index, member] of members.entries()) {
+      const onPage = (page: LogNames | undefined): void => {
+        awaited.delete(member);
+        if (isOver) this.#late.delete(member);
+        else if (page !== undefined) {
+          pages[index] = page;
+          heard++;
+        }
+        look();
+      };
+      if (!this.#ask(member, { namespace, prefixes, afterLsn: after[index], waits: false }, onPage)) onPage(undefined);
+    }
+  }
+
+  /** Calls `wake` whenever one of the logs has a record that the request asks for, and after a while where none has. */
+  wait({ namespace, prefixes, members, after }: LogsRequest, wake: () => void): void {
+    for (const [index, member] of members.entries()) {
+      this.#ask(member, { namespace, prefixes, afterLsn: after[index], waits: true }, wake);
+    }
+  }
+
+  /** A reply on a peer link. Throws `ProtocolError` when it is malformed. */
+  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const correlation = frameCorrelation(view, start);
+    const asked = this.#asked.get(correlation);
+    if (asked?.member !== link.number) return;
+    const counts = (frameFlags(view, start) & Flag.error) === 0 && frameEpoch(view, start) === this.#options.sets.epoch;
+    const page = counts && !asked.waits ? decodeLogNames(bytes, view, start + FRAME_HEADER_BYTES, end) : undefined;
+    this.#asked.delete(correlation);
+    // A member that refuses would do so again at once.
+    if (counts || !asked.waits) asked.done(page);
+  }
+
+  /** The link to a member went down, or the member became suspect. */
+  onLost(member: number): void {
+    const lost = [...this.#asked].filter(([, asked]) => asked.member === member);
+    for (const [correlation] of lost) this.#asked.delete(correlation);
+    for (const [, { waits, done }] of lost) if (!waits) done(undefined);
+  }
+
+  /** False where the member cannot be asked now. */
+  #ask(member: number, request: LogNamesRequest, done: Asked['done']): boolean {
+    const { self, pages, links, reachable } = this.#options;
+    const { waits } = request;
+    if (this.#late.has(member)) return false;
+    if (member === self) {
+      pages.answer(this, request, (body) =>
+        done(waits ? undefined : decodeLogNames(body, viewOf(body), 0, body.length)),
+      );
+      return true;
+    }
+    const link = links[member];
+    if (link?.isUp !== true || !reachable(member) || (link.features & Feature.watch) === 0) return false;
+    this.#correlation = (this.#correlation + 1) >>> 0;
+    this.#asked.set(this.#correlation, { member, waits, done });
+    const body = encodeLogNamesRequest(request);
+    const at = link.begin(Opcode.logNames, 0, this.#correlation, 0, body.length);
+    link.out.bytes.set(body, at);
+    return true;
+  }
+}

@@ -1,0 +1,199 @@
+import { byteText, type LogNames, OutgoingBuffer } from '@memdb/protocol';
+import { WATCH_READS_FIRST, WATCH_READS_WAVE, WATCH_STEP_BYTES } from '../model/limits.js';
+import type { ListedPage, NameRead, WatchReads } from './watch-reads.js';
+import { LISTED, type Positions } from './watch-tokens.js';
+import type { Watcher } from './watcher.js';
+
+/** The LSNs of the first and of the last record of a key in the page of one log. */
+interface Place {
+  readonly log: number;
+  readonly first: number;
+  last: number;
+}
+
+/** A key that pages name. */
+interface Name extends NameRead {
+  readonly places: Place[];
+  /** The watchers whose prefixes it has. */
+  readonly audiences: readonly Audience[];
+  isQueued: boolean;
+}
+
+/** The watchers of one prefix, and the names with it. */
+interface Audience {
+  /** By log: the lowest position of these watchers. */
+  readonly lowest: number[];
+  readonly names: Name[];
+}
+
+/** What a step has for one watcher. */
+export type Outcome =
+  /** Changes may have been missed. It goes on from the ends of the logs. */
+  | { readonly kind: 'gap'; readonly positions: Positions }
+  | {
+      readonly kind: 'told';
+      readonly positions: Positions;
+      readonly versions: readonly NameRead[];
+      /** A key that it has yet to be told of has no quorum. */
+      readonly isStuck: boolean;
+      /** It has been told all that the logs had, as far as they answered. */
+      readonly isAtEnd: boolean;
+    };
+
+const WAVE_GROWTH = 8;
+
+/**
+ * One step of all watchers that wait: the keys that the pages of the logs name are read at quorum, each of them once, and each
+ * watcher is told those above its own positions. The listing counts as one more log.
+ *
+ * Invariants (docs/design/watch.md#positions): a position passes a record only with a version that was read after the page of
+ * that record was made. Every read begins after the request that it answers has come.
+ */
+export class Step {
+  /** The versions that were read, as they stand in replies. */
+  readonly versions: OutgoingBuffer = new OutgoingBuffer();
+  readonly #after: Positions;
+  readonly #logs: readonly (LogNames | undefined)[];
+  readonly #pages: readonly (ListedPage | undefined)[];
+  readonly #audiences: Map<string, Audience> = new Map();
+  readonly #prefixLengths: readonly number[];
+  readonly #names: Map<string, Name> = new Map();
+  /** In the order in which they are read. */
+  readonly #queue: Name[] = [];
+
+  /** The pages begin behind the positions `after`. */
+  constructor(
+    watchers: readonly Watcher[],
+    after: Positions,
+    logs: readonly (LogNames | undefined)[],
+    listed: ListedPage | undefined,
+  ) {
+    this.#after = after;
+    this.#logs = logs;
+    this.#pages = [...logs, listed];
+    const followers = watchers.filter((watcher) => this.#followedFrom(watcher) !== undefined);
+    for (const watcher of followers) this.#addToAudience(watcher);
+    this.#prefixLengths = [...new Set(followers.map(({ prefix }) => prefix.length))];
+    const named = this.#pages.map((page, log) => (page === undefined ? [] : this.#gather(page, log)));
+    // The logs take turns, so that each position moves also where not all is read.
+    const longest = Math.max(...named.map(({ length }) => length));
+    for (let rank = 0; rank < longest; rank++) for (const names of named) this.#enqueue(names[rank]);
+    for (const { request } of followers) for (const key of request.due) this.#enqueue(this.#nameOf(byteText(key)));
+  }
+
+  /** Reads the keys, in growing waves since their values may be long, until all are read or the step has enough. */
+  read(reads: WatchReads, namespace: number, keysMax: number, done: (count: number) => void): void {
+    let count = 0;
+    const wave = (most: number): void => {
+      const bytes = this.versions.end;
+      const fitting = bytes === 0 ? most : Math.ceil(((WATCH_STEP_BYTES - bytes) * count) / bytes);
+      const size = Math.min(most, fitting, keysMax - count, this.#queue.length - count);
+      if (size <= 0) {
+        done(count);
+        return;
+      }
+      const names = this.#queue.slice(count, count + size);
+      count += size;
+      reads.read(namespace, names, this.versions, () => wave(Math.min(most * WAVE_GROWTH, WATCH_READS_WAVE)));
+    };
+    wave(WATCH_READS_FIRST);
+  }
+
+  /** Once the keys are read. */
+  outcomeOf(watcher: Watcher): Outcome {
+    const from = this.#followedFrom(watcher);
+    if (from === undefined) return { kind: 'gap', positions: this.#ends(watcher) };
+    const to = from.map((position, log) => Math.max(position, this.#pageFor(from, log)?.reachLsn ?? 0));
+    const { names } = this.#audiences.get(watcher.prefix) as Audience;
+    let isStuck = watcher.isListing && this.#pages[this.#logs.length] === undefined;
+    for (const { end, places, hasFailed } of names) {
+      if (end !== 0) continue;
+      // It stops at the first record. A later one may be an older version that came late, which compaction drops.
+      for (const { log, first, last } of places) {
+        if (last <= from[log]) continue;
+        to[log] = Math.min(to[log], Math.max(from[log], first - 1));
+        isStuck ||= hasFailed;
+      }
+    }
+    const versions = names.filter(({ end, places }) => end !== 0 && isBetween(places, from, to));
+    for (const key of watcher.request.due) {
+      const name = this.#nameOf(byteText(key));
+      if (name.end !== 0 && !(name.name.startsWith(watcher.prefix) && isBetween(name.places, from, to)))
+        versions.push(name);
+    }
+    const isAtEnd = to.every(
+      (position, log) => position >= (log < this.#logs.length ? (this.#logs[log]?.endLsn ?? 0) : LISTED),
+    );
+    return { kind: 'told', positions: to, versions, isStuck, isAtEnd };
+  }
+
+  /** Its positions, unless a log has lost records above them or does not reach them. */
+  #followedFrom({ positions }: Watcher): Positions | undefined {
+    const isLost = (page: LogNames | undefined, log: number): boolean =>
+      page !== undefined &&
+      positions !== undefined &&
+      (positions[log] < page.erasedLsn || positions[log] > page.endLsn);
+    return this.#logs.some(isLost) ? undefined : positions;
+  }
+
+  /** The listing begins after the positions are taken. A log that has not answered keeps its position. */
+  #ends({ positions, request }: Watcher): Positions {
+    const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? 0);
+    return [...ends, request.isFromNow && request.token.length === 0 ? LISTED : 0];
+  }
+
+  /** The page of a log, unless it begins beyond the position. */
+  #pageFor(positions: Positions, log: number): ListedPage | undefined {
+    return positions[log] >= this.#after[log] ? this.#pages[log] : undefined;
+  }
+
+  #addToAudience({ prefix, positions = [] }: Watcher): void {
+    const audience = this.#audiences.get(prefix) ?? { lowest: positions.map(() => LISTED), names: [] };
+    this.#audiences.set(prefix, audience);
+    for (const [log, position] of positions.entries()) {
+      if (this.#pageFor(positions, log) !== undefined) audience.lowest[log] = Math.min(audience.lowest[log], position);
+    }
+  }
+
+  /** The names of a page that some watcher has yet to be told of, in the order of their first records. */
+  #gather({ names, lsns }: ListedPage, log: number): Name[] {
+    const named: Name[] = [];
+    for (let index = 0; index < names.length; index++) {
+      const name = this.#nameOf(names[index]);
+      const place = name.places.at(-1);
+      if (place?.log === log) place.last = lsns[index];
+      else {
+        name.places.push({ log, first: lsns[index], last: lsns[index] });
+        named.push(name);
+      }
+    }
+    return named.filter(({ places, audiences }) =>
+      audiences.some(({ lowest }) => lowest[log] < places[places.length - 1].last),
+    );
+  }
+
+  #nameOf(text: string): Name {
+    const known = this.#names.get(text);
+    if (known !== undefined) return known;
+    const audiences: Audience[] = [];
+    for (const length of this.#prefixLengths) {
+      const audience = length > text.length ? undefined : this.#audiences.get(text.slice(0, length));
+      if (audience !== undefined) audiences.push(audience);
+    }
+    const name = { name: text, places: [], audiences, isQueued: false, start: 0, end: 0, hasFailed: false };
+    this.#names.set(text, name);
+    return name;
+  }
+
+  #enqueue(name: Name | undefined): void {
+    if (name === undefined || name.isQueued) return;
+    name.isQueued = true;
+    this.#queue.push(name);
+    for (const { names } of name.audiences) names.push(name);
+  }
+}
+
+/** Whether a position may pass a record of the key on its way from the one to the other. */
+function isBetween(places: readonly Place[], from: Positions, to: Positions): boolean {
+  return places.some(({ log, first, last }) => last > from[log] && first <= to[log] && to[log] > from[log]);
+}

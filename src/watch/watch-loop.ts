@@ -1,0 +1,209 @@
+import { type LogNames, textBytes } from '@memdb/protocol';
+import {
+  WATCH_IDLE_MS,
+  WATCH_PAUSE_MS,
+  WATCH_PAUSE_MS_PER_REPLY,
+  WATCH_PAUSE_MS_PER_WATCHER,
+  WATCH_STEP_REPLY_BYTES,
+  type WatchLimits,
+} from '../model/limits.js';
+import type { Counter } from '../ports/telemetry.js';
+import type { Timer, Timers } from '../ports/timers.js';
+import type { Turn } from '../ports/turn.js';
+import { type ReplyError, refusal } from '../replies/replies.js';
+import type { LogsRequest, MemberLogs } from './member-logs.js';
+import { commonPrefix, coveringPrefixes } from './prefix-set.js';
+import { Step } from './step.js';
+import type { ListedPage, WatchReads } from './watch-reads.js';
+import type { WatchReplies } from './watch-replies.js';
+import { LISTED, type Positions } from './watch-tokens.js';
+import type { Watcher } from './watcher.js';
+
+export interface WatchLoopOptions {
+  readonly logs: MemberLogs;
+  readonly reads: WatchReads;
+  readonly answers: WatchReplies;
+  readonly timers: Timers;
+  readonly turn: Turn;
+  readonly limits: WatchLimits;
+  readonly keysRead: Counter;
+}
+
+/**
+ * Runs one step after the other for the watchers that wait (docs/design/watch.md#steps). A watcher is part of one step at a time,
+ * so the versions that it is told of a key were read one after the other.
+ */
+export class WatchLoop {
+  readonly waiting: Set<Watcher> = new Set();
+  readonly #options: WatchLoopOptions;
+  readonly #namespace: number;
+  /** The number of the last step that began. What belongs to an earlier one is ignored. */
+  #number = 0;
+  #isStepping = false;
+  /** Another step is to follow the one under way. */
+  #isWanted = false;
+  /** The last step began at the lowest positions, and did not bring all watchers to the ends of the logs. */
+  #hasLeftSome = false;
+  #timer: Timer | undefined;
+  /** When the last step ended, and before when no other one begins. */
+  #endedMs = 0;
+  #pausedUntilMs = 0;
+
+  constructor(options: WatchLoopOptions, namespace: number) {
+    this.#options = options;
+    this.#namespace = namespace;
+  }
+
+  add(watcher: Watcher): void {
+    watcher.servedAt = this.#number;
+    this.waiting.add(watcher);
+    this.#want();
+  }
+
+  /** Answers watchers that have waited long enough. Positions move now and then, whatever is written. */
+  sweep(nowMs: number): void {
+    const { answers } = this.#options;
+    for (const watcher of this.waiting) {
+      const isOver = watcher.deadlineMs <= nowMs || watcher.target.closed;
+      if (!isOver && !(watcher.hasStepped && watcher.untilMs <= nowMs)) continue;
+      this.waiting.delete(watcher);
+      if (watcher.hasStepped) answers.tell(watcher);
+      else answers.fail(watcher, TOO_FEW_LOGS);
+    }
+    if (this.waiting.size !== 0 && nowMs - this.#endedMs >= WATCH_IDLE_MS) this.#want();
+  }
+
+  /** Gives up the step under way, and returns the watchers. */
+  clear(): Watcher[] {
+    const watchers = [...this.waiting];
+    this.waiting.clear();
+    this.#number++;
+    this.#isStepping = false;
+    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+    this.#timer = undefined;
+    return watchers;
+  }
+
+  #want(): void {
+    const { timers, turn } = this.#options;
+    this.#isWanted = true;
+    if (this.#isStepping) return;
+    this.#timer ??= timers.start(Math.max(0, this.#pausedUntilMs - turn.nowMs), () => {
+      this.#timer = undefined;
+      if (this.waiting.size !== 0) this.#step([...this.waiting]);
+    });
+  }
+
+  #step(watchers: readonly Watcher[]): void {
+    const { logs, reads, limits, keysRead } = this.#options;
+    const number = ++this.#number;
+    this.#isStepping = true;
+    this.#isWanted = false;
+    // Watchers that are far behind and those that are not take turns.
+    const first = this.#hasLeftSome ? longestWaiting(watchers) : undefined;
+    if (first !== undefined) first.servedAt = number;
+    const request = this.#requestOf(watchers, first?.positions);
+    const onPages = (pages: readonly (LogNames | undefined)[], listed: ListedPage | undefined): void => {
+      if (number !== this.#number) return;
+      const step = new Step(watchers, request.after, pages, listed);
+      step.read(reads, this.#namespace, limits.stepKeys, (count) => {
+        keysRead.value += count;
+        if (number === this.#number) this.#answer(watchers, step, pages, first === undefined);
+      });
+    };
+    logs.pages(request, (pages) => {
+      if (number !== this.#number) return;
+      const listedFrom = request.after[pages.length];
+      // This node may be cut off, and would tell of nothing for as long as that lasts.
+      if (2 * pages.filter((page) => page !== undefined).length <= pages.length) this.#refuse(watchers);
+      else if (listedFrom === LISTED) onPages(pages, undefined);
+      else {
+        const prefix = commonPrefix(watchers.map((watcher) => watcher.prefix));
+        reads.list(this.#namespace, prefix, listedFrom, (listed) => onPages(pages, listed));
+      }
+    });
+  }
+
+  /** From these positions on, or from the lowest of all. Where no watcher has any, logs tell only where they end. */
+  #requestOf(watchers: readonly Watcher[], from?: Positions): LogsRequest {
+    const { members } = this.#options.answers.tokens;
+    const lowest = Array.from({ length: members.length + 1 }, () => LISTED);
+    for (const { positions = [] } of watchers) {
+      for (let log = 0; log < positions.length; log++) lowest[log] = Math.min(lowest[log], positions[log]);
+    }
+    const prefixes = coveringPrefixes(new Set(watchers.map(({ prefix }) => prefix))).map(textBytes);
+    return { namespace: this.#namespace, members, prefixes, after: from ?? lowest };
+  }
+
+  #answer(watchers: readonly Watcher[], step: Step, pages: readonly unknown[], isFromLowest: boolean): void {
+    const { answers } = this.#options;
+    let bytes = 0;
+    let replies = 0;
+    let isAtEnd = true;
+    for (const watcher of [...watchers].sort((one, other) => one.servedAt - other.servedAt)) {
+      if (!this.waiting.has(watcher)) continue;
+      if (bytes > WATCH_STEP_REPLY_BYTES) {
+        isAtEnd = false;
+        break;
+      }
+      const outcome = step.outcomeOf(watcher);
+      const wasListing = watcher.isListing;
+      if (outcome.positions.some((position, log) => position !== watcher.positions?.[log]))
+        watcher.servedAt = this.#number;
+      watcher.positions = outcome.positions;
+      watcher.hasStepped = true;
+      if (outcome.kind === 'gap') answers.begin(watcher);
+      else {
+        isAtEnd &&= outcome.isAtEnd;
+        if (outcome.versions.length !== 0 || wasListing !== watcher.isListing) {
+          bytes += answers.tell(watcher, outcome.versions, step.versions);
+        } else if (outcome.isStuck) answers.fail(watcher, NO_QUORUM);
+        else continue;
+      }
+      this.waiting.delete(watcher);
+      replies++;
+    }
+    this.#hasLeftSome = isFromLowest && !isAtEnd;
+    const pauseMs = watchers.length * WATCH_PAUSE_MS_PER_WATCHER + replies * WATCH_PAUSE_MS_PER_REPLY;
+    this.#end(WATCH_PAUSE_MS + (isAtEnd ? pauseMs : 0));
+    if (this.waiting.size === 0) return;
+    if (!isAtEnd || this.#isWanted) this.#want();
+    else this.#wait(pages);
+  }
+
+  /** The next step begins when one of the logs that have answered has news. */
+  #wait(pages: readonly unknown[]): void {
+    const number = this.#number;
+    const { namespace, prefixes, members, after } = this.#requestOf([...this.waiting]);
+    const isHeard = (_: number, log: number): boolean => pages[log] !== undefined;
+    const request = { namespace, prefixes, members: members.filter(isHeard), after: after.filter(isHeard) };
+    this.#options.logs.wait(request, () => {
+      if (number === this.#number) this.#want();
+    });
+  }
+
+  #refuse(watchers: readonly Watcher[]): void {
+    for (const watcher of watchers) if (this.waiting.delete(watcher)) this.#options.answers.fail(watcher, TOO_FEW_LOGS);
+    this.#end(WATCH_PAUSE_MS);
+    if (this.waiting.size !== 0) this.#want();
+  }
+
+  #end(pauseMs: number): void {
+    this.#isStepping = false;
+    this.#endedMs = this.#options.turn.nowMs;
+    this.#pausedUntilMs = this.#endedMs + pauseMs;
+  }
+}
+
+function longestWaiting(watchers: readonly Watcher[]): Watcher {
+  return watchers.reduce((longest, watcher) => (watcher.servedAt < longest.servedAt ? watcher : longest));
+}
+
+const TOO_FEW_LOGS: ReplyError = refusal(
+  'unavailable',
+  'half of the nodes or more do not answer this one, so it cannot tell what has changed; the watch goes on once they do',
+);
+const NO_QUORUM: ReplyError = refusal(
+  'unavailable',
+  'too few replicas of a watched key answer; the watch goes on once they do',
+);

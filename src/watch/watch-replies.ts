@@ -1,0 +1,70 @@
+import {
+  copyBytes,
+  Opcode,
+  type OutgoingBuffer,
+  type WatchReplyHead,
+  watchReplyHeadBytes,
+  writeWatchReplyHead,
+} from '@memdb/protocol';
+import type { Counter } from '../ports/telemetry.js';
+import type { Turn } from '../ports/turn.js';
+import type { Replies, ReplyError } from '../replies/replies.js';
+import type { NameRead } from './watch-reads.js';
+import type { WatchTokens } from './watch-tokens.js';
+import type { Watcher } from './watcher.js';
+
+/** Answers watchers, each with the token of its positions. */
+export class WatchReplies {
+  /** Those of the owners in force. */
+  tokens: WatchTokens;
+  readonly #replies: Replies;
+  readonly #turn: Turn;
+  readonly #gaps: Counter;
+
+  constructor(replies: Replies, turn: Turn, tokens: WatchTokens, gaps: Counter) {
+    this.#replies = replies;
+    this.#turn = turn;
+    this.tokens = tokens;
+    this.#gaps = gaps;
+  }
+
+  /** The watcher has got new positions at the ends of the logs. That is a gap, unless it was to begin there. */
+  begin(watcher: Watcher): void {
+    if (watcher.request.token.length !== 0) this.#gaps.value++;
+    this.#writeHead(watcher, watcher.isListing, 0);
+  }
+
+  /** Tells the versions that stand in `read`, and returns their bytes. */
+  tell(watcher: Watcher, versions: readonly NameRead[] = [], read?: OutgoingBuffer): number {
+    const bytes = versions.reduce((sum, { start, end }) => sum + end - start, 0);
+    let at = this.#writeHead(watcher, false, bytes);
+    if (at === undefined || read === undefined) return 0;
+    const { out } = watcher.target;
+    for (const { start, end } of versions) {
+      copyBytes(out.bytes, out.view, at, read.bytes, read.view, start, end - start);
+      at += end - start;
+    }
+    return bytes;
+  }
+
+  fail({ target, correlation }: Pick<Watcher, 'target' | 'correlation'>, error: ReplyError): void {
+    this.#replies.error(target, Opcode.watch, correlation, error);
+  }
+
+  /** Returns where the versions go; undefined where the connection takes no reply. */
+  #writeHead(watcher: Watcher, isGap: boolean, versionsBytes: number): number | undefined {
+    const { target, correlation, request, positions = [], isListing } = watcher;
+    const { saturation } = target;
+    if (target.closed) target.inflight--;
+    else if (saturation !== undefined) this.fail(watcher, saturation);
+    else {
+      const token = this.tokens.tokenOf(request, positions);
+      const head: WatchReplyHead = { isGap, isListing, nowMs: this.#turn.wallMs, token };
+      const headBytes = watchReplyHeadBytes(head);
+      const at = this.#replies.begin(target, Opcode.watch, 0, correlation, headBytes + versionsBytes);
+      writeWatchReplyHead(target.out, at, head);
+      return at + headBytes;
+    }
+    return undefined;
+  }
+}

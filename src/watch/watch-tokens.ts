@@ -1,0 +1,75 @@
+import { keyHash, readCounter, type WatchRequest, type WireTopology, writeCounter } from '@memdb/protocol';
+import { viewOf } from '../model/view-of.js';
+
+/**
+ * How far a watcher has been told: one LSN for each log that is followed, and last how far the listing has come. Everything at or
+ * below a position has been told.
+ */
+export type Positions = readonly number[];
+
+/** The position of a listing that is at its end. */
+export const LISTED: number = Number.MAX_SAFE_INTEGER;
+
+const FORMAT = 1;
+/** format 1 + zero 1 + number of positions 2 + what it is for 8. */
+const FIXED_BYTES = 12;
+
+/** Whether these bytes are laid out as a token, of whatever cluster. */
+export function isToken(token: Uint8Array): boolean {
+  if (token.length < FIXED_BYTES || token[0] !== FORMAT) return false;
+  const view = viewOf(token);
+  if (token.length !== FIXED_BYTES + 8 * view.getUint16(2, true)) return false;
+  return positionsIn(token).every(Number.isSafeInteger);
+}
+
+function positionsIn(token: Uint8Array): number[] {
+  const view = viewOf(token);
+  return Array.from({ length: view.getUint16(2, true) }, (_, index) => readCounter(view, FIXED_BYTES + 8 * index));
+}
+
+/**
+ * Writes and reads tokens while the same nodes own the same partitions. A token has a hash of what its positions are for: the
+ * cluster, its owners, the prefix and the namespace. With any other hash a watch goes on with a gap.
+ */
+export class WatchTokens {
+  /** Numbers of the members whose logs are followed, in the order of the positions: all that own a partition. */
+  readonly members: readonly number[];
+  readonly #seeds: readonly number[];
+
+  constructor({ clusterId, owners, replicas }: WireTopology) {
+    this.members = [...new Set(owners)].sort((one, other) => one - other);
+    const bytes = new Uint8Array(clusterId.length + 2 * owners.length);
+    const view = viewOf(bytes);
+    bytes.set(clusterId);
+    for (const [at, owner] of owners.entries()) view.setUint16(clusterId.length + 2 * at, owner, true);
+    this.#seeds = [replicas, ~replicas].map((seed) => keyHash(bytes, view, 0, bytes.length, seed));
+  }
+
+  isSameAs(other: WatchTokens): boolean {
+    return this.#seeds.every((seed, index) => seed === other.#seeds[index]);
+  }
+
+  /** Undefined where the request has no token, or one that was made for something else. */
+  positionsOf(request: WatchRequest): Positions | undefined {
+    const { token } = request;
+    if (token.length !== FIXED_BYTES + 8 * (this.members.length + 1)) return undefined;
+    const view = viewOf(token);
+    const fits = this.#hashesOf(request).every((hash, index) => hash === view.getUint32(4 + 4 * index, true));
+    return fits ? positionsIn(token) : undefined;
+  }
+
+  tokenOf(request: WatchRequest, positions: Positions): Uint8Array {
+    const token = new Uint8Array(FIXED_BYTES + 8 * positions.length);
+    const view = viewOf(token);
+    view.setUint8(0, FORMAT);
+    view.setUint16(2, positions.length, true);
+    for (const [index, hash] of this.#hashesOf(request).entries()) view.setUint32(4 + 4 * index, hash, true);
+    for (const [index, position] of positions.entries()) writeCounter(view, FIXED_BYTES + 8 * index, position);
+    return token;
+  }
+
+  #hashesOf({ prefix, namespace }: WatchRequest): number[] {
+    const view = viewOf(prefix);
+    return this.#seeds.map((seed) => keyHash(prefix, view, 0, prefix.length, seed + namespace));
+  }
+}

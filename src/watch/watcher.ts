@@ -1,0 +1,32 @@
+import { byteText, type WatchRequest } from '@memdb/protocol';
+import type { ReplyTarget } from '../replies/replies.js';
+import { LISTED, type Positions } from './watch-tokens.js';
+
+/** One request for changes that waits for its answer. Nothing else of a watch is kept on a node. */
+export class Watcher {
+  readonly request: WatchRequest;
+  /** The `byteText` of its prefix. */
+  readonly prefix: string;
+  readonly target: ReplyTarget;
+  readonly correlation: number;
+  /** Monotonic milliseconds from which on it is answered without any change, and by which it is answered in any case. */
+  untilMs = 0;
+  deadlineMs = 0;
+  /** Undefined where it has none that count: it begins, or goes on with a gap. */
+  positions: Positions | undefined;
+  /** Whether it was part of a step that has ended. */
+  hasStepped = false;
+  /** The number of the last step that began at its positions, or moved them. */
+  servedAt = 0;
+
+  constructor(request: WatchRequest, target: ReplyTarget, correlation: number) {
+    this.request = request;
+    this.prefix = byteText(request.prefix);
+    this.target = target;
+    this.correlation = correlation;
+  }
+
+  get isListing(): boolean {
+    return this.positions !== undefined && this.positions[this.positions.length - 1] !== LISTED;
+  }
+}

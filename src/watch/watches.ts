@@ -1,0 +1,128 @@
+import { Namespace, type WatchRequest, type WireTopology } from '@memdb/protocol';
+import { WATCH_SWEEP_MS, WATCHERS_BYTES_MAX } from '../model/limits.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import type { Timer } from '../ports/timers.js';
+import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
+import type { Asker } from '../replies/request.js';
+import { LogPages, type LogPagesOptions } from './log-pages.js';
+import { MemberLogs, type MemberLogsOptions } from './member-logs.js';
+import { WatchLoop } from './watch-loop.js';
+import type { WatchReads } from './watch-reads.js';
+import { WatchReplies } from './watch-replies.js';
+import { isToken, WatchTokens } from './watch-tokens.js';
+import { Watcher } from './watcher.js';
+
+export interface WatchesOptions extends LogPagesOptions, Omit<MemberLogsOptions, 'pages'> {
+  readonly topology: WireTopology;
+  readonly replies: Replies;
+  readonly reads: WatchReads;
+  readonly telemetry: Telemetry;
+}
+
+/** What a watcher takes beside its prefix, its token, and the keys that are due; and each of those beside its bytes. */
+const WATCHER_BYTES = 1024;
+const DUE_KEY_BYTES = 256;
+
+/** The change feed at one node (docs/design/watch.md): the watchers that wait here, and this node's log for those of all nodes. */
+export class Watches {
+  readonly pages: LogPages;
+  readonly logs: MemberLogs;
+  readonly #options: WatchesOptions;
+  readonly #answers: WatchReplies;
+  /** For each namespace two: a page of a listing may take long, and holds up no watcher that lists nothing. */
+  readonly #loops: readonly WatchLoop[];
+  /** Of the watchers that waited at the last sweep, and of those that came since. */
+  #bytes = 0;
+  #timer: Timer | undefined;
+
+  constructor(options: WatchesOptions) {
+    const { replies, turn, topology, telemetry } = options;
+    this.#options = options;
+    this.pages = new LogPages(options);
+    this.logs = new MemberLogs({ ...options, pages: this.pages });
+    const gaps = telemetry.counter('watch_gaps_total', 'Watches that could not go on from their tokens.');
+    const keysRead = telemetry.counter('watch_reads_total', 'Keys that were read for watchers.');
+    this.#answers = new WatchReplies(replies, turn, new WatchTokens(topology), gaps);
+    const shared = { ...options, logs: this.logs, answers: this.#answers, keysRead };
+    const { key, counter } = Namespace;
+    this.#loops = [key, key, counter, counter].map((namespace) => new WatchLoop(shared, namespace));
+    telemetry.gauge('watchers', 'Watches that wait at this node for a change.', () => this.waiting);
+  }
+
+  /** Requests that are not answered yet. */
+  get waiting(): number {
+    return this.#loops.reduce((sum, { waiting }) => sum + waiting.size, 0);
+  }
+
+  /** A client asks what has changed. */
+  watch({ target, correlation, deadlineMs }: Asker, request: WatchRequest): void {
+    const { turn, timers } = this.#options;
+    const watcher = new Watcher(request, target, correlation);
+    const error = this.#refusalOf(watcher);
+    if (error !== undefined) {
+      this.#answers.fail(watcher, error);
+      return;
+    }
+    watcher.untilMs = turn.nowMs + request.waitMs;
+    watcher.deadlineMs = deadlineMs;
+    this.#bytes += bytesOf(watcher);
+    this.#add(watcher);
+    this.#timer ??= timers.start(WATCH_SWEEP_MS, this.#sweep);
+  }
+
+  /** Another epoch is in force. Where it has other owners, the positions of all watchers count no more. */
+  onEpoch(topology: WireTopology): void {
+    const tokens = new WatchTokens(topology);
+    if (tokens.isSameAs(this.#answers.tokens)) return;
+    this.#answers.tokens = tokens;
+    for (const watcher of this.#loops.flatMap((loop) => loop.clear())) this.#add(watcher);
+  }
+
+  /** The node stops: its watchers go on at another one. */
+  refuseAll(error: ReplyError): void {
+    for (const watcher of this.#loops.flatMap((loop) => loop.clear())) this.#answers.fail(watcher, error);
+  }
+
+  stop(): void {
+    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+    for (const loop of this.#loops) loop.clear();
+    this.pages.stop();
+  }
+
+  #add(watcher: Watcher): void {
+    watcher.positions = this.#answers.tokens.positionsOf(watcher.request);
+    watcher.hasStepped = false;
+    this.#loops[2 * watcher.request.namespace + Number(watcher.isListing)].add(watcher);
+  }
+
+  #refusalOf({ request }: Watcher): ReplyError | undefined {
+    if (request.token.length !== 0 && !isToken(request.token)) return BAD_TOKEN;
+    if (this.#bytes > WATCHERS_BYTES_MAX) return TOO_MANY;
+    const older = this.logs.olderMember;
+    if (older === undefined) return undefined;
+    return refusal(
+      'not-supported',
+      `node ${older} is of an earlier release, which cannot be watched: upgrade it first`,
+    );
+  }
+
+  readonly #sweep = (): void => {
+    const { turn, timers } = this.#options;
+    this.#bytes = 0;
+    for (const loop of this.#loops) {
+      loop.sweep(turn.nowMs);
+      for (const watcher of loop.waiting) this.#bytes += bytesOf(watcher);
+    }
+    this.#timer = this.waiting === 0 ? undefined : timers.start(WATCH_SWEEP_MS, this.#sweep);
+  };
+}
+
+function bytesOf({ request: { prefix, token, due } }: Watcher): number {
+  return due.reduce((sum, key) => sum + DUE_KEY_BYTES + key.length, WATCHER_BYTES + 2 * (prefix.length + token.length));
+}
+
+const BAD_TOKEN: ReplyError = refusal(
+  'bad-request',
+  'this is no token of a watch, or only a part of one; give the whole token of an event, or none',
+);
+const TOO_MANY: ReplyError = refusal('overloaded', 'too many watches wait at this node; try another one');

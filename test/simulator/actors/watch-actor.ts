@@ -1,0 +1,198 @@
+import { type Client, createClient, type KeyWatch, type MemDbError, type WatchEvent } from '@memdb/client';
+import { TEST_KEYS } from '../../support/test-keys.js';
+import { ABSENT, contentOf, orderOf, stampText, valueText } from '../checks/history.js';
+import { differenceOf, type Heard, missedKeys, standsOnMajority } from '../checks/watched-keys.js';
+import type { Begun, WorkloadContext } from '../run/workload.js';
+import { SIM_PORT } from '../world/sim-cluster.js';
+import type { SimRandom } from '../world/sim-random.js';
+import type { CounterLoad } from './counter-load.js';
+
+/** Mean time for which a program runs before it ends, and times after which the next one begins. */
+const LIFE_MS = 2500;
+const AWAY_MS = [0, 0, 50, 1000, 6000];
+/** How long a slow program takes for an event. */
+const SLOW_MS = [5, 100, 3000];
+/** Share of the events whose token is held against the logs. */
+const CHECKED_SHARE = 0.1;
+
+/**
+ * A program that keeps a copy of the keys, or of the counters, with a prefix, made of events alone. It saves the token of each event
+ * with the copy, ends at any moment, and goes on from there. Judged are:
+ *
+ * - each event, as a quorum read that began after the program had asked for it;
+ * - the stamps of each key, which never fall;
+ * - the keys that were not named between `gap` and `synced`, as quorum reads that found nothing;
+ * - tokens, which pass no change that the program has not heard of;
+ * - the copy, once all is quiet.
+ */
+export class WatchActor {
+  readonly #context: WorkloadContext;
+  readonly #name: string;
+  readonly #random: SimRandom;
+  readonly #prefix: string;
+  /** Undefined where it watches keys. */
+  readonly #counters: CounterLoad | undefined;
+  readonly #slowShare: number;
+  readonly #db: Client;
+  readonly #copy: Map<string, Heard> = new Map();
+  #token: string | undefined;
+  /** From a gap on: the keys that were named since. */
+  #listing: { readonly begun: Begun; readonly named: Set<string> } | undefined;
+  #watch: KeyWatch | undefined;
+  /** When the reply was asked for whose events come now. */
+  #begun: Begun = { moment: 0, ms: 0 };
+  #untilMs = 0;
+  #isStopped = false;
+
+  constructor(context: WorkloadContext, name: string, counters: CounterLoad) {
+    const { world, cluster } = context;
+    const random = world.random.fork(name);
+    this.#context = context;
+    this.#name = name;
+    this.#random = random;
+    this.#counters = random.chance(0.15) ? counters : undefined;
+    this.#prefix = random.pick(this.#counters === undefined ? ['', '', '', 'key-', 'key-1', 's'] : ['', 'counter-']);
+    this.#slowShare = random.pick([0, 0, 0.002, 0.02]);
+    const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
+    this.#db = createClient({
+      ports: world.createPorts(name, true),
+      seeds,
+      key: TEST_KEYS.client,
+      connectTimeoutMs: 600_000,
+    });
+  }
+
+  /** Programs end and are slow until this moment of the world; the last one goes on until `stop`. */
+  run(untilMs: number): void {
+    const { world } = this.#context;
+    this.#untilMs = untilMs;
+    world.chains++;
+    world.at(world.nowMs + this.#random.pick(AWAY_MS) / 2, () => this.#begin());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#context.world.chains--;
+    void this.#watch?.return();
+  }
+
+  /** How its copy differs from what the owners hold. */
+  differences(): string[] {
+    const { cluster } = this.#context;
+    if (this.#token === undefined || this.#listing !== undefined) return [`${this.#name} has not been told synced`];
+    const differs = (key: string): string | undefined => {
+      const heard = this.#copy.get(key);
+      if (this.#counters === undefined) return differenceOf(cluster, key, heard);
+      const [told, held] = [heard?.value, this.#counters.valueOf(key)];
+      return told === held || (heard === undefined && held === '0')
+        ? undefined
+        : `it is ${held}, and it has heard ${told}`;
+    };
+    return this.#keys.flatMap((key) => {
+      const difference = differs(key);
+      return difference === undefined
+        ? []
+        : [`${this.#name} is behind on ${key.slice(0, 40)} in the end: ${difference}`];
+    });
+  }
+
+  get #keys(): string[] {
+    const { options, workload } = this.#context;
+    const all = this.#counters?.names ?? [...options.keys, ...workload.serial.keys];
+    return all.filter((key) => key.startsWith(this.#prefix));
+  }
+
+  #begin(): void {
+    const { world, journal } = this.#context;
+    if (this.#isStopped) return;
+    journal.note(undefined, () => `${this.#name} watches "${this.#prefix}" from ${this.#token}`);
+    const watch = this.#db.watch({ prefix: this.#prefix, from: this.#token, counters: this.#counters !== undefined });
+    this.#watch = watch;
+    this.#ask(watch);
+    const endMs = world.nowMs - Math.log(1 - this.#random.unit()) * LIFE_MS;
+    if (endMs < this.#untilMs) world.at(endMs, () => this.#end(watch));
+  }
+
+  #end(watch: KeyWatch): void {
+    const { world } = this.#context;
+    if (this.#watch !== watch) return;
+    // It may save a newer token than that of its last event.
+    if (this.#token !== undefined && this.#random.chance(0.5)) this.#token = watch.token;
+    this.#checkToken();
+    this.#watch = undefined;
+    void watch.return();
+    world.at(world.nowMs + this.#random.pick(AWAY_MS), () => this.#begin());
+  }
+
+  #ask(watch: KeyWatch): void {
+    const { world, history, broken } = this.#context;
+    const asked = { moment: history.moment(), ms: world.nowMs };
+    watch.next().then(
+      ({ done, value: event }) => {
+        if (done || this.#watch !== watch) return;
+        // The other events of a reply come at once.
+        if (world.nowMs > asked.ms) this.#begun = asked;
+        this.#take(event);
+        this.#token = event.token;
+        if (this.#random.chance(CHECKED_SHARE)) this.#checkToken();
+        const isSlow = world.nowMs < this.#untilMs && this.#random.chance(this.#slowShare);
+        if (isSlow) world.at(world.nowMs + this.#random.pick(SLOW_MS), () => this.#ask(watch));
+        else this.#ask(watch);
+      },
+      (error: MemDbError) => {
+        // While a node of an older release is there.
+        if (error.code !== 'not-supported') broken.add(`${this.#name}: ${error.stack}`);
+        world.at(world.nowMs + 100, () => this.#ask(watch));
+      },
+    );
+  }
+
+  #take(event: WatchEvent): void {
+    const { workload, broken, journal, options } = this.#context;
+    const { kind, key, value, stamp } = event;
+    journal.note(key, () => `${this.#name} hears ${kind} ${stamp ? `${valueText(value)} @${stampText(stamp)}` : ''}`);
+    if (kind === 'gap') this.#listing = { begun: this.#begun, named: new Set() };
+    if (kind === 'synced') this.#onSynced();
+    if (key === undefined) return;
+    if (!key.startsWith(this.#prefix)) broken.add(`${this.#name} hears of a key without its prefix`, key);
+    const before = this.#copy.get(key);
+    this.#copy.set(key, { value, stamp, expiresAtMs: kind === 'put' ? (event.expiresAt?.getTime() ?? 0) : 0 });
+    this.#listing?.named.add(key);
+    if (this.#counters !== undefined) return;
+    // A deletion that was purged has the purge watermark of the owner that is asked.
+    const mayFall = options.forgets || (value === undefined && before?.value === undefined);
+    if (before !== undefined && orderOf(stamp, before.stamp) < 0 && !mayFall) {
+      broken.add(`${this.#name} hears @${stampText(stamp)} after @${stampText(before.stamp)}`, key);
+    }
+    if (options.keys.includes(key)) workload.answerRead(key, this.#begun, true, stamp, contentOf(value), false);
+    else if (!options.forgets && !standsOnMajority(this.#context.cluster, key, stamp, value !== undefined)) {
+      broken.add(`${this.#name} hears @${stampText(stamp)}, which no majority of the owners holds`, key);
+    }
+  }
+
+  #onSynced(): void {
+    const { workload, broken, options } = this.#context;
+    if (this.#listing === undefined) {
+      broken.add(`${this.#name} hears synced without a gap`);
+      return;
+    }
+    const { begun, named } = this.#listing;
+    this.#listing = undefined;
+    for (const key of this.#keys.filter((key) => !named.has(key))) {
+      const heard = this.#copy.get(key);
+      if (heard !== undefined) this.#copy.set(key, { ...heard, value: undefined, expiresAtMs: 0 });
+      if (this.#counters === undefined && options.keys.includes(key)) {
+        workload.answerRead(key, begun, true, undefined, ABSENT, false);
+      }
+    }
+  }
+
+  #checkToken(): void {
+    const { cluster, broken, options } = this.#context;
+    const token = this.#token;
+    if (token === undefined || this.#counters !== undefined || options.forgets) return;
+    for (const key of missedKeys(cluster, { prefix: this.#prefix, token }, this.#keys, (key) => this.#copy.get(key))) {
+      broken.add(`the token of ${this.#name} has passed a change that it was not told of`, key);
+    }
+  }
+}
