@@ -28,6 +28,8 @@ export const ROOM_HELD_MS_MAX = 10_000;
 /** A list of keys has so many, unless there are fewer or the search takes longer than this. */
 export const LIST_KEYS_MIN = 1000;
 export const LIST_MS_MAX = 1000;
+/** A watch over HTTP is answered after this long, whether a node has taken it by then or not. */
+export const WATCH_BEGIN_MS = 2000;
 /** Operations in a batch. */
 export const BATCH_OPERATIONS_MAX = 1000;
 /** Answers to adds that are kept for repeats, 500 bytes each. */

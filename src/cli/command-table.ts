@@ -20,6 +20,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['quorum-get', async () => (await import('./commands/quorum-get.js')).registerQuorumGet],
   ['counter', async () => (await import('./commands/counter.js')).registerCounter],
   ['keys', async () => (await import('./commands/keys.js')).registerKeys],
+  ['watch', async () => (await import('./commands/watch.js')).registerWatch],
   ['shell', async () => (await import('./commands/shell.js')).registerShell],
   ['explain', async () => (await import('./commands/explain.js')).registerExplain],
   ['conflicts', async () => (await import('./commands/conflicts.js')).registerConflicts],

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { connect } from '@memdb/client';
+import { type Client, connect } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { startDev, stopDev } from './dev-process.js';
@@ -48,6 +48,7 @@ test.serial(
     await storeAndExplain(page);
     await compareAndCount(page);
     await goesBack(t, browser, page, adminUrl);
+    await followsKey(t, page, await dev.connect());
     const victim = nodes.find(({ number }) => number === 3);
     await page.getByRole('button', { name: 'Kill node 3' }).click();
     const dialog = page.getByRole('dialog', { name: 'Kill node 3?' });
@@ -270,6 +271,24 @@ async function goesBack(t: ExecutionContext, browser: Browser, page: Page, admin
   await other.getByRole('link', { name: 'MemDB' }).click();
   await row(other, 1, 'up').waitFor();
   await other.close();
+}
+
+/** What others write is shown without a click, and does not take the place of what is being typed. */
+async function followsKey(t: ExecutionContext, page: Page, db: Client): Promise<void> {
+  await page.getByLabel('Key', { exact: true }).fill('live');
+  await page.keyboard.press('Enter');
+  await page.getByText('No value').waitFor();
+  for (const value of ['one', 'seven']) {
+    await db.set('live', value);
+    await page.getByText(`Value, ${value.length} bytes`).waitFor();
+  }
+  await db.delete('live');
+  await page.getByText('No value').waitFor();
+  await page.locator('#value').fill('typed');
+  await db.set('live', 'by another');
+  await page.getByText('The key has changed since you began to edit it.').waitFor();
+  t.is(await page.locator('#value').inputValue(), 'typed');
+  await page.getByRole('link', { name: 'MemDB' }).click();
 }
 
 /** A value that expires says when, and keeps its time when it is edited, unless told otherwise. */

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, connect } from '@memdb/client';
-import type { ExecutionContext } from 'ava';
 import { type ClusterFile, parseClusterFile } from '../../src/cli/cluster/cluster-file.js';
 import { freePorts } from './free-ports.js';
 import { type Program, startMemDb } from './memdb-process.js';
+import type { Teardown } from './teardown.js';
 
 /** Other work on the machine may hold up any request. */
 const PATIENCE_MS = 60_000;
@@ -21,7 +21,7 @@ export interface DevCluster {
 
 /** Starts `memdb dev` in `directory` and waits until it says that it serves. */
 export async function startDev(
-  t: ExecutionContext,
+  t: Teardown,
   directory: string,
   options: {
     readonly port?: number;

@@ -7,7 +7,11 @@ import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { Code, createClient, type Interceptor, type Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node';
-import { FailureSchema, KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
+import {
+  FailureSchema,
+  KeyValue,
+  WatchResponse_Kind as Kind,
+} from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
 import test, { type ExecutionContext } from 'ava';
 import type { ClusterFile } from '../../src/cli/cluster/cluster-file.js';
 import { startDev } from './dev-process.js';
@@ -151,8 +155,24 @@ async function useAll(t: ExecutionContext, transport: Transport, prefix: string)
     [keys.map((key) => Buffer.from(key).toString()).sort(), cursor],
     [['a', 'b', 'count'].map((name) => prefix + name), ''],
   );
+  const stopper = new AbortController();
+  const watch = (from: string) => db.watch({ prefix: b, from }, { signal: stopper.signal })[Symbol.asyncIterator]();
+  const listing = watch('');
+  const told = [await listing.next(), await listing.next(), await listing.next()].map((next) => next.value);
+  t.deepEqual(
+    told.map(({ kind }) => kind),
+    [Kind.GAP, Kind.PUT, Kind.SYNCED],
+  );
+  t.deepEqual([told[1].key, told[1].value, told[1].expiresAt === undefined], [b, next, false]);
   await db.delete({ key: b });
   t.is((await db.get({ key: b })).value, undefined);
+  for (const events of [listing, watch(told[2].token)]) {
+    let event = (await events.next()).value;
+    while (event.kind === Kind.PUT || event.kind === Kind.PROGRESS) event = (await events.next()).value;
+    t.deepEqual([event.kind, event.key], [Kind.DELETE, b]);
+  }
+  t.is((await t.throwsAsync<Error & { code: Code }>(watch('no token').next()))?.code, Code.InvalidArgument);
+  stopper.abort();
   const error = await t.throwsAsync<
     Error & { code: Code; findDetails: (of: typeof FailureSchema) => { code: string }[] }
   >(db.add({ key: a }));

@@ -4,9 +4,12 @@ import {
   encodeAuditListRequest,
   encodeAuditRoots,
   encodeAuditTableRequest,
+  encodeLogNamesRequest,
   encodeScanRequest,
+  encodeWatchRequest,
   Flag,
   FRAME_HEADER_BYTES,
+  Namespace,
   Opcode,
   PROTOCOL_VERSION,
   Role,
@@ -130,6 +133,11 @@ export const clientTarget: FuzzTarget = nodeTarget('client', Role.client, () => 
   ),
   written((out) => writeSetManyRequest(out, 4, 100, 7, 1, 2, [['user:1', 'Ada']], 0, 100)),
   ...scans(0),
+  ...[0, 28].map((length) => {
+    const token = Uint8Array.from({ length }, (_, at) => [1, 0, 2][at] ?? 0);
+    const request = { namespace: Namespace.key, prefix: USER, token, isFromNow: false, waitMs: 10, due: [USER] };
+    return written((out) => writeFrame(out, Opcode.watch, 0, 5, 100, 7, 1, encodeWatchRequest(request)));
+  }),
   written((out) => writeFrame(out, Opcode.topology, 0, 6, 100, 7, 1)),
   written((out) => writeFrame(out, Opcode.ping, 0, 6, 100, 7, 1)),
   written((out) => writeFrame(out, Opcode.status, 0, 6, 100, 7, 1)),
@@ -152,6 +160,7 @@ export const peerTarget: FuzzTarget = nodeTarget('peer', Role.node, () => [
     [Opcode.auditList, encodeAuditListRequest(1, FLOOR, 2)],
     [Opcode.auditFetch, encodeAuditFetch(1, [{ hash: 1, counter: 2, node: 3, kind: 2 }])],
     [Opcode.auditRoots, encodeAuditDiffering([1, 2])],
+    [Opcode.logNames, encodeLogNamesRequest({ namespace: Namespace.key, afterLsn: 1, prefixes: [USER], waits: false })],
   ].map(([opcode, body]) =>
     written((out) => writeFrame(out, opcode as number, 0, 7, 100, PEER_COUNTER, 1, body as Uint8Array)),
   ),
@@ -160,10 +169,11 @@ export const peerTarget: FuzzTarget = nodeTarget('peer', Role.node, () => [
 ]);
 
 const PLACE = { partition: 0, position: 0, after: new Uint8Array(0) };
+const USER = new Uint8Array([117]);
 const FLOOR = { counter: 0, node: 0, cutoffMs: 0 };
 
 function scans(flags: number): Uint8Array[] {
-  const body = encodeScanRequest(PLACE, new Uint8Array([117]));
+  const body = encodeScanRequest(PLACE, USER);
   return [Opcode.scan, Opcode.counterScan].map((opcode) =>
     written((out) => writeFrame(out, opcode, flags, 5, 100, 7, 1, body)),
   );

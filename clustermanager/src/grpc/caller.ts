@@ -5,8 +5,14 @@ import type { Exchange } from '../api/environment.js';
 export interface Caller {
   /** Whom the token stands for. */
   name: string;
+  /** When the token ends, Unix milliseconds; undefined: never. */
+  expiresAtMs: number | undefined;
   /** Holds the room for long values until the client has taken the response. */
   readonly exchange: Exchange | undefined;
 }
 
-export const callerKey: ContextKey<Caller> = createContextKey<Caller>({ name: '', exchange: undefined });
+export const callerKey: ContextKey<Caller> = createContextKey<Caller>({
+  name: '',
+  expiresAtMs: undefined,
+  exchange: undefined,
+});

@@ -10,7 +10,7 @@ import type { Exchange } from '../api/environment.js';
 import { principalOf } from '../api/guards.js';
 import { ApiError, problemOf } from '../api/problem.js';
 import { BODY_BYTES_MAX } from '../limits.js';
-import { callerKey } from './caller.js';
+import { type Caller, callerKey } from './caller.js';
 import { callError } from './failures.js';
 import { Health } from './generated/grpc/health/v1/health_pb.js';
 import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.js';
@@ -44,11 +44,13 @@ export function createCalls(
 function guarded(handler: UniversalHandler, context: DataContext): Call {
   const bytesMax = 2 * context.options.valueBytesMax + BODY_BYTES_MAX;
   return (request, exchange) => {
-    const caller = { name: '', exchange };
+    const caller: Caller = { name: '', expiresAtMs: undefined, exchange };
     // The error of a body is answered in the terms of each protocol.
     async function* body(): AsyncGenerator<Uint8Array> {
       try {
-        caller.name = principalOf(request.header.get('Authorization') ?? undefined, context, ['client', 'admin']).name;
+        const principal = principalOf(request.header.get('Authorization') ?? undefined, context, ['client', 'admin']);
+        caller.name = principal.name;
+        caller.expiresAtMs = principal.expiresAtMs;
         // Not a loop over it: that would close the connection after a failure.
         const source = (request.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
         let bytes = 0;

@@ -20,6 +20,7 @@ import {
   type SetRequest,
   type StampSchema,
 } from './generated/memdb_pb.js';
+import { watchCall } from './watch.js';
 
 /** The calls for data: each is an operation of the client. */
 export function keyValueService(context: DataContext): ServiceImpl<typeof KeyValue> {
@@ -79,6 +80,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return { results: await Promise.all(results) };
     },
     add: (request, call) => add(context, request, call),
+    watch: (request, call) => watchCall(context, request, call),
     scan: async ({ prefix, cursor }) => {
       const page = await listKeys(context, prefix, cursor === '' ? undefined : cursor);
       return { keys: [...page.keys], cursor: page.cursor ?? '' };

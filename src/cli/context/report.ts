@@ -10,7 +10,7 @@ export type JsonValue =
   | { readonly [name: string]: JsonValue };
 
 /**
- * The one place that writes. With `--json` exactly one JSON document goes to standard output, whatever happens; without it
+ * The one place that writes. With `--json` exactly one JSON document goes to standard output, whatever happens (`line` aside); without it
  * results go to standard output and everything else to standard error. Stored text, which anybody may have written, does
  * not act on a terminal; a pipe gets its bytes.
  */
@@ -33,6 +33,11 @@ export class Report {
     if (!this.json) this.#write(text);
     else if (!this.#written) this.#write(`${JSON.stringify(document)}\n`);
     this.#written = true;
+  }
+
+  /** One of the results of a command that has no end: with `--json` each is a document on a line of its own. */
+  line(document: JsonValue, text: string): void {
+    this.#write(`${this.json ? JSON.stringify(document) : text}\n`);
   }
 
   /** Begins a result that is a list too long to be held: items are written as they come. */

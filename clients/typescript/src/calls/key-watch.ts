@@ -14,43 +14,10 @@ import type { WatchOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { abortedBeforeError, badArgument } from '../request/failures.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
-import type { Stamp } from '../request/quorum-result.js';
 import { backoffMs } from '../request/retry.js';
-import { readText } from '../request/text.js';
 import { checkOptionNames, checkSignal, prefixOf } from './arguments.js';
 import { checkTimeoutMs } from './settings.js';
-
-/** A key holds this value now. `key` and `value` are `keyBytes` and `bytes` read as UTF-8. */
-export interface PutEvent {
-  readonly kind: 'put';
-  readonly key: string;
-  readonly keyBytes: Uint8Array;
-  readonly value: string;
-  readonly bytes: Uint8Array;
-  readonly stamp: Stamp;
-  /** When the value is over; undefined when it stays. */
-  readonly expiresAt: Date | undefined;
-  /** `watch({ from: token })` goes on behind this event. */
-  readonly token: string;
-}
-
-/** A key has no value now. `expiresAt` is the deadline of its last value, where the watch saw that expire. */
-export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> {
-  readonly kind: 'delete';
-  readonly value: undefined;
-  readonly bytes: undefined;
-}
-
-/**
- * `gap`: changes may have been missed, and a `put` of every key that exists follows. `synced`: those have all come, so a key that
- * was not named since the gap does not exist.
- */
-export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind' | 'token'>, undefined>> {
-  readonly kind: 'gap' | 'synced';
-  readonly token: string;
-}
-
-export type WatchEvent = PutEvent | DeleteEvent | MarkEvent;
+import { eventOf, type WatchEvent } from './watch-event.js';
 
 export interface WatchPort extends Pick<ClientPorts, 'clock' | 'timers' | 'random'> {
   readonly ask: (request: PreparedRequest, timeoutMs: number, stopper: AbortController) => Promise<unknown>;
@@ -80,6 +47,8 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   #index = 0;
   #token: string;
   #isEnded = false;
+  /** The first request is not held, so a program soon knows whether its token is taken. */
+  #isAnswered = false;
   /** Ends the request, or the pause, under way. */
   readonly #stopper: AbortController = new AbortController();
   /** Calls to `next` are served one after the other. */
@@ -100,16 +69,34 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     this.#partition = keyHash(prefix, new DataView(prefix.buffer, prefix.byteOffset), 0, prefix.length, 0);
   }
 
-  /** The token of the last event that `next` gave, or a newer one where nothing has changed since. */
+  /** The token of the last event that the program was given, or a newer one where nothing has changed since. */
   get token(): string {
     return this.#token;
   }
 
   next(): Promise<IteratorResult<WatchEvent, undefined>> {
-    const step = (): Promise<IteratorResult<WatchEvent, undefined>> => this.#step();
-    const result = this.#last.then(step, step);
-    this.#last = result;
-    return result;
+    return this.#inTurn(async () => {
+      while (this.#goesOn() && this.#index === this.#news.length) await this.#fetch();
+      const news = this.#isEnded ? undefined : this.#news[this.#index++];
+      if (news === undefined) return DONE;
+      this.#token = news.token;
+      return { done: false, value: eventOf(news) };
+    });
+  }
+
+  /**
+   * The same events, those of each reply together: for programs that store them in one transaction with `token`. A list is empty
+   * where nothing has changed for ten seconds, and the first one may be.
+   */
+  async *batches(): AsyncGenerator<WatchEvent[], void, undefined> {
+    const take = async (): Promise<WatchEvent[] | undefined> => {
+      if (this.#goesOn() && this.#index === this.#news.length) await this.#fetch();
+      if (!this.#goesOn()) return undefined;
+      const events = this.#news.slice(this.#index).map(eventOf);
+      this.#drop();
+      return events;
+    };
+    for (let events = await this.#inTurn(take); events !== undefined; events = await this.#inTurn(take)) yield events;
   }
 
   /** Ends the watch, and a `next` that waits; called by a `for await` that is left early. */
@@ -123,26 +110,33 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     return this;
   }
 
-  async #step(): Promise<IteratorResult<WatchEvent, undefined>> {
-    for (;;) {
-      if (this.#isEnded) return DONE;
-      if (this.#signal?.aborted === true) throw abortedBeforeError(this.#signal);
-      const news = this.#news[this.#index];
-      if (news !== undefined) {
-        this.#index++;
-        this.#token = news.token;
-        return { done: false, value: eventOf(news) };
-      }
-      this.#token = this.#state.token;
-      this.#news = [];
-      this.#index = 0;
-      const stop = (): void => this.#stopper.abort();
-      this.#signal?.addEventListener('abort', stop);
-      try {
-        this.#news = await this.#ask();
-      } finally {
-        this.#signal?.removeEventListener('abort', stop);
-      }
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#last.then(work, work);
+    this.#last = result;
+    return result;
+  }
+
+  /** Throws once the signal has fired. */
+  #goesOn(): boolean {
+    if (!this.#isEnded && this.#signal?.aborted === true) throw abortedBeforeError(this.#signal);
+    return !this.#isEnded;
+  }
+
+  /** The program has been given all of the last reply. */
+  #drop(): void {
+    this.#token = this.#state.token;
+    this.#news = [];
+    this.#index = 0;
+  }
+
+  async #fetch(): Promise<void> {
+    this.#drop();
+    const stop = (): void => this.#stopper.abort();
+    this.#signal?.addEventListener('abort', stop);
+    try {
+      this.#news = await this.#ask();
+    } finally {
+      this.#signal?.removeEventListener('abort', stop);
     }
   }
 
@@ -153,10 +147,12 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     const endMs = clock.monotonicMs() + this.#timeoutMs;
     for (let failures = 0; !signal.aborted; failures++) {
       const leftMs = endMs - clock.monotonicMs();
-      const request = this.#state.request(leftMs / 2);
+      const request = this.#state.request(this.#isAnswered ? leftMs / 2 : 0);
       const timeoutMs = Math.max(1, Math.ceil(Math.min(leftMs, request.waitMs + ANSWER_MS)));
       try {
-        return this.#state.take((await ask(this.#prepared(request), timeoutMs, this.#stopper)) as WatchReply);
+        const reply = (await ask(this.#prepared(request), timeoutMs, this.#stopper)) as WatchReply;
+        this.#isAnswered = true;
+        return this.#state.take(reply);
       } catch (error) {
         if (!(error instanceof MemDbError)) throw error;
         if (error.code === 'client-closed') this.#isEnded = true;
@@ -187,13 +183,4 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
       signal.addEventListener('abort', end);
     });
   }
-}
-
-function eventOf(news: WatchNews): WatchEvent {
-  if (!('key' in news)) return news;
-  const { key: keyBytes, value: bytes, stamp, expiresAtMs, token } = news;
-  const key = readText(keyBytes, 0, keyBytes.length);
-  const expiresAt = expiresAtMs === 0 ? undefined : new Date(expiresAtMs);
-  if (bytes === undefined) return { kind: 'delete', key, keyBytes, value: undefined, bytes, stamp, expiresAt, token };
-  return { kind: 'put', key, keyBytes, value: readText(bytes, 0, bytes.length), bytes, stamp, expiresAt, token };
 }

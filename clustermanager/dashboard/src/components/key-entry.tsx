@@ -1,6 +1,7 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { call } from '../api.js';
 import type { Comparison, Explanation } from '../documents.js';
+import { followKey } from '../follow-key.js';
 import { showText } from '../format.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { type Expiry, ExpiryChoice, expiryFields, usualExpiry } from './expiry-choice.js';
@@ -14,13 +15,18 @@ export interface KeyEntryProps {
   readonly asked: number;
 }
 
-/** One key: what each replica holds, its value, and changes to it. */
+/** One key: what each replica holds, its value, and changes to it. It follows what others do to the key. */
 export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
   const [value, setValue] = useState('');
   const [found, setFound] = useState<Explanation>();
   const [problem, setProblem] = useState('');
   const [isDeleting, setIsDeleting] = useState(false);
   const [expiry, setExpiry] = useState<Expiry>('never');
+  /** Why the key is not followed, and whether it has changed under what is being typed. */
+  const [unfollowed, setUnfollowed] = useState('');
+  const [isOutdated, setIsOutdated] = useState(false);
+  const isEdited = useRef(false);
+  const shown = useRef<Explanation>(undefined);
 
   const path = pathOf(name, isBase64url);
   const run = async (act: () => Promise<void>): Promise<void> => {
@@ -31,13 +37,31 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
       setProblem(error instanceof Error ? error.message : String(error));
     }
   };
-  const look = async (): Promise<void> => {
-    const explanation = await call<Explanation>('GET', path());
+  const show = (explanation: Explanation): void => {
+    shown.current = explanation;
+    isEdited.current = false;
+    setIsOutdated(false);
     setFound(explanation);
     setValue(explanation.value ?? '');
     setExpiry(usualExpiry(explanation.expiresAt));
   };
+  const look = async (): Promise<void> => show(await call<Explanation>('GET', path()));
   useEffect(() => void run(look), [asked]);
+  // What is being typed stays, and so does the version that "Store if unchanged" compares with.
+  const onChange = async (): Promise<void> => {
+    try {
+      const now = await call<Explanation>('GET', path());
+      if (!isEdited.current) show(now);
+      else setIsOutdated(now.found !== shown.current?.found || now.value !== shown.current.value);
+    } catch (error) {
+      setProblem(error instanceof Error ? error.message : String(error));
+    }
+  };
+  useEffect(() => followKey(name, isBase64url, { onChange, onProblem: setUnfollowed }), []);
+  const edit = <Value,>(set: (value: Value) => void, value: Value): void => {
+    isEdited.current = true;
+    set(value);
+  };
   const store = (): Promise<void> =>
     run(async () => {
       await call('PUT', path(), { value, ...expiryFields(expiry) });
@@ -50,7 +74,7 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
       const { applied, actual } = await call<Comparison>('POST', path('/cas'), change);
       await look();
       if (applied) return;
-      setValue(value);
+      edit(setValue, value);
       const held = actual?.value === undefined ? `base64: ${actual?.valueBase64}` : JSON.stringify(actual.value);
       setProblem(`Not stored: the key ${actual === null ? 'has no value' : `holds ${held}`} now.`);
     });
@@ -78,12 +102,23 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
             {found.cut === true ? ' (its beginning)' : ''}
           </label>
           {found.valueBase64 === undefined ? (
-            <textarea id="value" rows={3} value={value} onInput={(event) => setValue(event.currentTarget.value)} />
+            <textarea
+              id="value"
+              rows={3}
+              value={value}
+              onInput={(event) => edit(setValue, event.currentTarget.value)}
+            />
           ) : (
             <textarea id="value" rows={3} readOnly value={`base64: ${found.valueBase64}`} />
           )}
+          {isOutdated ? (
+            <p class="hint" role="status">
+              The key has changed since you began to edit it. Explain shows what it holds now.
+            </p>
+          ) : null}
+          {unfollowed === '' ? null : <p class="hint">Changes by others are not shown now. {unfollowed}</p>}
           <div class="actions">
-            <ExpiryChoice expiresAt={found.expiresAt} chosen={expiry} onChoose={setExpiry} />
+            <ExpiryChoice expiresAt={found.expiresAt} chosen={expiry} onChoose={(chosen) => edit(setExpiry, chosen)} />
             <button type="button" class="danger-quiet" disabled={!found.found} onClick={() => setIsDeleting(true)}>
               Delete
             </button>

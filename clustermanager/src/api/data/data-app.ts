@@ -9,6 +9,7 @@ import type { DataContext } from './data-context.js';
 import { registerKeyList } from './key-list.js';
 import { registerKv } from './kv.js';
 import { registerPlain } from './plain.js';
+import { registerWatch, WATCH_PATH } from './watch.js';
 
 /**
  * Adds the routes for data. `before` runs before each of them, and then the guard: the paths are taken from the routes
@@ -38,4 +39,6 @@ export function addData(app: Api, context: DataContext, before: readonly Middlew
     for (const { method, path } of places.values()) app.on(method, path, guard);
     app.route('/', routes);
   }
+  app.use(WATCH_PATH, ...before);
+  registerWatch(app, context);
 }

@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file memdb.proto.
  */
 export const file_memdb: GenFile = /*@__PURE__*/
-  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSJ8CgpTZXRSZXF1ZXN0EgsKA2tleRgBIAEoDBINCgV2YWx1ZRgCIAEoDBImCgN0dGwYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKgoLY29uc2lzdGVuY3kYBCABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSINCgtTZXRSZXNwb25zZSJICg1EZWxldGVSZXF1ZXN0EgsKA2tleRgBIAEoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5IhAKDkRlbGV0ZVJlc3BvbnNlIsoCCg1DaGFuZ2VSZXF1ZXN0EgsKA2tleRgBIAEoDBIUCgppZl9wcmVzZW50GAIgASgISAASEgoIaWZfdmFsdWUYAyABKAxIABIWCgxpZl9ub3RfdmFsdWUYBCABKAxIABIjCghpZl9zdGFtcBgFIAEoCzIPLm1lbWRiLnYxLlN0YW1wSAASDQoDc2V0GAYgASgMSAESEAoGYXBwZW5kGAcgASgMSAESEAoGZGVsZXRlGAggASgISAESKAoDdHRsGAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uSAISMAoKZXhwaXJlc19hdBgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBIAhIVCgtrZWVwX2V4cGlyeRgLIAEoCEgCQgsKCWNvbmRpdGlvbkIICgZlZmZlY3RCCAoGZXhwaXJ5ImEKDkNoYW5nZVJlc3BvbnNlEg8KB2FwcGxpZWQYASABKAgSEwoGYmVmb3JlGAIgASgMSACIAQESHgoFc3RhbXAYAyABKAsyDy5tZW1kYi52MS5TdGFtcEIJCgdfYmVmb3JlIkoKDkdldE1hbnlSZXF1ZXN0EgwKBGtleXMYASADKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSKmAQoPR2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2UuUmVzdWx0GmAKBlJlc3VsdBImCgVmb3VuZBgBIAEoCzIVLm1lbWRiLnYxLkdldFJlc3BvbnNlSAASJAoHZmFpbHVyZRgCIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVIAEIICgZyZXN1bHQiNwoOU2V0TWFueVJlcXVlc3QSJQoHZW50cmllcxgBIAMoCzIULm1lbWRiLnYxLlNldFJlcXVlc3QicgoPU2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5TZXRNYW55UmVzcG9uc2UuUmVzdWx0GiwKBlJlc3VsdBIiCgdmYWlsdXJlGAEgASgLMhEubWVtZGIudjEuRmFpbHVyZSJSCgpBZGRSZXF1ZXN0EgsKA2tleRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIXCg9pZGVtcG90ZW5jeV9rZXkYAyABKAlCCQoHX2Ftb3VudCIaCgtBZGRSZXNwb25zZRILCgNzdW0YASABKBIiLQoLU2NhblJlcXVlc3QSDgoGcHJlZml4GAEgASgMEg4KBmN1cnNvchgCIAEoCSIsCgxTY2FuUmVzcG9uc2USDAoEa2V5cxgBIAMoDBIOCgZjdXJzb3IYAiABKAkiTAoHRmFpbHVyZRIMCgRjb2RlGAEgASgJEiIKB291dGNvbWUYAiABKA4yES5tZW1kYi52MS5PdXRjb21lEg8KB21lc3NhZ2UYAyABKAkqhAEKC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASEwoPQ09OU0lTVEVOQ1lfT05FEAESFgoSQ09OU0lTVEVOQ1lfUVVPUlVNEAISEwoPQ09OU0lTVEVOQ1lfQUxMEAMSFgoSQ09OU0lTVEVOQ1lfU0VSSUFMEAQqUAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFwoTT1VUQ09NRV9OT1RfQVBQTElFRBABEhMKD09VVENPTUVfVU5LTk9XThACMtcDCghLZXlWYWx1ZRIyCgNHZXQSFC5tZW1kYi52MS5HZXRSZXF1ZXN0GhUubWVtZGIudjEuR2V0UmVzcG9uc2USMgoDU2V0EhQubWVtZGIudjEuU2V0UmVxdWVzdBoVLm1lbWRiLnYxLlNldFJlc3BvbnNlEjsKBkRlbGV0ZRIXLm1lbWRiLnYxLkRlbGV0ZVJlcXVlc3QaGC5tZW1kYi52MS5EZWxldGVSZXNwb25zZRI7CgZDaGFuZ2USFy5tZW1kYi52MS5DaGFuZ2VSZXF1ZXN0GhgubWVtZGIudjEuQ2hhbmdlUmVzcG9uc2USPgoHR2V0TWFueRIYLm1lbWRiLnYxLkdldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlEj4KB1NldE1hbnkSGC5tZW1kYi52MS5TZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZRIyCgNBZGQSFC5tZW1kYi52MS5BZGRSZXF1ZXN0GhUubWVtZGIudjEuQWRkUmVzcG9uc2USNQoEU2NhbhIVLm1lbWRiLnYxLlNjYW5SZXF1ZXN0GhYubWVtZGIudjEuU2NhblJlc3BvbnNlYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSJ8CgpTZXRSZXF1ZXN0EgsKA2tleRgBIAEoDBINCgV2YWx1ZRgCIAEoDBImCgN0dGwYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKgoLY29uc2lzdGVuY3kYBCABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSINCgtTZXRSZXNwb25zZSJICg1EZWxldGVSZXF1ZXN0EgsKA2tleRgBIAEoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5IhAKDkRlbGV0ZVJlc3BvbnNlIsoCCg1DaGFuZ2VSZXF1ZXN0EgsKA2tleRgBIAEoDBIUCgppZl9wcmVzZW50GAIgASgISAASEgoIaWZfdmFsdWUYAyABKAxIABIWCgxpZl9ub3RfdmFsdWUYBCABKAxIABIjCghpZl9zdGFtcBgFIAEoCzIPLm1lbWRiLnYxLlN0YW1wSAASDQoDc2V0GAYgASgMSAESEAoGYXBwZW5kGAcgASgMSAESEAoGZGVsZXRlGAggASgISAESKAoDdHRsGAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uSAISMAoKZXhwaXJlc19hdBgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBIAhIVCgtrZWVwX2V4cGlyeRgLIAEoCEgCQgsKCWNvbmRpdGlvbkIICgZlZmZlY3RCCAoGZXhwaXJ5ImEKDkNoYW5nZVJlc3BvbnNlEg8KB2FwcGxpZWQYASABKAgSEwoGYmVmb3JlGAIgASgMSACIAQESHgoFc3RhbXAYAyABKAsyDy5tZW1kYi52MS5TdGFtcEIJCgdfYmVmb3JlIkoKDkdldE1hbnlSZXF1ZXN0EgwKBGtleXMYASADKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSKmAQoPR2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2UuUmVzdWx0GmAKBlJlc3VsdBImCgVmb3VuZBgBIAEoCzIVLm1lbWRiLnYxLkdldFJlc3BvbnNlSAASJAoHZmFpbHVyZRgCIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVIAEIICgZyZXN1bHQiNwoOU2V0TWFueVJlcXVlc3QSJQoHZW50cmllcxgBIAMoCzIULm1lbWRiLnYxLlNldFJlcXVlc3QicgoPU2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5TZXRNYW55UmVzcG9uc2UuUmVzdWx0GiwKBlJlc3VsdBIiCgdmYWlsdXJlGAEgASgLMhEubWVtZGIudjEuRmFpbHVyZSJSCgpBZGRSZXF1ZXN0EgsKA2tleRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIXCg9pZGVtcG90ZW5jeV9rZXkYAyABKAlCCQoHX2Ftb3VudCIaCgtBZGRSZXNwb25zZRILCgNzdW0YASABKBIiLQoLU2NhblJlcXVlc3QSDgoGcHJlZml4GAEgASgMEg4KBmN1cnNvchgCIAEoCSIsCgxTY2FuUmVzcG9uc2USDAoEa2V5cxgBIAMoDBIOCgZjdXJzb3IYAiABKAkiPgoMV2F0Y2hSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIMCgRmcm9tGAIgASgJEhAKCGNvdW50ZXJzGAMgASgIIqUCCg1XYXRjaFJlc3BvbnNlEioKBGtpbmQYASABKA4yHC5tZW1kYi52MS5XYXRjaFJlc3BvbnNlLktpbmQSCwoDa2V5GAIgASgMEg0KBXZhbHVlGAMgASgMEh4KBXN0YW1wGAQgASgLMg8ubWVtZGIudjEuU3RhbXASLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFdG9rZW4YBiABKAkibQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDAoIS0lORF9QVVQQARIPCgtLSU5EX0RFTEVURRACEgwKCEtJTkRfR0FQEAMSDwoLS0lORF9TWU5DRUQQBBIRCg1LSU5EX1BST0dSRVNTEAUiTAoHRmFpbHVyZRIMCgRjb2RlGAEgASgJEiIKB291dGNvbWUYAiABKA4yES5tZW1kYi52MS5PdXRjb21lEg8KB21lc3NhZ2UYAyABKAkqhAEKC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASEwoPQ09OU0lTVEVOQ1lfT05FEAESFgoSQ09OU0lTVEVOQ1lfUVVPUlVNEAISEwoPQ09OU0lTVEVOQ1lfQUxMEAMSFgoSQ09OU0lTVEVOQ1lfU0VSSUFMEAQqUAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFwoTT1VUQ09NRV9OT1RfQVBQTElFRBABEhMKD09VVENPTUVfVU5LTk9XThACMpMECghLZXlWYWx1ZRIyCgNHZXQSFC5tZW1kYi52MS5HZXRSZXF1ZXN0GhUubWVtZGIudjEuR2V0UmVzcG9uc2USMgoDU2V0EhQubWVtZGIudjEuU2V0UmVxdWVzdBoVLm1lbWRiLnYxLlNldFJlc3BvbnNlEjsKBkRlbGV0ZRIXLm1lbWRiLnYxLkRlbGV0ZVJlcXVlc3QaGC5tZW1kYi52MS5EZWxldGVSZXNwb25zZRI7CgZDaGFuZ2USFy5tZW1kYi52MS5DaGFuZ2VSZXF1ZXN0GhgubWVtZGIudjEuQ2hhbmdlUmVzcG9uc2USPgoHR2V0TWFueRIYLm1lbWRiLnYxLkdldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlEj4KB1NldE1hbnkSGC5tZW1kYi52MS5TZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZRIyCgNBZGQSFC5tZW1kYi52MS5BZGRSZXF1ZXN0GhUubWVtZGIudjEuQWRkUmVzcG9uc2USNQoEU2NhbhIVLm1lbWRiLnYxLlNjYW5SZXF1ZXN0GhYubWVtZGIudjEuU2NhblJlc3BvbnNlEjoKBVdhdGNoEhYubWVtZGIudjEuV2F0Y2hSZXF1ZXN0GhcubWVtZGIudjEuV2F0Y2hSZXNwb25zZTABYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * Names one version of a key. The stamps of a key only grow.
@@ -536,6 +536,139 @@ export const ScanResponseSchema: GenMessage<ScanResponse> = /*@__PURE__*/
   messageDesc(file_memdb, 16);
 
 /**
+ * @generated from message memdb.v1.WatchRequest
+ */
+export type WatchRequest = Message<"memdb.v1.WatchRequest"> & {
+  /**
+   * Only keys that begin so.
+   *
+   * @generated from field: bytes prefix = 1;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * The token of a response to go on behind, or "now". When empty, a gap and all keys come first.
+   *
+   * @generated from field: string from = 2;
+   */
+  from: string;
+
+  /**
+   * Counters in the place of keys. Their values are decimal digits.
+   *
+   * @generated from field: bool counters = 3;
+   */
+  counters: boolean;
+};
+
+/**
+ * Describes the message memdb.v1.WatchRequest.
+ * Use `create(WatchRequestSchema)` to create a new message.
+ */
+export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 17);
+
+/**
+ * @generated from message memdb.v1.WatchResponse
+ */
+export type WatchResponse = Message<"memdb.v1.WatchResponse"> & {
+  /**
+   * @generated from field: memdb.v1.WatchResponse.Kind kind = 1;
+   */
+  kind: WatchResponse_Kind;
+
+  /**
+   * @generated from field: bytes key = 2;
+   */
+  key: Uint8Array;
+
+  /**
+   * @generated from field: bytes value = 3;
+   */
+  value: Uint8Array;
+
+  /**
+   * @generated from field: memdb.v1.Stamp stamp = 4;
+   */
+  stamp?: Stamp | undefined;
+
+  /**
+   * Of a put: absent when the value stays. Of a delete: absent unless the value has expired.
+   *
+   * @generated from field: google.protobuf.Timestamp expires_at = 5;
+   */
+  expiresAt?: Timestamp | undefined;
+
+  /**
+   * @generated from field: string token = 6;
+   */
+  token: string;
+};
+
+/**
+ * Describes the message memdb.v1.WatchResponse.
+ * Use `create(WatchResponseSchema)` to create a new message.
+ */
+export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 18);
+
+/**
+ * @generated from enum memdb.v1.WatchResponse.Kind
+ */
+export const WatchResponse_Kind = {
+  /**
+   * @generated from enum value: KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * The key holds the value now.
+   *
+   * @generated from enum value: KIND_PUT = 1;
+   */
+  PUT: 1,
+
+  /**
+   * The key has no value now.
+   *
+   * @generated from enum value: KIND_DELETE = 2;
+   */
+  DELETE: 2,
+
+  /**
+   * Changes may have been missed. A put of every key that exists follows.
+   *
+   * @generated from enum value: KIND_GAP = 3;
+   */
+  GAP: 3,
+
+  /**
+   * Those have all come: a key that was not named since the gap does not exist.
+   *
+   * @generated from enum value: KIND_SYNCED = 4;
+   */
+  SYNCED: 4,
+
+  /**
+   * Nothing has changed, and the token is newer.
+   *
+   * @generated from enum value: KIND_PROGRESS = 5;
+   */
+  PROGRESS: 5,
+} as const;
+
+/**
+ * @generated from enum memdb.v1.WatchResponse.Kind
+ */
+export type WatchResponse_Kind = (typeof WatchResponse_Kind)[keyof typeof WatchResponse_Kind] | UnknownEnum;
+
+/**
+ * Describes the enum memdb.v1.WatchResponse.Kind.
+ */
+export const WatchResponse_KindSchema: GenEnum<WatchResponse_Kind> = /*@__PURE__*/
+  enumDesc(file_memdb, 18, 0);
+
+/**
  * @generated from message memdb.v1.Failure
  */
 export type Failure = Message<"memdb.v1.Failure"> & {
@@ -564,7 +697,7 @@ export type Failure = Message<"memdb.v1.Failure"> & {
  * Use `create(FailureSchema)` to create a new message.
  */
 export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
-  messageDesc(file_memdb, 17);
+  messageDesc(file_memdb, 19);
 
 /**
  * How many replicas answer before the call does.
@@ -740,6 +873,16 @@ export const KeyValue: GenService<{
     methodKind: "unary";
     input: typeof ScanRequestSchema;
     output: typeof ScanResponseSchema;
+  },
+  /**
+   * The keys that there are, and then each change. It never ends without an error: call it again with the last token.
+   *
+   * @generated from rpc memdb.v1.KeyValue.Watch
+   */
+  watch: {
+    methodKind: "server_streaming";
+    input: typeof WatchRequestSchema;
+    output: typeof WatchResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_memdb, 0);

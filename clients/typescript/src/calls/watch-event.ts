@@ -1,0 +1,62 @@
+import { Buffer, isUtf8 } from 'node:buffer';
+import type { WatchNews } from '@memdb/protocol';
+import type { Stamp } from '../request/quorum-result.js';
+import { readText } from '../request/text.js';
+
+/** A key holds this value now. `key` and `value` are `keyBytes` and `bytes` read as UTF-8. */
+export interface PutEvent {
+  readonly kind: 'put';
+  readonly key: string;
+  readonly keyBytes: Uint8Array;
+  readonly value: string;
+  readonly bytes: Uint8Array;
+  readonly stamp: Stamp;
+  /** When the value is over; undefined when it stays. */
+  readonly expiresAt: Date | undefined;
+  /** `watch({ from: token })` goes on behind this event. */
+  readonly token: string;
+}
+
+/** A key has no value now. `expiresAt` is the deadline of its last value, where the watch saw that expire. */
+export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> {
+  readonly kind: 'delete';
+  readonly value: undefined;
+  readonly bytes: undefined;
+}
+
+/**
+ * `gap`: changes may have been missed, and a `put` of every key that exists follows. `synced`: those have all come, so a key that
+ * was not named since the gap does not exist.
+ */
+export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind' | 'token'>, undefined>> {
+  readonly kind: 'gap' | 'synced';
+  readonly token: string;
+}
+
+export type WatchEvent = PutEvent | DeleteEvent | MarkEvent;
+
+export function eventOf(news: WatchNews): WatchEvent {
+  if (!('key' in news)) return news;
+  const { key: keyBytes, value: bytes, stamp, expiresAtMs, token } = news;
+  const key = readText(keyBytes, 0, keyBytes.length);
+  const expiresAt = expiresAtMs === 0 ? undefined : new Date(expiresAtMs);
+  if (bytes === undefined) return { kind: 'delete', key, keyBytes, value: undefined, bytes, stamp, expiresAt, token };
+  return { kind: 'put', key, keyBytes, value: readText(bytes, 0, bytes.length), bytes, stamp, expiresAt, token };
+}
+
+/** An event as `memdb watch --json` and `/v1/watch` have it. Keys and values that are no text are `keyBase64` and `valueBase64`. */
+export function jsonOfEvent(event: WatchEvent): Record<string, string | null | { counter: number; node: number }> {
+  const { kind, key, keyBytes, value, bytes, stamp, expiresAt, token } = event;
+  if (key === undefined) return { kind, token };
+  const field = (name: string, text: string, given: Uint8Array): Record<string, string> =>
+    isUtf8(given) ? { [name]: text } : { [`${name}Base64`]: Buffer.from(given).toString('base64') };
+  const content = value === undefined ? {} : field('value', value, bytes);
+  return {
+    kind,
+    ...field('key', key, keyBytes),
+    ...content,
+    stamp,
+    expiresAt: expiresAt?.toISOString() ?? null,
+    token,
+  };
+}

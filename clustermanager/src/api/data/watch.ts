@@ -1,0 +1,137 @@
+import { createRoute, z } from '@hono/zod-openapi';
+import { jsonOfEvent, type WatchEvent } from '@memdb/client';
+import { WATCH_BEGIN_MS } from '../../limits.js';
+import type { Api } from '../environment.js';
+import { principalOf } from '../guards.js';
+import { keyOf } from '../key-parameter.js';
+import { misfit } from '../new-api.js';
+import { ApiError, dataProblemOf } from '../problem.js';
+import { bearer, exact, failures } from '../route-parts.js';
+import { keyQuery } from '../schemas.js';
+import { type DataContext, type DataRequest, openData } from './data-context.js';
+import { PRIVATE } from './values.js';
+import { feedOf } from './watch-feed.js';
+
+const query = exact({
+  prefix: z.string().max(16_384).optional().describe('only keys that begin so'),
+  key: z.string().min(1).max(16_384).optional().describe('only this key'),
+  ...keyQuery.shape,
+  from: z.string().optional().describe('the id of an event to go on behind, or now; Last-Event-ID goes before it'),
+  counters: z.enum(['true', 'false']).optional().describe('counters in the place of keys'),
+  token: z.string().optional().describe('the bearer token, for an EventSource, which sends no headers'),
+});
+
+export const WATCH_PATH = '/v1/watch';
+
+const route = createRoute({
+  method: 'get',
+  path: WATCH_PATH,
+  operationId: 'watch',
+  summary: 'The keys that there are, and then each change, as server-sent events',
+  security: bearer,
+  request: { query },
+  responses: {
+    200: {
+      description: 'events put, delete, gap and synced; the data of each is JSON, and its id the token to go on from',
+      content: { 'text/event-stream': { schema: { type: 'string' } } },
+    },
+    ...failures,
+  },
+});
+
+/** Proxies pass on each event at once, and an EventSource comes back after a second. */
+const HEADERS = { ...PRIVATE, 'Content-Type': 'text/event-stream; charset=utf-8', 'X-Accel-Buffering': 'no' };
+const OPENING = 'retry: 1000\n\n';
+
+/** The change feed as server-sent events. It is the one route that takes a token in its address, so it has a guard of its own. */
+export function registerWatch(api: Api, context: DataContext): void {
+  api.openAPIRegistry.registerPath(route);
+  api.get(WATCH_PATH, async (request) => {
+    request.set('kind', 'data');
+    const { expiresAtMs } = followerOf(request, context);
+    const parsed = query.safeParse(request.req.query());
+    if (!parsed.success) throw misfit(parsed.error);
+    const { key, prefix = key ?? '', from, counters } = parsed.data;
+    if (key !== undefined && parsed.data.prefix !== undefined)
+      throw new ApiError(400, 'bad-request', 'Give prefix or key, not both.');
+    const wanted = Buffer.from(prefix === '' ? '' : keyOf({ key: prefix }, parsed.data));
+    const options = {
+      prefix: wanted,
+      from: request.req.header('Last-Event-ID') || from,
+      counters: counters === 'true',
+    };
+    const watch = (await openData(context)).watch(options);
+    if (request.req.method === 'HEAD') return new Response(null, { headers: HEADERS });
+    const feed = feedOf(context, watch, { exchange: request.env?.outgoing, expiresAtMs });
+    const isWanted = ({ keyBytes }: WatchEvent): boolean =>
+      key === undefined || (keyBytes?.length ?? wanted.length) === wanted.length;
+    const nextText = async (): Promise<string | undefined> => {
+      const { done, value } = await feed.next();
+      // An id alone is no event, and is what an EventSource comes back with.
+      return done ? undefined : `${value.filter(isWanted).map(textOf).join('')}id: ${watch.token}\n\n`;
+    };
+    const first = nextText();
+    await refusalOf(first, context);
+    return new Response(
+      streamOf(first, nextText, () => watch.return()),
+      { headers: HEADERS },
+    );
+  });
+}
+
+/** Throws ApiError. Addresses stand in logs and histories, so no token of an administrator is taken there. */
+function followerOf({ req }: DataRequest, context: DataContext): ReturnType<typeof principalOf> {
+  const token = req.query('token');
+  if (token === undefined) return principalOf(req.header('Authorization'), context, ['client', 'admin']);
+  const principal = context.tokens.verify(token, context.world.wallMs());
+  if (principal?.role === 'client') return principal;
+  const advice = '?token= takes a bearer token for data. The token of an event goes into ?from=.';
+  throw principal === undefined
+    ? new ApiError(401, 'not-authenticated', advice)
+    : new ApiError(403, 'not-permitted', advice);
+}
+
+/**
+ * Rejects where the cluster refuses the watch at once. One that is away is waited for behind a status of 200, since an EventSource
+ * gives up for good at any other.
+ */
+async function refusalOf(first: Promise<unknown>, { world }: DataContext): Promise<void> {
+  let stop = (): void => {};
+  const late = new Promise<void>((resolve) => {
+    stop = world.after(WATCH_BEGIN_MS, resolve);
+  });
+  await Promise.race([first, late]).finally(() => stop());
+}
+
+function textOf(event: WatchEvent): string {
+  return `event: ${event.kind}\nid: ${event.token}\ndata: ${JSON.stringify(jsonOfEvent(event))}\n\n`;
+}
+
+/** Asks for more only when the client has taken what there was. */
+function streamOf(
+  first: Promise<string | undefined>,
+  next: () => Promise<string | undefined>,
+  end: () => Promise<unknown>,
+): ReadableStream<Uint8Array> {
+  let asked: typeof first | undefined = first;
+  let isCancelled = false;
+  const source = {
+    start: (controller: ReadableStreamDefaultController<Uint8Array>) => controller.enqueue(Buffer.from(OPENING)),
+    pull: async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+      let isLast = false;
+      const text = await (asked ?? next()).catch((error: unknown) => {
+        isLast = true;
+        return `event: failure\ndata: ${JSON.stringify(dataProblemOf(error).problem)}\n\n`;
+      });
+      asked = undefined;
+      if (isCancelled) return;
+      if (text !== undefined) controller.enqueue(Buffer.from(text));
+      if (text === undefined || isLast) controller.close();
+    },
+    cancel: async (): Promise<void> => {
+      isCancelled = true;
+      await end();
+    },
+  };
+  return new ReadableStream(source, { highWaterMark: 0 });
+}

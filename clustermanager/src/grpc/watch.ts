@@ -1,0 +1,43 @@
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { timestampFromDate } from '@bufbuild/protobuf/wkt';
+import type { HandlerContext } from '@connectrpc/connect';
+import type { WatchEvent } from '@memdb/client';
+import { type DataContext, openData } from '../api/data/data-context.js';
+import { feedOf } from '../api/data/watch-feed.js';
+import { ApiError } from '../api/problem.js';
+import { callerKey } from './caller.js';
+import { callError } from './failures.js';
+import { WatchResponse_Kind as Kind, type WatchRequest, type WatchResponseSchema } from './generated/memdb_pb.js';
+
+type Response = MessageInitShape<typeof WatchResponseSchema>;
+
+const KINDS = { put: Kind.PUT, delete: Kind.DELETE, gap: Kind.GAP, synced: Kind.SYNCED } as const;
+
+/** The call Watch: one message for each event, since clients refuse long ones. */
+export async function* watchCall(
+  context: DataContext,
+  { prefix, from, counters }: WatchRequest,
+  { values, signal }: HandlerContext,
+): AsyncGenerator<Response, void, undefined> {
+  try {
+    const watch = (await openData(context)).watch({ prefix, from, counters, signal });
+    for await (const events of feedOf(context, watch, values.get(callerKey))) {
+      if (events.length === 0) yield { kind: Kind.PROGRESS, token: watch.token };
+      for (const event of events) yield responseOf(event);
+    }
+    // An end without an error would look as if nothing changed any more.
+    throw new ApiError(503, 'shutting-down', 'This manager is stopping; go on from the last token.');
+  } catch (error) {
+    throw callError(error);
+  }
+}
+
+function responseOf({ kind, keyBytes, bytes, stamp, expiresAt, token }: WatchEvent): Response {
+  return {
+    kind: KINDS[kind],
+    token,
+    ...(keyBytes === undefined ? {} : { key: keyBytes, stamp: { counter: BigInt(stamp.counter), node: stamp.node } }),
+    ...(bytes === undefined ? {} : { value: bytes }),
+    ...(expiresAt === undefined ? {} : { expiresAt: timestampFromDate(expiresAt) }),
+  };
+}

@@ -1,0 +1,51 @@
+import { jsonOfEvent, type WatchEvent } from '@memdb/client';
+import type { Command } from 'commander';
+import { SystemClock } from '../../platform/process/system-time.js';
+import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
+import { StopRequest } from '../context/stop-request.js';
+import { showValue } from '../context/value-text.js';
+
+interface WatchOptions extends DataOptions {
+  readonly prefix?: string;
+  readonly from?: string;
+  readonly counters?: boolean;
+}
+
+/** `memdb watch`: a line for each event, until Ctrl-C. */
+export function registerWatch(program: Command, context: CliContext): void {
+  const command = program
+    .command('watch')
+    .description(
+      'print the keys that there are, and then each change, until Ctrl-C; with --json a line of JSON for each',
+    )
+    .option('--prefix <text>', 'only keys that begin so')
+    .option('--from <token>', 'go on behind the event with this token; "now" leaves out the keys that there are')
+    .option('--counters', 'counters in the place of keys');
+  addDataOptions(command, false).action(async (options: WatchOptions) => {
+    const { report, io } = context;
+    await withClient(context, options, async (client) => {
+      const { prefix, from, counters, timeout: timeoutMs } = options;
+      const watch = client.watch({ prefix, from, counters, timeoutMs });
+      const stop = new StopRequest(new SystemClock());
+      void stop.requested.then(() => watch.return());
+      try {
+        for await (const events of watch.batches()) {
+          for (const event of events) report.line(jsonOfEvent(event), lineOf(event));
+          await Promise.race([io.outputDrained(), stop.requested]);
+        }
+      } finally {
+        stop.close();
+      }
+      report.note(`memdb: the same command goes on from here with --from ${watch.token}`);
+    });
+  });
+}
+
+function lineOf({ kind, keyBytes, bytes, expiresAt }: WatchEvent): string {
+  const shown = [keyBytes, bytes].flatMap((part) =>
+    part === undefined ? [] : showValue(part, Number.POSITIVE_INFINITY),
+  );
+  const end = expiresAt === undefined ? [] : [kind === 'put' ? 'expires' : 'expired', expiresAt.toISOString()];
+  return [kind, ...shown, ...end].join(' ');
+}
