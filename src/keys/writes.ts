@@ -29,6 +29,7 @@ import {
   RESTAMP_FAILED,
   WRITE_TIMEOUT,
 } from '../replies/write-errors.js';
+import type { Room } from '../storage/log/options.js';
 import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';
 import { ConflictLog } from './conflict-log.js';
@@ -90,6 +91,22 @@ export class KeyWrites extends WriteQueues {
     return super.pending + this.#overtaken.size;
   }
 
+  /** Whether a write with so long a key and value, one of `inflight` requests, would be refused for what passes in a moment. Hot. */
+  isHeldUp(inflight: number, bytes: number): boolean {
+    const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
+    return (
+      this.load.refusal(inflight, bytes) !== undefined ||
+      this.#room(inflight, bytes, length, RecordKind.tombstone) === 'busy' ||
+      !this.#options.lamport.hasStamps(0, 1)
+    );
+  }
+
+  /** Hot. */
+  #room(inflight: number, valueLength: number, length: number, kind: number): Room {
+    const { store } = this.#options;
+    return WriteLoad.isModest(inflight, valueLength) ? store.room(length, kind) : store.roomForClient(length, kind);
+  }
+
   /** One set or delete of a key that this node owns with the others of `set`. Answers now or later. Hot: no allocation. */
   write(request: Request, set: ReplicaSet): void {
     const { target, opcode, correlation, consistency, keyValue } = request;
@@ -103,15 +120,14 @@ export class KeyWrites extends WriteQueues {
       return;
     }
     const place = this.placeOf(set, consistency);
-    const refusal = this.unavailable(place) ?? this.load.refusal(target, valueLength);
+    const refusal = this.unavailable(place) ?? this.load.refusal(target.inflight, valueLength);
     if (refusal !== undefined) {
       replies.error(target, opcode, correlation, refusal);
       return;
     }
     const kind = opcode === Opcode.delete ? RecordKind.tombstone : RecordKind.value;
     const length = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
-    const isModest = WriteLoad.isModest(target, valueLength);
-    const room = isModest ? store.room(length, kind) : store.roomForClient(length, kind);
+    const room = this.#room(target.inflight, valueLength, length, kind);
     if (room !== 'ok') {
       replies.error(target, opcode, correlation, NO_ROOM[room]);
       return;

@@ -1,5 +1,5 @@
 import { SWEEP_INTERVAL_MS } from '../model/limits.js';
-import { type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
+import { type ReplyError, refusal } from '../replies/replies.js';
 
 /** Sweeps after which a write that still waits for its replicas is late: 60 ms, and ten times what a quorum takes as a rule. */
 const LATE_SWEEPS = 3;
@@ -63,17 +63,17 @@ export class WriteLoad {
   }
 
   /** Whether a write is short, and the only request of its connection now. Such a write finds room where there is any. Hot. */
-  static isModest(target: ReplyTarget, bytes: number): boolean {
-    return target.inflight <= 1 && bytes <= SHORT_BYTES;
+  static isModest(inflight: number, bytes: number): boolean {
+    return inflight <= 1 && bytes <= SHORT_BYTES;
   }
 
   /**
-   * Why a write of `bytes` that came through `target` is not begun; undefined where it is. The only write of a connection finds
+   * Why a write of `bytes`, one of `inflight` requests of its connection, is not begun; undefined where it is. The only write of a connection finds
    * room, unless it is long and other long writes fill the room that those have. Hot.
    */
-  refusal(target: ReplyTarget, bytes: number): ReplyError | undefined {
+  refusal(inflight: number, bytes: number): ReplyError | undefined {
     if (bytes > SHORT_BYTES && this.#longBytes >= this.#longBytesMax) return OVERLOADED;
-    if (target.inflight <= 1) return undefined;
+    if (inflight <= 1) return undefined;
     return this.#bytes < (this.#isLate ? PENDING_BYTES_MIN : PENDING_BYTES_MAX) ? undefined : OVERLOADED;
   }
 }

@@ -76,6 +76,11 @@ export class Operations {
     return this.#options.turn.nowMs + timeout;
   }
 
+  /** See `KeyWrites.isHeldUp`. Hot. */
+  isHeldUp(inflight: number, bytes: number): boolean {
+    return this.#options.replication()?.writes.isHeldUp(inflight, bytes) === true;
+  }
+
   /** Answers a request that nothing was done for. */
   refuse({ target, opcode, correlation }: Request, error: ReplyError): void {
     this.#refused.value++;

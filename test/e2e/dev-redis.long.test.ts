@@ -11,7 +11,7 @@ async function isServed(url: string): Promise<boolean> {
   redis.on('error', () => {});
   try {
     await redis.connect();
-    return (await redis.ping()) === 'PONG';
+    return (await redis.set('key', 'value')) === 'OK';
   } catch {
     return false;
   } finally {
@@ -41,8 +41,10 @@ test('memdb dev tells clients of Redis where to connect; a node whose port is ta
   await once(other, 'close');
   const again = startMemDb(t, ['dev', 'start', '2'], { directory });
   await again.printed(/node2 serves again/);
+  // A node that has started again moves the clocks of the others beyond their leases.
+  t.deepEqual(await Promise.all([1, 2, 3].map((node) => isServed(urlOf(node)))), [true, true, true]);
   const added = startMemDb(t, ['dev', 'add'], { directory });
   await added.printed(/node4 has joined/);
-  t.deepEqual(await Promise.all([2, 4].map((node) => isServed(urlOf(node)))), [true, true]);
+  t.true(await isServed(urlOf(4)));
   t.is(await stopDev(dev), 0);
 });

@@ -75,3 +75,17 @@ test('node-redis', async (t) => {
   t.is(await redis.get('kept'), 'Adä');
   t.is(await redis.incr('n'), 8);
 });
+
+test('a client that sends more than the node can take is slowed down, and nothing is refused or passed over', async (t) => {
+  const redis = new Redis((await startRedisNode(t)).redisUrl);
+  t.teardown(() => redis.disconnect());
+  const value = 'x'.repeat(20_000);
+  const numbers = Array.from({ length: 1500 }, (_, at) => at);
+  const replies = await Promise.allSettled([
+    redis.mset(numbers.flatMap((at) => [`many:${at}`, value])),
+    ...numbers.flatMap((at) => [redis.set('one', `${at}${value}`), redis.set(`brief:${at}`, value, 'EX', 600)]),
+    ...numbers.map(() => redis.incr('count')),
+  ]);
+  t.deepEqual(replies.filter(({ status }) => status === 'rejected').slice(0, 1), []);
+  t.deepEqual(await redis.mget('one', 'count', 'many:1499'), [`1499${value}`, '1500', value]);
+});

@@ -25,6 +25,15 @@ export class Fraction {
   }
 }
 
+/** Messages of publish and subscribe, one after the other: a type of their own from version 3 of the protocol on, and lists before. */
+export class Pushes {
+  readonly messages: readonly (readonly Reply[])[];
+
+  constructor(messages: readonly (readonly Reply[])[]) {
+    this.messages = messages;
+  }
+}
+
 /** An error reply. Its text begins with a code in capitals, by which clients tell errors apart. */
 export class RedisError extends Error {
   override readonly name: string = 'RedisError';
@@ -44,6 +53,7 @@ export type Reply =
   | Status
   | Report
   | Fraction
+  | Pushes
   | RedisError
   | readonly Reply[]
   | ReadonlyMap<string, Reply>;

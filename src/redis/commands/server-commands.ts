@@ -135,6 +135,7 @@ const SETTINGS: readonly (readonly [string, string])[] = [
   ['timeout', '0'],
   ['replica-read-only', 'yes'],
   ['proto-max-bulk-len', '536870912'],
+  ['notify-keyspace-events', 'AKE'],
 ];
 
 function config(given: Arguments): Reply {
@@ -142,6 +143,10 @@ function config(given: Arguments): Reply {
   const [, ...patterns] = given;
   if (subcommand === 'RESETSTAT') return OK;
   if (subcommand === 'SET') {
+    // Programs ask for notifications before they subscribe, and those are on already.
+    const [name, value] = patterns.map(textOf);
+    const isOn = name.toLowerCase() === 'notify-keyspace-events' && /^[AKEg$xelshztd]+$/.test(value);
+    if (isOn && patterns.length === 2) return OK;
     throw new RedisError('ERR MemDB is configured in /etc/memdb, and settings of the cluster by memdb setting');
   }
   const isAsked = (name: string): boolean =>

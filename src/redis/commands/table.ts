@@ -130,6 +130,10 @@ const SESSION_COMMANDS: readonly Command[] = [
   session('discard', 1),
   session('watch', -2),
   session('unwatch', 1),
+  session('subscribe', -2),
+  session('psubscribe', -2),
+  session('unsubscribe', -1),
+  session('punsubscribe', -1),
 ];
 
 /** All commands, by their names in small letters. */

@@ -1,4 +1,5 @@
 import type { LamportClock } from '../../model/lamport-clock.js';
+import type { Timers } from '../../ports/timers.js';
 import type { Address } from '../../ports/transport.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Operations } from '../../server/operations.js';
@@ -20,12 +21,14 @@ import { BusyKeys } from './busy-keys.js';
 import { ConnectionState } from './connection-state.js';
 import { type DatabaseOwner, NodeDatabase } from './node-database.js';
 import type { ClientKey } from './password.js';
+import { type Subscriber, Subscriptions } from './subscriptions.js';
 import { TransactionQueue } from './transaction-queue.js';
 
 export interface RunnerContext extends Pick<ServerContext, 'scripts' | 'keyCount' | 'facts'> {
   readonly operations: Operations;
   readonly lamport: LamportClock;
   readonly turn: Turn;
+  readonly timers: Timers;
   readonly steps: () => KeySteps;
   readonly clientKeys: () => readonly ClientKey[];
   /** A line for each connection of this node. */
@@ -42,9 +45,19 @@ export type Running = typeof LATER | typeof HTTP | Reply | Promise<Reply>;
 const BEFORE_PASSWORD: ReadonlySet<string> = new Set(['auth', 'hello', 'quit']);
 const HTTP_WORDS: ReadonlySet<string> = new Set(['post', 'host:']);
 const IN_TRANSACTION: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
+/** In version 2 of the protocol a client could not tell other replies from messages. */
+const WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
+  'subscribe',
+  'psubscribe',
+  'unsubscribe',
+  'punsubscribe',
+  'ping',
+  'quit',
+  'reset',
+]);
 
 /** The connection, as its commands need it. */
-export interface RunnerOwner extends Omit<DatabaseOwner, 'prefix' | 'readLevel'> {
+export interface RunnerOwner extends Omit<DatabaseOwner, 'prefix' | 'readLevel'>, Subscriber {
   readonly session: object;
 }
 
@@ -58,8 +71,9 @@ export class CommandRunner {
   readonly #database: NodeDatabase;
   readonly #allDatabases: () => NodeDatabase;
   readonly #queue: TransactionQueue;
+  readonly #subscriptions: Subscriptions;
   readonly #busy: BusyKeys = new BusyKeys();
-  /** A command about all keys is under way. */
+  /** A command about all keys, or one that subscribes, is under way. */
   #isAlone = false;
 
   constructor(context: RunnerContext, owner: RunnerOwner, id: number, remote: Address) {
@@ -86,6 +100,7 @@ export class CommandRunner {
     this.#database = databaseOf(() => state.prefix);
     this.#allDatabases = () => databaseOf(() => undefined);
     this.#queue = new TransactionQueue(this.#database);
+    this.#subscriptions = new Subscriptions(this.#database, owner, context.timers);
   }
 
   get isAuthenticated(): boolean {
@@ -112,13 +127,13 @@ export class CommandRunner {
 
   /** Whether a GET or SET may go the short way, past this object. Hot. */
   get takesPlain(): boolean {
-    const isIdle = this.#busy.isEmpty && !this.#isAlone && !this.#queue.isOpen;
+    const isIdle = this.#busy.isEmpty && !this.#letsWait() && !this.#queue.isOpen && !this.#onlyListens();
     return isIdle && this.#state.isAuthenticated && this.#state.prefix.length === 0;
   }
 
   /** `pending`: earlier commands of the connection that are not answered. */
   run(name: Uint8Array, given: Arguments, pending: number): Running {
-    if (this.#isAlone) return LATER;
+    if (this.#letsWait()) return LATER;
     const word = textOf(name).toLowerCase();
     if (HTTP_WORDS.has(word)) return HTTP;
     try {
@@ -126,6 +141,10 @@ export class CommandRunner {
       const command = COMMANDS.get(word);
       if (command === undefined) throw unknownCommand(name, given);
       checkArity(command, given);
+      if (this.#onlyListens()) {
+        if (!WHILE_SUBSCRIBED.has(word)) throw notWhileSubscribed(word);
+        if (word === 'ping' && given.length < 2) return ['pong', given[0] ?? ''];
+      }
       if (this.#queue.isOpen && !IN_TRANSACTION.has(word)) return this.#queue.add(command, given);
       return this.#begin(command, given, pending);
     } catch (error) {
@@ -135,6 +154,25 @@ export class CommandRunner {
     }
   }
 
+  /** No command begins now. Hot. */
+  #letsWait(): boolean {
+    return this.#isAlone || this.#database.isHeldUp;
+  }
+
+  /** Hot. */
+  #onlyListens(): boolean {
+    return this.#subscriptions.count !== 0 && this.#state.version === 2;
+  }
+
+  /** No later command begins before it is done. */
+  #alone(run: () => Reply | Promise<Reply>): Promise<Reply> {
+    const running = Promise.resolve(run());
+    this.#isAlone = true;
+    return running.finally(() => {
+      this.#isAlone = false;
+    });
+  }
+
   #begin(command: Command, given: Arguments, pending: number): Running {
     switch (command.kind) {
       case 'keys':
@@ -142,12 +180,7 @@ export class CommandRunner {
         return this.#runOnKeys(command, given);
       case 'server': {
         if (!command.isAboutAllKeys) return command.run(given, this.#serverContext());
-        if (pending > 0) return LATER;
-        this.#isAlone = true;
-        const ended = (): void => {
-          this.#isAlone = false;
-        };
-        return Promise.resolve(command.run(given, this.#serverContext())).finally(ended);
+        return pending > 0 ? LATER : this.#alone(() => command.run(given, this.#serverContext()));
       }
       case 'session':
         return this.#runOnSession(command.name, given, pending);
@@ -180,10 +213,19 @@ export class CommandRunner {
         if (this.#busy.blocks(keys)) return LATER;
         return this.#busy.hold(keys, this.#queue.run(steps));
       }
+      case 'subscribe':
+      case 'psubscribe':
+        return pending > 0 ? LATER : this.#alone(() => this.#subscriptions.subscribe(given, name === 'psubscribe'));
+      case 'unsubscribe':
+      case 'punsubscribe':
+        return pending > 0 ? LATER : this.#subscriptions.unsubscribe(given, name === 'punsubscribe');
       default:
         // Commands under way belong to the database, and their replies to the protocol, that were agreed on before.
         if (pending > 0) return LATER;
-        if (name === 'reset') this.#queue.close();
+        if (name === 'reset') {
+          this.#queue.close();
+          this.#subscriptions.clear();
+        }
         return this.#state.run(name, given);
     }
   }
@@ -193,4 +235,9 @@ export class CommandRunner {
     const database = this.#database;
     return { nowMs: turn.beginMs, database, allDatabases: this.#allDatabases, scripts, keyCount, facts };
   }
+}
+
+function notWhileSubscribed(name: string): RedisError {
+  const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
+  return new RedisError(`ERR Can't execute '${name}': only ${allowed} are allowed in this context`);
 }

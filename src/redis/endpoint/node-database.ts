@@ -4,6 +4,7 @@ import {
   decodeChangeReply,
   decodeErrorBody,
   decodeScanReply,
+  decodeWatchReply,
   encodeKeyChange,
   encodeScanRequest,
   Flag,
@@ -19,11 +20,14 @@ import {
   STAMP_BYTES,
   stampCounter,
   stampNode,
+  type WatchReply,
+  type WatchRequest,
 } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import { readDeadline } from '../../model/record.js';
 import { viewOf } from '../../model/view-of.js';
+import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { ReplyError, ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
@@ -33,11 +37,13 @@ import type { KeySteps } from '../commands/key-steps.js';
 import type { KeyStep } from '../commands/key-view.js';
 import { RedisError } from '../commands/reply.js';
 import { nameOf } from '../commands/transaction.js';
+import { HeldCalls } from './held-calls.js';
 
 export interface NodeDatabaseOptions {
   readonly operations: Operations;
   readonly lamport: LamportClock;
   readonly turn: Turn;
+  readonly timers: Timers;
   /** Those of all connections of the node. */
   readonly steps: () => KeySteps;
 }
@@ -76,6 +82,7 @@ export class NodeDatabase implements Database, ReplyTarget {
   readonly #calls: Map<number, Call> = new Map();
   /** Steps that have not begun, by their keys. */
   readonly #looking: Map<string, Promise<KeyContent>> = new Map();
+  readonly #held: HeldCalls;
   #correlation = 0;
 
   /** `session`: what the operations of the connection come through. */
@@ -83,6 +90,12 @@ export class NodeDatabase implements Database, ReplyTarget {
     this.#options = options;
     this.#owner = owner;
     this.session = session;
+    this.#held = new HeldCalls(options.timers, options.turn, () => options.operations.deadlineOf(0));
+  }
+
+  /** Whether operations wait for the node to have room. */
+  get isHeldUp(): boolean {
+    return !this.#held.isEmpty;
   }
 
   get closed(): boolean {
@@ -111,7 +124,8 @@ export class NodeDatabase implements Database, ReplyTarget {
   }
 
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
-    return this.#call(Opcode.change, (request) => {
+    const value = encodeKeyChange(change);
+    return this.#callInTurn(Opcode.change, key.length + value.length, (request) => {
       this.#options.operations.runSerially(request, {
         namespace: Namespace.key,
         key: this.#nameOf(key),
@@ -119,7 +133,7 @@ export class NodeDatabase implements Database, ReplyTarget {
         id: undefined,
         isRepeated: false,
         expected: undefined,
-        value: encodeKeyChange(change),
+        value,
       });
     });
   }
@@ -148,13 +162,21 @@ export class NodeDatabase implements Database, ReplyTarget {
     }
   }
 
+  /** What has changed, among the keys of all databases. */
+  watch(asked: WatchRequest): Promise<WatchReply> {
+    return this.#call(Opcode.watch, (request) => {
+      request.deadlineMs += asked.waitMs;
+      this.#options.operations.watch(request, asked);
+    });
+  }
+
   get #prefix(): Uint8Array {
     return this.#owner.prefix ?? NO_BYTES;
   }
 
   /** A scan of database 0 finds the keys of all others too. */
   #isOwn(key: Uint8Array): boolean {
-    return this.#owner.prefix?.length !== 0 || !DATABASE_MARK.every((byte, at) => key[at] === byte);
+    return this.#owner.prefix?.length !== 0 || databaseOfKey(key).database === 0;
   }
 
   #scanPage(body: Uint8Array): Promise<ScanReply> {
@@ -164,8 +186,9 @@ export class NodeDatabase implements Database, ReplyTarget {
   }
 
   #onKey<Result>(opcode: number, level: number, key: Uint8Array, value: Uint8Array, ttlMs: number): Promise<Result> {
-    return this.#call(opcode, (request) => {
-      const prefix = this.#prefix;
+    const prefix = this.#prefix;
+    const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
+    return this.#callInTurn(opcode, isWrite ? prefix.length + key.length + value.length : undefined, (request) => {
       const bytes = new Uint8Array(prefix.length + key.length + value.length);
       bytes.set(prefix);
       bytes.set(key, prefix.length);
@@ -181,6 +204,16 @@ export class NodeDatabase implements Database, ReplyTarget {
       keyValue.valueStart = keyValue.keyLength;
       keyValue.valueLength = value.length;
       this.#options.operations.run(request);
+    });
+  }
+
+  /** Calls once the node has room for what is `written`, and behind all that waits for room. */
+  #callInTurn<Result>(opcode: number, written: number | undefined, run: (request: Request) => void): Promise<Result> {
+    const { operations } = this.#options;
+    const isHeldUp = (): boolean => written !== undefined && operations.isHeldUp(this.inflight + 1, written);
+    if (this.#held.isEmpty && !isHeldUp()) return this.#call(opcode, run);
+    return new Promise((resolve) => {
+      this.#held.add({ isHeldUp, begin: () => resolve(this.#call(opcode, run)) });
     });
   }
 
@@ -237,6 +270,9 @@ export class NodeDatabase implements Database, ReplyTarget {
       case Opcode.scan:
         resolve(decodeScanReply(bytes, view, body, end));
         return;
+      case Opcode.watch:
+        resolve(decodeWatchReply(bytes, view, body, end));
+        return;
       default:
         resolve(undefined);
     }
@@ -260,6 +296,14 @@ const DATABASES = 16;
 export function prefixOfDatabase(number: bigint): Uint8Array {
   if (number < 0n || number >= DATABASES) throw new RedisError('ERR DB index is out of range');
   return number === 0n ? NO_BYTES : Uint8Array.of(...DATABASE_MARK, Number(number));
+}
+
+/** The database of a key of the cluster, and what the key is called there. */
+export function databaseOfKey(key: Uint8Array): { readonly database: number; readonly key: Uint8Array } {
+  const isMarked = key.length > DATABASE_MARK.length && DATABASE_MARK.every((byte, at) => key[at] === byte);
+  return isMarked
+    ? { database: key[DATABASE_MARK.length], key: key.subarray(DATABASE_MARK.length + 1) }
+    : { database: 0, key };
 }
 
 function contentOf(bytes: Uint8Array, view: DataView, body: number, end: number, flags: number): KeyContent {

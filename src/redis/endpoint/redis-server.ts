@@ -1,7 +1,6 @@
 import { Consistency } from '@memdb/protocol';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { StartThread } from '../../ports/thread.js';
-import type { Timers } from '../../ports/timers.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
 import { KeySteps } from '../commands/key-steps.js';
 import type { ScriptRequest, ScriptResult } from '../lua/script.js';
@@ -14,7 +13,6 @@ import { RedisSession, type RedisSessionContext } from './redis-session.js';
 export interface RedisServerOptions
   extends Omit<RunnerContext, 'scripts' | 'steps' | 'describeClients' | 'onAuthenticationFailed'> {
   readonly transport: Transport;
-  readonly timers: Timers;
   readonly telemetry: Telemetry;
   readonly startScripts: StartThread<ScriptRequest, ScriptResult>;
   readonly limits: () => { readonly connectionsMax: number; readonly inflightMax: number };

@@ -16,12 +16,11 @@ import {
 } from '@memdb/protocol';
 import { SESSION_OUTPUT_MAX_BYTES, SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
 import type { LogLevel, Telemetry } from '../../ports/telemetry.js';
-import type { Timers } from '../../ports/timers.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import type { Arguments } from '../commands/arguments.js';
-import { RedisError, type Reply } from '../commands/reply.js';
+import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
 import { errorText } from './error-text.js';
 import { ReplyOrder } from './reply-order.js';
@@ -29,7 +28,6 @@ import { RespError, type RespLimits, RespReader, type RespRequest } from './resp
 import { beginBulk, writeError, writeNil, writeReply } from './resp-writer.js';
 
 export interface RedisSessionContext extends RunnerContext {
-  readonly timers: Timers;
   readonly telemetry: Telemetry;
   /** Requests of one connection that may be unanswered. */
   readonly inflightMax: () => number;
@@ -40,6 +38,14 @@ const MiB: number = 1024 * 1024;
 const LIMITS: RespLimits = { argumentsMax: MiB, argumentBytesMax: 64 * MiB, requestBytesMax: 128 * MiB };
 /** Before the password. */
 const FIRST_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, requestBytesMax: 4096 };
+/**
+ * The commands of a connection that are under way have about so many bytes, each counted as `COMMAND_BYTES_MIN` at least: less than
+ * what makes any owner refuse writes (`WriteLoad`), or serial operations on one key.
+ */
+const WINDOW_BYTES: number = 256 * 1024;
+const COMMAND_BYTES_MIN = 512;
+/** While so much waits behind a command that cannot begin, no more is read. */
+const INPUT_PAUSE_BYTES: number = MiB;
 
 const [G, E, T, S, CAPITAL_G, CAPITAL_E, CAPITAL_T, CAPITAL_S] = Buffer.from('getsGETS');
 const OK_LINE = '+OK\r\n';
@@ -65,9 +71,15 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly #runner: CommandRunner;
   readonly #request: Request = new Request();
   #isFlushDue = false;
+  /** The client does not take its replies. */
   #isPaused = false;
+  /** The next command is whole, and cannot begin yet. */
+  #isWaiting = false;
+  #isReceiving = true;
   /** No more requests are taken, and the connection closes once all replies have left. */
   #isEnding = false;
+  /** Subscriptions that wait until the client has taken their messages. */
+  readonly #pushing: (() => void)[] = [];
 
   constructor(id: number, connection: Connection, context: RedisSessionContext) {
     this.id = id;
@@ -76,7 +88,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#runner = new CommandRunner(context, this, id, connection.remote);
     this.#reader = new RespReader({
       limits: () => (this.#runner.isAuthenticated ? LIMITS : FIRST_LIMITS),
-      onRequest: (request) => this.#onRequest(request),
+      onRequest: (request) => {
+        this.#isWaiting = !this.#onRequest(request);
+        return !this.#isWaiting;
+      },
     });
   }
 
@@ -132,6 +147,13 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#connection.end();
   }
 
+  push(messages: Pushes): Promise<void> {
+    if (this.closed) return Promise.resolve();
+    writeReply(this.#order.out, messages, this.#runner.version);
+    this.#flushSoon();
+    return new Promise((resolve) => this.#pushing.push(resolve));
+  }
+
   /** Says why it does not serve this client, and closes. */
   refuse(message: string): void {
     this.#endWith(new RedisError(message));
@@ -154,7 +176,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     }
     if (!this.#isPaused && this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES) {
       this.#isPaused = true;
-      this.#connection.pause();
+      this.#throttle();
     } else this.#goOn();
   }
 
@@ -169,11 +191,18 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   #goOn(): void {
     if (this.closed || this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES) return;
-    if (this.#isPaused) {
-      this.#isPaused = false;
-      this.#connection.resume();
-    }
+    this.#isPaused = false;
+    if (this.#pushing.length !== 0) for (const resolve of this.#pushing.splice(0)) resolve();
     if (this.#reader.waiting !== 0) this.#read(() => this.#reader.resume());
+    else this.#throttle();
+  }
+
+  #throttle(): void {
+    const receives = !this.#isPaused && !(this.#isWaiting && this.#reader.waiting > INPUT_PAUSE_BYTES);
+    if (this.closed || receives === this.#isReceiving) return;
+    this.#isReceiving = receives;
+    if (receives) this.#connection.resume();
+    else this.#connection.pause();
   }
 
   #read(read: () => void): void {
@@ -183,6 +212,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
       if (!(error instanceof RespError)) throw error;
       this.#endWith(new RedisError(`ERR Protocol error: ${error.message}`));
     }
+    this.#throttle();
   }
 
   /** Answers one last time: what follows on this connection cannot be read. */
@@ -195,12 +225,17 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /** Takes a request, or leaves it for later. */
   #onRequest(request: RespRequest): boolean {
     if (this.#isEnding) return true;
-    if (this.#order.pending >= this.#context.inflightMax() || this.#isPaused) return false;
-    if (this.#runner.takesPlain && this.#isPlain(request)) {
+    const { pending } = this.#order;
+    const { count, starts, lengths } = request;
+    const bytes = starts[count - 1] + lengths[count - 1] - starts[0];
+    if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= WINDOW_BYTES) return false;
+    if (pending >= this.#context.inflightMax() || this.#isPaused) return false;
+    const isPlain = this.#runner.takesPlain && this.#isPlain(request);
+    if (isPlain && !(count === 3 && this.#context.operations.isHeldUp(this.inflight + 1, bytes))) {
       this.#runPlain(request);
       return true;
     }
-    const [name, ...given] = Array.from({ length: request.count }, (_, index) => request.argument(index));
+    const [name, ...given] = Array.from({ length: count }, (_, index) => request.argument(index));
     return this.#run(name, given);
   }
 
@@ -238,6 +273,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (this.closed) return;
     writeReply(this.#order.outOf(number), reply, this.#runner.version);
     this.#order.done(number);
+    this.#flushSoon();
+  }
+
+  #flushSoon(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.#context.timers.endOfTurn(() => {
@@ -299,6 +338,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   #ended(level: LogLevel, reason: string): void {
     const { host, port } = this.#connection.remote;
     this.closed = true;
+    for (const resolve of this.#pushing.splice(0)) resolve();
     this.#reader.stop();
     this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: `${host}:${port}`, reason });
     this.#context.onClosed(this);

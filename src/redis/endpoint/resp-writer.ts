@@ -1,5 +1,5 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
-import { Fraction, NO_LIST, RedisError, type Reply, Report, Status } from '../commands/reply.js';
+import { Fraction, NO_LIST, Pushes, RedisError, type Reply, Report, Status } from '../commands/reply.js';
 
 const [CR, LF, ZERO, BULK] = Buffer.from('\r\n0$');
 const LINE_END = '\r\n';
@@ -21,11 +21,14 @@ export function writeReply(out: OutgoingBuffer, reply: Reply, version: number): 
     else writeText(out, reply.text);
   } else if (reply instanceof Report) writeReport(out, reply.text, version);
   else if (reply instanceof Map) writeMap(out, reply, version);
-  else {
-    const items = reply as readonly Reply[];
-    out.appendText(`*${items.length}${LINE_END}`);
-    for (const item of items) writeReply(out, item, version);
-  }
+  else if (reply instanceof Pushes) {
+    for (const message of reply.messages) writeList(out, version === 3 ? '>' : '*', message, version);
+  } else writeList(out, '*', reply as readonly Reply[], version);
+}
+
+function writeList(out: OutgoingBuffer, type: string, items: readonly Reply[], version: number): void {
+  out.appendText(`${type}${items.length}${LINE_END}`);
+  for (const item of items) writeReply(out, item, version);
 }
 
 /** An error has one line, and begins with its code. */

@@ -1,0 +1,56 @@
+import type { Timers } from '../../ports/timers.js';
+import type { Turn } from '../../ports/turn.js';
+
+/** An operation that has not begun. */
+export interface HeldCall {
+  /** Whether the node would refuse it now, for what passes in a moment. */
+  isHeldUp(): boolean;
+  begin(): void;
+}
+
+const LOOK_AGAIN_MS = 2;
+
+/**
+ * Operations that wait, in their order, until the node has room for the first. A client of MemDB sends again what a busy node
+ * refuses. Most clients of Redis do not, and expect to be slowed down instead.
+ */
+export class HeldCalls {
+  readonly #timers: Timers;
+  readonly #turn: Turn;
+  readonly #deadline: () => number;
+  readonly #calls: HeldCall[] = [];
+  /** Where the node has had no room until then, all begin, and are refused. */
+  #untilMs = 0;
+
+  /** `deadline`: that of a request that comes now. */
+  constructor(timers: Timers, turn: Turn, deadline: () => number) {
+    this.#deadline = deadline;
+    this.#timers = timers;
+    this.#turn = turn;
+  }
+
+  get isEmpty(): boolean {
+    return this.#calls.length === 0;
+  }
+
+  add(call: HeldCall): void {
+    if (this.#calls.push(call) > 1) return;
+    this.#untilMs = this.#deadline();
+    this.#lookLater();
+  }
+
+  #lookLater(): void {
+    this.#timers.start(LOOK_AGAIN_MS, () => {
+      this.#turn.wake();
+      let begun = 0;
+      for (const call of this.#calls) {
+        if (!call.isHeldUp()) this.#untilMs = this.#deadline();
+        else if (this.#turn.nowMs < this.#untilMs) break;
+        call.begin();
+        begun++;
+      }
+      this.#calls.splice(0, begun);
+      if (!this.isEmpty) this.#lookLater();
+    });
+  }
+}

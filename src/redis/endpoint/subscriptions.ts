@@ -1,0 +1,150 @@
+import { byteText, MemDbError, Namespace, textBytes, type WatchNews, WatchState } from '@memdb/protocol';
+import type { Timers } from '../../ports/timers.js';
+import { type Arguments, shownOf } from '../commands/arguments.js';
+import { literalPrefix, matchesGlob } from '../commands/glob.js';
+import { Pushes, RedisError, type Reply } from '../commands/reply.js';
+import { errorText } from './error-text.js';
+import { databaseOfKey, type NodeDatabase, prefixOfDatabase } from './node-database.js';
+
+/** The connection, as its subscriptions need it. */
+export interface Subscriber {
+  readonly closed: boolean;
+  /** Sends messages. Resolves once the client has taken enough of what was sent, or is gone. */
+  push(messages: Pushes): Promise<void>;
+  /** Closes the connection. */
+  end(reason: string): void;
+}
+
+/** A channel, or a pattern of channels. */
+interface Subscription {
+  readonly name: Uint8Array;
+  readonly isPattern: boolean;
+  readonly watch: WatchState;
+}
+
+const KEYSPACE = '__keyspace@';
+const KEYEVENT = '__keyevent@';
+/** Of one connection. Each is a watch. */
+const SUBSCRIPTIONS_MAX = 1024;
+const RETRY_MS = 200;
+
+/**
+ * The keyspace notifications that one connection has subscribed to. Each subscription is a watch of the whole cluster, which asks
+ * for more when the client has taken what there was.
+ */
+export class Subscriptions {
+  readonly #database: NodeDatabase;
+  readonly #subscriber: Subscriber;
+  readonly #timers: Timers;
+  /** By `byteText`: channels, and patterns. */
+  readonly #channels: Map<string, Subscription> = new Map();
+  readonly #patterns: Map<string, Subscription> = new Map();
+
+  constructor(database: NodeDatabase, subscriber: Subscriber, timers: Timers) {
+    this.#database = database;
+    this.#subscriber = subscriber;
+    this.#timers = timers;
+  }
+
+  get count(): number {
+    return this.#channels.size + this.#patterns.size;
+  }
+
+  /** Answers once the watches have begun, so that the client hears of every write that follows. Throws RedisError. */
+  async subscribe(names: Arguments, isPattern: boolean): Promise<Reply> {
+    if (this.count + names.length > SUBSCRIPTIONS_MAX) {
+      throw new RedisError(
+        `ERR a connection has at most ${SUBSCRIPTIONS_MAX} subscriptions; a pattern covers many keys`,
+      );
+    }
+    const wanted = names.map((name) => {
+      return { name, isPattern, watch: new WatchState(Namespace.key, watchedPrefix(name, isPattern), 'now') };
+    });
+    try {
+      await Promise.all(wanted.map(async ({ watch }) => watch.take(await this.#database.watch(watch.request()))));
+    } catch (error) {
+      throw error instanceof MemDbError ? new RedisError(errorText(error, false)) : error;
+    }
+    const known = this.#known(isPattern);
+    const confirmations = wanted.map((subscription): Reply[] => {
+      const text = byteText(subscription.name);
+      if (!known.has(text)) {
+        known.set(text, subscription);
+        void this.#follow(subscription);
+      }
+      return [isPattern ? 'psubscribe' : 'subscribe', subscription.name, this.count];
+    });
+    return new Pushes(confirmations);
+  }
+
+  /** Without names: from all of that kind. */
+  unsubscribe(names: Arguments, isPattern: boolean): Reply {
+    const known = this.#known(isPattern);
+    const kind = isPattern ? 'punsubscribe' : 'unsubscribe';
+    const ended = names.length === 0 ? [...known.values()].map(({ name }) => name) : names;
+    if (ended.length === 0) return new Pushes([[kind, null, this.count]]);
+    return new Pushes(
+      ended.map((name) => {
+        known.delete(byteText(name));
+        return [kind, name, this.count];
+      }),
+    );
+  }
+
+  clear(): void {
+    this.#channels.clear();
+    this.#patterns.clear();
+  }
+
+  #known(isPattern: boolean): Map<string, Subscription> {
+    return isPattern ? this.#patterns : this.#channels;
+  }
+
+  async #follow(subscription: Subscription): Promise<void> {
+    const { name, isPattern, watch } = subscription;
+    const goesOn = (): boolean =>
+      !this.#subscriber.closed && this.#known(isPattern).get(byteText(name)) === subscription;
+    while (goesOn()) {
+      try {
+        const reply = await this.#database.watch(watch.request());
+        if (!goesOn()) return;
+        // Clients of Redis know that messages were lost by the end of their connection, and subscribe again.
+        if (reply.isGap) this.#subscriber.end('keyspace notifications may have been missed');
+        else
+          await this.#subscriber.push(new Pushes(watch.take(reply).flatMap((news) => messagesOf(subscription, news))));
+      } catch (error) {
+        if (!(error instanceof MemDbError)) throw error;
+        if (!error.retryable) this.#subscriber.end(error.message);
+        await new Promise<void>((resolve) => this.#timers.start(RETRY_MS, resolve));
+      }
+    }
+  }
+}
+
+/** What the keys begin with that a channel, or a pattern, may speak of. Throws RedisError for other channels than those of keys. */
+function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array {
+  const literal = byteText(isPattern ? literalPrefix(name) : name);
+  const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,2})__:(.*)$/s.exec(literal) ?? [];
+  if (kind !== undefined)
+    return textBytes(byteText(prefixOfDatabase(BigInt(database))) + (kind === 'keyspace' ? key : ''));
+  const isOpen = isPattern && literal.length < name.length;
+  if (isOpen && [KEYSPACE, KEYEVENT].some((start) => start.startsWith(literal) || literal.startsWith(start)))
+    return textBytes('');
+  throw new RedisError(
+    `ERR MemDB has no PUBLISH, so nothing comes on '${shownOf(name)}'; its channels are ${KEYSPACE}0__:KEY and ${KEYEVENT}0__:EVENT`,
+  );
+}
+
+function messagesOf({ name, isPattern }: Subscription, news: WatchNews): Reply[][] {
+  if (!('key' in news)) return [];
+  const event = news.kind === 'put' ? 'set' : news.expiresAtMs === 0 ? 'del' : 'expired';
+  const { database, key } = databaseOfKey(news.key);
+  const notifications = [
+    [textBytes(`${KEYSPACE}${database}__:${byteText(key)}`), event],
+    [textBytes(`${KEYEVENT}${database}__:${event}`), key],
+  ] as const;
+  return notifications.flatMap(([channel, message]) => {
+    if (isPattern) return matchesGlob(name, channel) ? [['pmessage', name, channel, message]] : [];
+    return byteText(name) === byteText(channel) ? [['message', channel, message]] : [];
+  });
+}

@@ -1,0 +1,196 @@
+import { EventEmitter, on } from 'node:events';
+import { join } from 'node:path';
+import type { WatchEvent } from '@memdb/client';
+import test from 'ava';
+import { Redis } from 'ioredis';
+import { createClient } from 'redis';
+import { type DevCluster, startDev } from './dev-process.js';
+import { Program, repository, runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
+import { ProgramTeardown } from './teardown.js';
+
+let dev: DevCluster;
+const all = new ProgramTeardown();
+
+test.before(async () => {
+  dev = await startDev(all, temporaryDirectory(all));
+});
+
+test.after.always(() => all.end());
+
+test('memdb watch prints what there is and each change, and goes on where Ctrl-C has stopped it', async (t) => {
+  const { directory } = dev;
+  const db = await dev.connect();
+  await Promise.all([db.set('cli:old', 'one\nline \x1b[2J'), db.set('other', 'x')]);
+  const first = startMemDb(t, ['watch', '--prefix', 'cli:'], { directory });
+  await first.printed(/^synced$/m);
+  t.regex(first.stdout, /^gap\nput "cli:old" "one\\nline \\u001b\[2J"\nsynced\n/);
+  await db.delete('cli:old');
+  await first.printed(/^delete "cli:old"$/m);
+  first.signal('SIGINT');
+  const { code, stderr } = await first.ended;
+  t.is(code, 0);
+
+  await db.set('cli:bytes', new Uint8Array([255]), { ttlMs: 3_600_000 });
+  const token = /--from (\S+)/.exec(stderr)?.[1] ?? '';
+  const second = startMemDb(t, ['watch', '--prefix', 'cli:', '--json', '--from', token], { directory });
+  const [line] = await second.printed(/^.*cli:bytes.*\n/m);
+  t.like(JSON.parse(line), { kind: 'put', key: 'cli:bytes', valueBase64: '/w==' });
+  t.true(Date.parse(JSON.parse(line).expiresAt) > Date.now());
+  t.notRegex(second.stdout, /gap/);
+
+  await startMemDb(t, ['watch', '--prefix', 'another', '--from', token], { directory }).printed(/^gap$/m);
+  const refused = await runMemDb(t, ['watch', '--prefix', 'cli:', '--from', token.slice(0, -4)], { directory });
+  t.is(refused.code, 1);
+  t.regex(refused.stderr, /no token of a watch, or only a part of one/);
+});
+
+test('memdb watch --counters prints sums', async (t) => {
+  const db = await dev.connect();
+  const watch = startMemDb(t, ['watch', '--counters', '--from', 'now'], { directory: dev.directory });
+  await watch.printed(/^synced$/m);
+  await Promise.all([db.counter('visits').add(5n), db.counter('visits').add(2n)]);
+  await watch.printed(/^put "visits" "7"$/m);
+  t.pass();
+});
+
+interface SentEvent {
+  readonly event: string;
+  readonly id: string;
+  readonly data: Record<string, unknown>;
+}
+
+async function* eventsOf(response: Response): AsyncGenerator<SentEvent, undefined> {
+  let text = '';
+  for await (const piece of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    const blocks = (text + piece).split('\n\n');
+    text = blocks.pop() ?? '';
+    for (const block of blocks) {
+      const fields = Object.fromEntries(block.split('\n').map((line) => line.split(/: (.*)/s, 2)));
+      if ('event' in fields) yield { event: fields.event, id: fields.id, data: JSON.parse(fields.data) };
+    }
+  }
+}
+
+/** The events up to the first that `isLast`. The stream stays open. */
+async function until<Event>(events: AsyncIterator<Event>, isLast: (event: Event) => boolean): Promise<Event[]> {
+  const taken: Event[] = [];
+  do {
+    const { done, value } = await events.next();
+    if (done) throw new Error(`no more events behind ${JSON.stringify(taken)}`);
+    taken.push(value);
+  } while (!isLast(taken[taken.length - 1]));
+  return taken;
+}
+
+test('/v1/watch sends events whose id is the token, and goes on behind Last-Event-ID', async (t) => {
+  const { url, token } = dev.cluster().http ?? { url: '', token: '' };
+  const db = await dev.connect();
+  const stopper = new AbortController();
+  t.teardown(() => stopper.abort());
+  const ask = (query: string, headers = {}): Promise<Response> =>
+    fetch(`${url}/v1/watch?${query}`, { headers, signal: stopper.signal });
+  await db.set('sse:1', 'event: delete\n\ndata: no');
+
+  const response = await ask(`prefix=sse:&token=${token}`);
+  t.is(response.headers.get('Content-Type'), 'text/event-stream; charset=utf-8');
+  const listed = await until(eventsOf(response), ({ event }) => event === 'synced');
+  t.like(listed, [{ event: 'gap' }, { event: 'put', data: { key: 'sse:1', value: 'event: delete\n\ndata: no' } }]);
+  t.true(listed.every(({ id, data }) => id === data.token));
+
+  await db.delete('sse:1');
+  const Authorization = `Bearer ${token}`;
+  const resumed = eventsOf(await ask('prefix=sse:&from=now', { Authorization, 'Last-Event-ID': listed.at(-1)?.id }));
+  const missed = await until(resumed, ({ event }) => event === 'delete');
+  t.true(missed.every(({ data }) => data.key === 'sse:1'));
+
+  const ofOne = eventsOf(await ask('key=sse:2&from=now', { Authorization }));
+  await until(ofOne, ({ event }) => event === 'synced');
+  await db.set('sse:22', 'longer key');
+  await until(resumed, ({ data }) => data.key === 'sse:22');
+  await db.set('sse:2', 'that key');
+  t.like(await until(ofOne, () => true), [{ data: { key: 'sse:2', value: 'that key' } }]);
+});
+
+test('/v1/watch says what is wrong with a request, and no other route takes a token in its address', async (t) => {
+  const { http, adminUrl } = dev.cluster();
+  const { url, token } = http ?? { url: '', token: '' };
+  const login = await fetch(`${url}/api/v1/login`, {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify({ adminKey: adminUrl }),
+  });
+  const admin = ((await login.json()) as { token: string }).token;
+  for (const [path, status] of [
+    ['/v1/watch', 401],
+    ['/v1/watch?token=wrong', 401],
+    [`/v1/watch?token=${admin}`, 403],
+    [`/v1/watch?token=${token}&from=nonsense`, 400],
+    [`/v1/watch?token=${token}&prefix=a&key=b`, 400],
+    [`/v1/watch?token=${token}&prefx=a`, 400],
+    [`/v1/kv?token=${token}`, 401],
+  ] as const) {
+    const response = await fetch(url + path);
+    t.is(response.status, status, path);
+    t.is(response.headers.get('Content-Type'), 'application/problem+json', path);
+    await response.arrayBuffer();
+  }
+});
+
+const redisUrlOf = (node: number): string => dev.cluster().redisUrl?.replace(/\d+$/, `${dev.port + 199 + node}`) ?? '';
+
+test('ioredis hears at one node of what is written at another, with any client', async (t) => {
+  const [subscriber, writer] = [new Redis(redisUrlOf(1)), new Redis(redisUrlOf(2))];
+  t.teardown(() => [subscriber, writer].forEach((redis) => void redis.disconnect()));
+  t.is(await writer.config('SET', 'notify-keyspace-events', 'KEA'), 'OK');
+  const messages = on(subscriber, 'pmessage');
+  const heard = (channel: string, message: string) =>
+    until(messages, (told) => told[1] === channel && told[2] === message);
+  t.is(await subscriber.psubscribe('__keyspace@0__:io:*'), 1);
+  await writer.set('io:a', '1');
+  await heard('__keyspace@0__:io:a', 'set');
+  await (await dev.connect()).delete('io:a');
+  await heard('__keyspace@0__:io:a', 'del');
+  await writer.incr('io:serial');
+  await heard('__keyspace@0__:io:serial', 'set');
+  await writer.set('io:brief', '1', 'PX', 300);
+  await heard('__keyspace@0__:io:brief', 'expired');
+
+  await t.throwsAsync(subscriber.subscribe('news'), { message: /MemDB has no PUBLISH/ });
+  t.is(await subscriber.punsubscribe(), 0);
+  t.is(await subscriber.get('io:serial'), '1');
+});
+
+test('node-redis hears events of its database in RESP3, on a connection that goes on with other commands', async (t) => {
+  const redis = createClient({ url: `${redisUrlOf(3)}/5`, RESP: 3 });
+  await redis.connect();
+  t.teardown(() => redis.destroy());
+  const heard = new EventEmitter();
+  const keys = on(heard, 'key');
+  await redis.subscribe('__keyevent@5__:set', (key) => heard.emit('key', key));
+  await (await dev.connect()).set('of database 0', 'x');
+  await redis.set('of database 5', 'x');
+  t.deepEqual((await keys.next()).value, ['of database 5']);
+});
+
+test('the examples keep a cache and a file right', async (t) => {
+  const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
+  const example = new Program(t, tsx, [join(repository, 'examples/watch.ts')], { directory: dev.directory });
+  const { code, stdout, stderr } = await example.ended;
+  t.is(code, 0, stderr);
+  t.regex(stdout.toString(), /say red; 1 of them.*\n.*say green; 1 of them.*\n.*cake 4, tea 3\n.*\n.*has tea 5\n$/);
+});
+
+test.serial('a watch misses nothing while each node in turn is killed and started again', async (t) => {
+  const db = await dev.connect();
+  const watch = db.watch({ prefix: 'kill:', from: 'now' });
+  const told: WatchEvent[] = await until(watch, ({ kind }) => kind === 'synced');
+  for (const [index, { pid }] of dev.cluster().nodes.entries()) {
+    process.kill(pid ?? 0, 'SIGKILL');
+    await dev.program.printed(new RegExp(`node${index + 1} died`));
+    await db.set(`kill:${index}`, 'while it is away');
+    told.push(...(await until(watch, ({ key }) => key === `kill:${index}`)));
+    const again = startMemDb(all, ['dev', 'start', `${index + 1}`], dev);
+    await again.printed(/serves again/);
+  }
+  t.false(told.some(({ kind }) => kind === 'gap'));
+});
