@@ -9,6 +9,7 @@ import { READ_MUTANTS } from './mutants-reads.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
 import { UPKEEP_MUTANTS } from './mutants-upkeep.js';
+import { WATCH_MUTANTS } from './mutants-watch.js';
 import { WISH_MUTANTS } from './mutants-wishes.js';
 import { WRITE_MUTANTS } from './mutants-writes.js';
 
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBERSHIP_MUTANTS,
   ...SERIAL_MUTANTS,
   ...WISH_MUTANTS,
+  ...WATCH_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

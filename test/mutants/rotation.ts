@@ -51,4 +51,12 @@ export const ROTATION: readonly string[] = [
   'removed-before-it-follows',
   'client-dial-time-stands-still',
   'hellos-answered-on-arrival',
+  'watch-tells-what-one-owner-has',
+  'watch-fed-by-coordinators',
+  'watch-content-with-most-logs',
+  'watch-token-before-its-events',
+  'watch-token-at-the-end-while-behind',
+  'watch-skips-names-told-to-others',
+  'watch-positions-after-the-listing',
+  'watch-follows-unsynced-records',
 ];

@@ -2,6 +2,7 @@ import { type Client, createClient, type KeyWatch, type MemDbError, type WatchEv
 import { TEST_KEYS } from '../../support/test-keys.js';
 import { ABSENT, contentOf, orderOf, stampText, valueText } from '../checks/history.js';
 import { differenceOf, type Heard, missedKeys, standsOnMajority } from '../checks/watched-keys.js';
+import { WatchedLogs } from '../checks/watched-logs.js';
 import type { Begun, WorkloadContext } from '../run/workload.js';
 import { SIM_PORT } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
@@ -22,7 +23,7 @@ const CHECKED_SHARE = 0.1;
  * - each event, as a quorum read that began after the program had asked for it;
  * - the stamps of each key, which never fall;
  * - the keys that were not named between `gap` and `synced`, as quorum reads that found nothing;
- * - tokens, which pass no change that the program has not heard of;
+ * - tokens, which pass no change that the program has not heard of, and no record that it could not hear of;
  * - the copy, once all is quiet.
  */
 export class WatchActor {
@@ -34,6 +35,7 @@ export class WatchActor {
   readonly #counters: CounterLoad | undefined;
   readonly #slowShare: number;
   readonly #db: Client;
+  readonly #logs: WatchedLogs;
   readonly #copy: Map<string, Heard> = new Map();
   #token: string | undefined;
   /** From a gap on: the keys that were named since. */
@@ -53,6 +55,7 @@ export class WatchActor {
     this.#counters = random.chance(0.15) ? counters : undefined;
     this.#prefix = random.pick(this.#counters === undefined ? ['', '', '', 'key-', 'key-1', 's'] : ['', 'counter-']);
     this.#slowShare = random.pick([0, 0, 0.002, 0.02]);
+    this.#logs = new WatchedLogs(cluster, this.#prefix);
     const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
     this.#db = createClient({
       ports: world.createPorts(name, true),
@@ -108,7 +111,7 @@ export class WatchActor {
     journal.note(undefined, () => `${this.#name} watches "${this.#prefix}" from ${this.#token}`);
     const watch = this.#db.watch({ prefix: this.#prefix, from: this.#token, counters: this.#counters !== undefined });
     this.#watch = watch;
-    this.#ask(watch);
+    this.#ask(watch, true);
     const endMs = world.nowMs - Math.log(1 - this.#random.unit()) * LIFE_MS;
     if (endMs < this.#untilMs) world.at(endMs, () => this.#end(watch));
   }
@@ -124,20 +127,27 @@ export class WatchActor {
     world.at(world.nowMs + this.#random.pick(AWAY_MS), () => this.#begin());
   }
 
-  #ask(watch: KeyWatch): void {
+  #ask(watch: KeyWatch, isNewToken = false): void {
     const { world, history, broken } = this.#context;
     const asked = { moment: history.moment(), ms: world.nowMs };
+    const overtaken = isNewToken && this.#isJudged ? this.#logs.overtakenOf(watch.token) : [];
     watch.next().then(
       ({ done, value: event }) => {
         if (done || this.#watch !== watch) return;
         // The other events of a reply come at once.
-        if (world.nowMs > asked.ms) this.#begun = asked;
+        if (world.nowMs > asked.ms) {
+          this.#begun = asked;
+          this.#logs.onRequest(overtaken);
+        }
         this.#take(event);
+        const isNew = event.token !== this.#token;
         this.#token = event.token;
+        const faults = isNew && this.#isJudged ? this.#logs.faultsOf(event.token) : [];
+        for (const fault of faults) broken.add(`the token of ${this.#name} ${fault}`);
         if (this.#random.chance(CHECKED_SHARE)) this.#checkToken();
         const isSlow = world.nowMs < this.#untilMs && this.#random.chance(this.#slowShare);
-        if (isSlow) world.at(world.nowMs + this.#random.pick(SLOW_MS), () => this.#ask(watch));
-        else this.#ask(watch);
+        if (isSlow) world.at(world.nowMs + this.#random.pick(SLOW_MS), () => this.#ask(watch, isNew));
+        else this.#ask(watch, isNew);
       },
       (error: MemDbError) => {
         // While a node of an older release is there.
@@ -152,6 +162,7 @@ export class WatchActor {
     const { kind, key, value, stamp } = event;
     journal.note(key, () => `${this.#name} hears ${kind} ${stamp ? `${valueText(value)} @${stampText(stamp)}` : ''}`);
     if (kind === 'gap') this.#listing = { begun: this.#begun, named: new Set() };
+    if (kind === 'gap') this.#logs.onGap();
     if (kind === 'synced') this.#onSynced();
     if (key === undefined) return;
     if (!key.startsWith(this.#prefix)) broken.add(`${this.#name} hears of a key without its prefix`, key);
@@ -187,10 +198,15 @@ export class WatchActor {
     }
   }
 
+  /** Whether its tokens are held against the logs. */
+  get #isJudged(): boolean {
+    return this.#counters === undefined && !this.#context.options.forgets;
+  }
+
   #checkToken(): void {
-    const { cluster, broken, options } = this.#context;
+    const { cluster, broken } = this.#context;
     const token = this.#token;
-    if (token === undefined || this.#counters !== undefined || options.forgets) return;
+    if (token === undefined || !this.#isJudged) return;
     for (const key of missedKeys(cluster, { prefix: this.#prefix, token }, this.#keys, (key) => this.#copy.get(key))) {
       broken.add(`the token of ${this.#name} has passed a change that it was not told of`, key);
     }

@@ -1,11 +1,11 @@
 import { compareBallots, Namespace } from '@memdb/protocol';
 import { RecordKind } from '../../../src/model/record.js';
-import { WatchTokens } from '../../../src/watch/watch-tokens.js';
 import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import { type HashedKey, hashedKey } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText, valueText } from './history.js';
 import { ownersOf } from './owner-versions.js';
+import { positionsIn, storeOf } from './watched-logs.js';
 
 /** What a program has made of the events about one key. */
 export interface Heard {
@@ -69,20 +69,13 @@ export function missedKeys(
   heardOf: (key: string) => Heard | undefined,
 ): string[] {
   const { topology } = cluster;
-  if (topology === undefined) return [];
-  const tokens = new WatchTokens(topology);
-  const request = { namespace: Namespace.key, isFromNow: false, waitMs: 0, due: [] };
-  const positions = tokens.positionsOf({
-    ...request,
-    prefix: Buffer.from(prefix),
-    token: Buffer.from(token, 'base64url'),
-  });
-  if (positions === undefined) return [];
+  const positions = positionsIn(cluster, prefix, token);
+  if (topology === undefined || positions.size === 0) return [];
   return keys.filter((key) => {
     const hashed = hashedKey(key, topology);
     const first = hashed.partition * topology.replicas;
     const passed = [...topology.owners.subarray(first, first + topology.replicas)].flatMap((member) => {
-      return passedAt(cluster, member, positions[tokens.members.indexOf(member)], hashed) ?? [];
+      return passedAt(cluster, member, positions.get(member) ?? 0, hashed) ?? [];
     });
     const held = passed.find(
       ({ version }) => 2 * passed.filter((one) => one.version === version).length > topology.replicas,
@@ -99,9 +92,7 @@ function isNewer({ hasValue, expires, stamp }: Passed, heard: Heard | undefined)
 }
 
 function passedAt(cluster: SimCluster, member: number, position: number, key: HashedKey): Passed | undefined {
-  const { world } = cluster;
-  const name = cluster.names.find((one) => world.isRunning(one) && cluster.node(one).number === member);
-  const store = name === undefined || world.disk(name).isDamaged ? undefined : cluster.node(name).store;
+  const store = storeOf(cluster, member);
   const isThere = store && unlessEnded(() => store.lookup(key.hash, key.view, 0, key.bytes.length));
   if (store === undefined || isThere === 'ended') return undefined;
   const { counter, node, kind, lsn, serial, expiresAtMs } = store.found;

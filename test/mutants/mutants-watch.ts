@@ -1,0 +1,148 @@
+import type { Edit, Mutant } from './mutants.js';
+
+const LOOP = 'dist/src/watch/watch-loop.js';
+const STEP = 'dist/src/watch/step.js';
+const PAGES = 'dist/src/watch/log-pages.js';
+const STATE = 'protocol/dist/watch-state.js';
+
+const MATCHES = 'if (this.#prefixes.matches(cursor.segment.bytes, cursor.keyStart, this.nameLength))';
+const GATHER = '(page === undefined ? [] : this.#gather(page, log))';
+const NEW_STEP = 'const step = new Step(watchers, request.after, pages, listed);';
+
+/** A watcher that came while the keys were read is answered by those reads. */
+const LATE_WATCHERS_SHARE: Edit = {
+  file: LOOP,
+  find: 'for (const watcher of [...watchers].sort(',
+  replace:
+    'for (const watcher of [...this.waiting].filter((late) => watchers.some((early) => early.prefix === late.prefix && early.positions !== undefined && step.outcomeOf(early).kind === "told")).concat(watchers).filter((one, at, all) => all.indexOf(one) === at).sort(',
+};
+
+/** Planted in the change feed: designs that look right, and lose an event (docs/design/watch.md). */
+export const WATCH_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'watch-tells-what-one-owner-has',
+    why: 'A watcher is told the version of one owner, which a quorum read may not return.',
+    workload: 'watch',
+    file: 'dist/src/server/operations-for-watches.js',
+    find: 'request.consistency = Consistency.quorum;',
+    replace: 'request.consistency = Consistency.one;',
+  },
+  {
+    name: 'watch-fed-by-coordinators',
+    why: 'A log names only the plain writes that its own node has stamped. They may reach the others, and the node die.',
+    workload: 'watch',
+    file: PAGES,
+    find: MATCHES,
+    replace: `if (kind <= RecordKind.tombstone && cursor.node !== this.#request.self) continue; ${MATCHES}`,
+    also: [{ file: PAGES, find: 'new Walk(request,', replace: 'new Walk({ ...request, self: this.#options.self },' }],
+  },
+  {
+    name: 'watch-goes-by-stamps',
+    why: 'A log names only records above the highest stamp that it has named. Stamps do not come in their order.',
+    workload: 'watch',
+    file: PAGES,
+    find: MATCHES,
+    replace: `if (cursor.counter < this.highest) continue; this.highest = cursor.counter; ${MATCHES}`,
+  },
+  {
+    name: 'watch-follows-one-log',
+    why: 'Only one log names keys. The read may come before the others have the write.',
+    workload: 'watch-cuts',
+    file: STEP,
+    find: GATHER,
+    replace:
+      '(page === undefined || (logs.length === 3 && log < 3 && log !== logs.findIndex(Boolean)) ? [] : this.#gather(page, log))',
+  },
+  {
+    name: 'watch-looks-for-purges-once',
+    why: 'Only the first request of a watch is held against what the logs have erased.',
+    workload: 'watch-purge',
+    file: STEP,
+    find: '(positions[log] < page.erasedLsn ||',
+    replace: '((request.waitMs === 0 && positions[log] < page.erasedLsn) ||',
+    also: [{ file: STEP, find: '#followedFrom({ positions })', replace: '#followedFrom({ positions, request })' }],
+  },
+  {
+    name: 'watch-content-with-most-logs',
+    why: 'A watcher goes on without a gap where most logs have erased nothing above its positions.',
+    workload: 'watch-purge',
+    file: STEP,
+    find: 'this.#logs.some(isLost)',
+    replace: '2 * this.#logs.filter(isLost).length >= this.#logs.length',
+  },
+  {
+    name: 'watch-token-before-its-events',
+    why: 'Each event has the token of its whole reply. The program may end before the last one.',
+    workload: 'watch',
+    file: STATE,
+    find: 'this.#newsOf(version, before)',
+    replace: 'this.#newsOf(version, this.token)',
+  },
+  {
+    name: 'watch-skips-what-a-log-got-while-away',
+    why: 'A log that answers again is followed from its end.',
+    workload: 'watch-cuts',
+    file: LOOP,
+    find: NEW_STEP,
+    replace: `const before = this.last ?? pages; this.last = pages; pages = pages.map((page, log) => page && !before[log] ? { ...page, names: [], lsns: [], reachLsn: page.endLsn } : page); ${NEW_STEP}`,
+  },
+  {
+    name: 'watch-token-at-the-end-while-behind',
+    why: 'A watcher that is catching up gets the positions at which the logs end.',
+    workload: 'watch',
+    file: STEP,
+    find: 'this.#pageFor(from, log)?.reachLsn ?? 0',
+    replace: 'this.#logs[log]?.endLsn ?? this.#pageFor(from, log)?.reachLsn ?? 0',
+  },
+  {
+    name: 'watch-skips-names-told-to-others',
+    why: 'A node reads no key for a record that one of its steps has seen. A watcher that has resumed never heard of it.',
+    workload: 'watch',
+    file: LOOP,
+    find: NEW_STEP,
+    replace: `const seen = this.seen ?? []; this.seen = pages.map((page, log) => Math.max(seen[log] ?? 0, page?.lsns.at(-1) ?? 0)); pages = pages.map((page, log) => page && { ...page, names: page.names.filter((_, at) => !(page.lsns[at] <= seen[log])), lsns: page.lsns.filter((lsn) => !(lsn <= seen[log])) }); ${NEW_STEP}`,
+  },
+  {
+    name: 'watch-positions-after-the-listing',
+    why: 'Logs are followed from where they end once all keys are listed. A key may change behind the listing.',
+    workload: 'watch',
+    file: STEP,
+    find: GATHER,
+    replace: '(page === undefined || (listed !== undefined && log < logs.length) ? [] : this.#gather(page, log))',
+  },
+  {
+    name: 'watch-follows-unsynced-records',
+    why: 'A position passes records that are not on disk. After a power cut other records have their LSNs.',
+    workload: 'watch',
+    file: PAGES,
+    find: 'store.syncNow(() => done(out.bytes.subarray(0, out.end)));',
+    replace: 'done(out.bytes.subarray(0, out.end));',
+  },
+  {
+    name: 'watch-reads-a-key-twice-at-once',
+    why: 'Steps run side by side, and each answers whoever waits: the older read may be told last.',
+    workload: 'watch-cuts',
+    file: LOOP,
+    find: 'if (this.#isStepping) return;',
+    replace: '',
+    also: [
+      { file: LOOP, find: 'if (number === this.#number) this.#answer(', replace: 'this.#answer(' },
+      LATE_WATCHERS_SHARE,
+      { file: STATE, find: 'order !== undefined && order <= 0', replace: 'order === 0' },
+    ],
+  },
+  {
+    name: 'watch-shares-a-read-under-way',
+    why: 'A watcher is told what was read before it came, which may be older than what it has heard.',
+    workload: 'watch-cuts',
+    ...LATE_WATCHERS_SHARE,
+  },
+  {
+    name: 'watch-no-gap-when-owners-change',
+    why: 'A token counts whoever owns the keys. What the logs of new owners name is never heard.',
+    workload: 'watch-moves',
+    file: 'dist/src/watch/watch-tokens.js',
+    find: 'view.setUint16(clusterId.length + 2 * at, owner, true);',
+    replace: ';',
+  },
+];
