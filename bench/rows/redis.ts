@@ -12,7 +12,7 @@ const DEPTHS = [64, 16, 1] as const;
 /** The endpoint for clients of Redis beside Redis itself: the same bytes go to both. */
 export async function redisRows(context: Context): Promise<void> {
   if (redisIsMissing(context)) return;
-  await rowsFor(context, 'none', ['get', 'set', 'mset']);
+  await rowsFor(context, 'none', ['get', 'set', 'incr', 'mset']);
   await rowsFor(context, 'sync', ['set', 'incr']);
 }
 

@@ -23,6 +23,7 @@ import type { Arguments } from '../commands/arguments.js';
 import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
 import { errorText } from './error-text.js';
+import { NOT_PLAIN, plainTtlMs } from './plain-command.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
 import { beginBulk, writeError, writeNil, writeReply } from './resp-writer.js';
@@ -47,7 +48,6 @@ const COMMAND_BYTES_MIN = 512;
 /** While so much waits behind a command that cannot begin, no more is read. */
 const INPUT_PAUSE_BYTES: number = MiB;
 
-const [G, E, T, S, CAPITAL_G, CAPITAL_E, CAPITAL_T, CAPITAL_S] = Buffer.from('getsGETS');
 const OK_LINE = '+OK\r\n';
 
 /**
@@ -230,9 +230,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const bytes = starts[count - 1] + lengths[count - 1] - starts[0];
     if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= WINDOW_BYTES) return false;
     if (pending >= this.#context.inflightMax() || this.#isPaused) return false;
-    const isPlain = this.#runner.takesPlain && this.#isPlain(request);
-    if (isPlain && !(count === 3 && this.#context.operations.isHeldUp(this.inflight + 1, bytes))) {
-      this.#runPlain(request);
+    const ttlMs = this.#runner.takesPlain ? plainTtlMs(request) : NOT_PLAIN;
+    if (ttlMs !== NOT_PLAIN && !(count > 2 && this.#context.operations.isHeldUp(this.inflight + 1, bytes))) {
+      this.#runPlain(request, ttlMs);
       return true;
     }
     const [name, ...given] = Array.from({ length: count }, (_, index) => request.argument(index));
@@ -285,24 +285,16 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     });
   }
 
-  /** A GET, or a SET without options. Hot. */
-  #isPlain({ bytes, count, starts, lengths }: RespRequest): boolean {
-    if (lengths[0] !== 3 || (count !== 2 && count !== 3)) return false;
-    const at = starts[0];
-    const [first, second, third] = [bytes[at], bytes[at + 1], bytes[at + 2]];
-    if ((second !== E && second !== CAPITAL_E) || (third !== T && third !== CAPITAL_T)) return false;
-    return count === 2 ? first === G || first === CAPITAL_G : first === S || first === CAPITAL_S;
-  }
-
-  #runPlain({ bytes, view, count, starts, lengths }: RespRequest): void {
+  #runPlain({ bytes, view, count, starts, lengths }: RespRequest, ttlMs: number): void {
     const { operations, lamport } = this.#context;
     const request = this.#request;
-    const isSet = count === 3;
+    const isSet = count > 2;
     this.inflight++;
     request.target = this;
     request.opcode = isSet ? Opcode.set : Opcode.get;
     request.correlation = this.#order.begin();
     request.consistency = isSet ? Consistency.quorum : this.#runner.readLevel;
+    request.ttlMs = ttlMs;
     request.deadlineMs = operations.deadlineOf(0);
     // Whatever this node has seen, the client may have seen.
     request.token = lamport.current;

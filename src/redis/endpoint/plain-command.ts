@@ -1,0 +1,27 @@
+import type { RespRequest } from './resp-reader.js';
+
+/** What `plainTtlMs` says of every other command. */
+export const NOT_PLAIN = -1;
+
+const [G, E, T, S, P, X, ZERO] = Buffer.from('getspx0');
+const LOWER_CASE = 0x20;
+/** Three years in seconds. Longer times go the long way, where their bounds are known. */
+const TTL_DIGITS_MAX = 8;
+
+/** Of a GET, and of a SET without options, 0. Of a SET with EX or PX alone, its time to live. Hot. */
+export function plainTtlMs({ bytes, count, starts, lengths }: RespRequest): number {
+  const at = starts[0];
+  if (lengths[0] !== 3 || (bytes[at + 1] | LOWER_CASE) !== E || (bytes[at + 2] | LOWER_CASE) !== T) return NOT_PLAIN;
+  if ((bytes[at] | LOWER_CASE) !== (count === 2 ? G : S)) return NOT_PLAIN;
+  if (count === 2 || count === 3) return 0;
+  if (count !== 5 || lengths[3] !== 2 || (bytes[starts[3] + 1] | LOWER_CASE) !== X) return NOT_PLAIN;
+  const unit = bytes[starts[3]] | LOWER_CASE;
+  if ((unit !== E && unit !== P) || lengths[4] > TTL_DIGITS_MAX) return NOT_PLAIN;
+  let time = 0;
+  for (let index = 0; index < lengths[4]; index++) {
+    const digit = bytes[starts[4] + index] - ZERO;
+    if (digit < (index === 0 ? 1 : 0) || digit > 9) return NOT_PLAIN;
+    time = time * 10 + digit;
+  }
+  return time === 0 ? NOT_PLAIN : time * (unit === E ? 1000 : 1);
+}

@@ -1,0 +1,30 @@
+import test from 'ava';
+import { NOT_PLAIN, plainTtlMs } from '../../src/redis/endpoint/plain-command.js';
+import { RespRequest } from '../../src/redis/endpoint/resp-reader.js';
+
+function ttlOf(line: string): number {
+  const request = new RespRequest();
+  request.bytes = Buffer.from(line);
+  let at = 0;
+  for (const { length } of line.split(' ')) {
+    request.add(at, length);
+    at += length + 1;
+  }
+  return plainTtlMs(request);
+}
+
+test('GET, and SET alone or with a time to live, go the short way; what may be wrong or serial does not', (t) => {
+  t.deepEqual(['GET k', 'set k v', 'Set k v ex 60', 'SET k v PX 1500'].map(ttlOf), [0, 0, 60_000, 1500]);
+  const others = [
+    'GET',
+    'SET k',
+    'GET k v',
+    'DEL k',
+    'SET k v NX',
+    'SET k v EX 60 NX',
+    'SET k v NX 60',
+    'GET k v EX 1',
+  ];
+  const times = ['', '0', '01', '-1', '1.5', '1x', '999999999999'].map((time) => `SET k v EX ${time}`);
+  for (const line of [...others, ...times]) t.is(ttlOf(line), NOT_PLAIN, line);
+});
