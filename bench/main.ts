@@ -18,6 +18,7 @@ import { redisRows } from './rows/redis.js';
 import { restartRows } from './rows/restart.js';
 import { scanRows } from './rows/scan.js';
 import { speedRows } from './rows/speed.js';
+import { watchRows } from './rows/watch.js';
 
 const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   speed: speedRows,
@@ -32,6 +33,7 @@ const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   latency: latencyRows,
   scan: scanRows,
   join: joinRows,
+  watch: watchRows,
 };
 
 async function measure(options: Options, children: Children): Promise<Results> {

@@ -14,11 +14,12 @@ export const PARTS = [
   'latency',
   'scan',
   'join',
+  'watch',
 ] as const;
 export type Part = (typeof PARTS)[number];
 
 /** What is left out of `node`: latency, beside other work or none. */
-const BESIDE_OTHER_WORK: ReadonlySet<Part> = new Set<Part>(['latency', 'scan', 'join']);
+const BESIDE_OTHER_WORK: ReadonlySet<Part> = new Set<Part>(['latency', 'scan', 'join', 'watch']);
 
 export interface Options {
   readonly parts: readonly Part[];
@@ -37,7 +38,7 @@ export interface Options {
 export const USAGE: string = `npm run bench -- WHAT [options]
 
   node      one node beside Redis, three beside etcd, consensus, memory, restart, the client: every figure but latency
-  all       the same, and latency under a set rate, without and with scans, and while nodes join
+  all       the same, and latency under a set rate, without and with scans, while nodes join, and beside watchers
   ${PARTS.join(' | ')}
             one part of it
 

@@ -3,11 +3,12 @@ import { type Child, type ChildOptions, type Children, logTail } from '../childr
 import type { Answer, Credentials, Job, RunResult } from './jobs.js';
 
 /** Jobs that say what they found. */
-type Measured = Job & { readonly kind: 'closed' | 'open' | 'scan' };
+type Measured = Job & { readonly kind: 'closed' | 'open' | 'scan' | 'watch' };
 
 const GENERATOR_FILE = fileURLToPath(new URL('./generator-process.js', import.meta.url));
 const ETCD_CAS_FILE = fileURLToPath(new URL('./etcd-cas-process.js', import.meta.url));
 const SCAN_FILE = fileURLToPath(new URL('./scan-process.js', import.meta.url));
+const WATCH_FILE = fileURLToPath(new URL('./watch-process.js', import.meta.url));
 const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
 
 /**
@@ -48,6 +49,12 @@ export function startEtcdAdder(children: Children): GeneratorHandle {
 export function startScanner(children: Children, core: number | undefined, credentials: Credentials): GeneratorHandle {
   const env = { MEMDB_BENCH_CREDENTIALS: JSON.stringify(credentials) };
   return new GeneratorHandle(children, 'scanner', [SCAN_FILE], { core, env });
+}
+
+/** A process that holds watches at a MemDB node. */
+export function startWatcher(children: Children, credentials: Credentials): GeneratorHandle {
+  const env = { MEMDB_BENCH_CREDENTIALS: JSON.stringify(credentials) };
+  return new GeneratorHandle(children, 'watcher', [WATCH_FILE], { core: undefined, env });
 }
 
 /** The harness's end of a process that loads a server. */

@@ -64,7 +64,8 @@ export class Generator {
       case 'open':
         return await this.openLoop(job.rate, job.seconds, job.serverPids);
       case 'scan':
-        throw new Error('a generator does not scan');
+      case 'watch':
+        throw new Error(`a generator does not ${job.kind}`);
       case 'disconnect':
         for (const connection of this.connections) connection.close();
         this.connections = [];

@@ -44,6 +44,13 @@ export type Job =
       readonly seconds: number;
       readonly serverPids: readonly number[];
     }
+  /** Holds one watch for each prefix, from now on. */
+  | {
+      readonly kind: 'watch';
+      readonly prefixes: readonly string[];
+      readonly seconds: number;
+      readonly serverPids: readonly number[];
+    }
   | { readonly kind: 'disconnect' };
 
 /** What one measured run showed. */

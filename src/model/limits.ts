@@ -424,9 +424,9 @@ export const WATCH_IDLE_MS = 1000;
 /** A step reads no further keys once it has so many bytes. One wave of reads may overrun that, up to the second bound. */
 export const WATCH_STEP_BYTES: number = 4 * 1024 * 1024;
 export const WATCH_STEP_BYTES_MAX: number = 32 * 1024 * 1024;
-/** Reads that a step begins with, and the most that it has under way: 2 ms of work. */
+/** Reads that a step begins with, and the most that it has under way: 8 ms of work. */
 export const WATCH_READS_FIRST = 16;
-export const WATCH_READS_WAVE = 512;
+export const WATCH_READS_WAVE = 2048;
 /** Once the replies of a step have so many bytes, the other watchers wait for the next one. */
 export const WATCH_STEP_REPLY_BYTES: number = 32 * 1024 * 1024;
 /**
