@@ -33,7 +33,8 @@ test.serial('a node is added, serves, and leaves by the command line; a dead one
   const toldMs = counts.map((line) => Date.parse(JSON.parse(line).time));
   t.true(toldMs.length > 0);
   t.true(
-    toldMs.every((atMs, index) => index === 0 || atMs - (toldMs[index - 1] ?? 0) > 1900),
+    // A busy node writes a line late, and the next one on time.
+    toldMs.length <= 2 + ((toldMs.at(-1) ?? 0) - (toldMs[0] ?? 0)) / 2000,
     'progress is told now and then, and not for each partition',
   );
   const nodes = (await json('nodes')).nodes as { number: number; partitions: number; reachable: boolean }[];

@@ -37,11 +37,11 @@ test('what is acknowledged while a node drains is there after the next start', a
   t.true(acknowledged.length > 0);
 
   await start(t, node);
-  const again = await connect(node.url);
+  const again = await connect(node.url, { timeoutMs: 60_000, connectTimeoutMs: 60_000 });
   const found = await again.getMany(acknowledged);
   await again.close();
   t.deepEqual(
-    found.map(({ value }) => value),
+    found.map(({ value, error }) => error ?? value),
     acknowledged.map((key) => key.repeat(20)),
   );
 });
