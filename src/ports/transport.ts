@@ -32,6 +32,11 @@ export interface ConnectionHandler {
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void;
   /** All bytes that had been retained (see `Connection.write`) have left. */
   onDrain?(): void;
+  /**
+   * The peer sends no more, and may still read. A handler that has this may go on writing, and ends the connection itself. Without
+   * it, and where a transport cannot tell, the connection closes.
+   */
+  onEnd?(): void;
   /** Called exactly once, last; also for a dial that failed. */
   onClose(error?: Error): void;
 }

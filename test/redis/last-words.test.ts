@@ -1,6 +1,7 @@
 import { connect } from 'node:net';
 import test from 'ava';
 import { RealNode } from '../support/real-node.js';
+import { PASSWORD, startNode, startNodeClient } from './node-client.js';
 import { RawRedis } from './raw-redis.js';
 
 /** All that the node says to a client that sends `text`, until it closes the connection. */
@@ -30,4 +31,20 @@ test('a client that says goodbye, or what is no request, is answered and cut off
   const other = await RawRedis.connect({ host: '127.0.0.1', port });
   t.deepEqual(await other.send([['ping']]), ['-NOAUTH Authentication required.\r\n']);
   other.close();
+});
+
+test('a client that sends its commands and closes its side has all of them done, and answered', async (t) => {
+  const socket = connect(Number(new URL(await startNode(t)).port), '127.0.0.1');
+  const sets = Array.from({ length: 3000 }, (_, at) => `SET key ${at}\r\n`);
+  socket.setEncoding('latin1').end(`AUTH ${PASSWORD}\r\n${sets.join('')}GETDEL key\r\nGET half a comm`);
+  let said = '';
+  for await (const chunk of socket) said += chunk;
+  t.is(said, `${'+OK\r\n'.repeat(3001)}$4\r\n2999\r\n`);
+});
+
+test('a channel that is longer than any key is refused, and keeps nobody else from subscribing', async (t) => {
+  const client = await startNodeClient(t);
+  const [refusal] = await client.send([['subscribe', `__keyspace@0__:${'x'.repeat(70_000)}`]]);
+  t.regex(refusal, /^-ERR a prefix has at most/);
+  t.regex((await client.send([['subscribe', '__keyspace@0__:x']]))[0], /^\*3\r\n\$9\r\nsubscribe/);
 });

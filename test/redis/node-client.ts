@@ -11,7 +11,7 @@ import { RawRedis } from './raw-redis.js';
 
 export const PASSWORD: string = redisPassword(TEST_KEYS.client.secret);
 
-/** A node with a log, without which there are no conditions and counts; the URL that clients of Redis take. */
+/** A node with a log; the URL that clients of Redis take. */
 export async function startNode(t: Teardown): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'memdb-redis-'));
   const node = await RealNode.start({}, new TcpTransport(), { disk: new FileDisk(directory) });

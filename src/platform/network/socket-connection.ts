@@ -45,6 +45,7 @@ export class SocketConnection implements Connection, ReceiveSink {
   /** Everything that happens from now on goes to `handler`. Call in the same turn as `attach`. */
   deliverTo(handler: ConnectionHandler): void {
     this.#handler = handler;
+    if (this.#socket !== undefined && handler.onEnd !== undefined) this.#socket.allowHalfOpen = true;
   }
 
   /** Hot: once per read. `bench -- node` watches it. */
@@ -128,8 +129,9 @@ export class SocketConnection implements Connection, ReceiveSink {
   /** The stream closes by itself once it has written what is left; a peer that takes none of it is not waited for. */
   #peerEnded(socket: Socket): void {
     if (this.#ended) return;
-    this.#ended = true;
     socket.setTimeout(this.#lingerMs, () => socket.destroy());
+    if (this.#handler?.onEnd === undefined) this.#ended = true;
+    else this.#handler.onEnd();
   }
 
   #closed(): void {

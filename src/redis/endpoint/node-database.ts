@@ -115,8 +115,7 @@ export class NodeDatabase implements Database, ReplyTarget {
   }
 
   set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
-    const ttlMs = expiresAtMs === 0 ? 0 : Math.max(1, Math.ceil(expiresAtMs - this.#options.turn.beginMs));
-    return this.#onKey(Opcode.set, Consistency.quorum, key, value, ttlMs);
+    return this.#onKey(Opcode.set, Consistency.quorum, key, value, expiresAtMs);
   }
 
   delete(key: Uint8Array): Promise<void> {
@@ -185,7 +184,13 @@ export class NodeDatabase implements Database, ReplyTarget {
     });
   }
 
-  #onKey<Result>(opcode: number, level: number, key: Uint8Array, value: Uint8Array, ttlMs: number): Promise<Result> {
+  #onKey<Result>(
+    opcode: number,
+    level: number,
+    key: Uint8Array,
+    value: Uint8Array,
+    expiresAtMs: number,
+  ): Promise<Result> {
     const prefix = this.#prefix;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
     return this.#callInTurn(opcode, isWrite ? prefix.length + key.length + value.length : undefined, (request) => {
@@ -194,7 +199,7 @@ export class NodeDatabase implements Database, ReplyTarget {
       bytes.set(key, prefix.length);
       bytes.set(value, prefix.length + key.length);
       request.consistency = level;
-      request.ttlMs = ttlMs;
+      request.ttlMs = expiresAtMs === 0 ? 0 : Math.max(1, Math.ceil(expiresAtMs - this.#options.turn.beginMs));
       request.tellsDeadline = opcode === Opcode.get;
       const { keyValue } = request;
       keyValue.bytes = bytes;

@@ -78,6 +78,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   #isReceiving = true;
   /** No more requests are taken, and the connection closes once all replies have left. */
   #isEnding = false;
+  /** Set once nothing more comes from the client. */
+  #whyNoMore: string | undefined;
   /** Subscriptions that wait until the client has taken their messages. */
   readonly #pushing: (() => void)[] = [];
 
@@ -135,8 +137,15 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#goOn();
   }
 
+  onEnd(): void {
+    this.onClose();
+  }
+
+  /** The commands that have come are done all the same, as in Redis. */
   onClose(error?: Error): void {
-    if (!this.closed) this.#ended('debug', error?.message ?? 'closed by the client');
+    this.#whyNoMore ??= error?.message ?? 'closed by the client';
+    this.#context.turn.wake();
+    if (!this.closed) this.#flushSoon();
   }
 
   /** Sends what was answered, and closes. */
@@ -178,6 +187,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
       this.#isPaused = true;
       this.#throttle();
     } else this.#goOn();
+    if (this.#whyNoMore !== undefined && !this.#isWaiting && this.#order.pending === 0) this.end(this.#whyNoMore);
   }
 
   /** Rewrites the frames that answer plain commands, and sends all that is due. */
