@@ -1,7 +1,7 @@
 import { byteText, type LogNames, OutgoingBuffer } from '@memdb/protocol';
 import { WATCH_READS_FIRST, WATCH_READS_WAVE, WATCH_STEP_BYTES } from '../model/limits.js';
 import type { ListedPage, NameRead, WatchReads } from './watch-reads.js';
-import { LISTED, type Positions } from './watch-tokens.js';
+import { LISTED, type Positions, UNHEARD } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
 
 /** The LSNs of the first and of the last record of a key in the page of one log. */
@@ -136,9 +136,9 @@ export class Step {
     return this.#logs.some(isLost) ? undefined : positions;
   }
 
-  /** The listing begins after the positions are taken. A log that has not answered keeps its position. */
+  /** The listing begins after the positions are taken. A log that has not answered keeps its position, if it has one. */
   #ends({ positions, request }: Watcher): Positions {
-    const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? 0);
+    const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? UNHEARD);
     return [...ends, request.isFromNow && request.token.length === 0 ? LISTED : 0];
   }
 

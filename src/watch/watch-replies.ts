@@ -13,7 +13,7 @@ import type { NameRead } from './watch-reads.js';
 import type { WatchTokens } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
 
-/** Answers watchers, each with the token of its positions. */
+/** Answers watchers, each with the token of its positions. A watcher counts among the requests of its connection only meanwhile. */
 export class WatchReplies {
   /** Those of the owners in force. */
   tokens: WatchTokens;
@@ -48,6 +48,7 @@ export class WatchReplies {
   }
 
   fail({ target, correlation }: Pick<Watcher, 'target' | 'correlation'>, error: ReplyError): void {
+    target.inflight++;
     this.#replies.error(target, Opcode.watch, correlation, error);
   }
 
@@ -55,12 +56,13 @@ export class WatchReplies {
   #writeHead(watcher: Watcher, isGap: boolean, versionsBytes: number): number | undefined {
     const { target, correlation, request, positions = [], isListing } = watcher;
     const { saturation } = target;
-    if (target.closed) target.inflight--;
-    else if (saturation !== undefined) this.fail(watcher, saturation);
+    if (target.closed) return undefined;
+    if (saturation !== undefined) this.fail(watcher, saturation);
     else {
       const token = this.tokens.tokenOf(request, positions);
       const head: WatchReplyHead = { isGap, isListing, nowMs: this.#turn.wallMs, token };
       const headBytes = watchReplyHeadBytes(head);
+      target.inflight++;
       const at = this.#replies.begin(target, Opcode.watch, 0, correlation, headBytes + versionsBytes);
       writeWatchReplyHead(target.out, at, head);
       return at + headBytes;

@@ -10,6 +10,9 @@ export type Positions = readonly number[];
 /** The position of a listing that is at its end. */
 export const LISTED: number = Number.MAX_SAFE_INTEGER;
 
+/** The position in a log that was away when the watch began. It lies beyond the end, so the return of that log is a gap. */
+export const UNHEARD: number = LISTED;
+
 const FORMAT = 1;
 /** format 1 + zero 1 + number of positions 2 + what it is for 8. */
 const FIXED_BYTES = 12;

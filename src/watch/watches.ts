@@ -1,4 +1,4 @@
-import { Namespace, type WatchRequest, type WireTopology } from '@memdb/protocol';
+import { KEY_BYTES_HARD_MAX, Namespace, type WatchRequest, type WireTopology } from '@memdb/protocol';
 import { WATCH_SWEEP_MS, WATCHERS_BYTES_MAX } from '../model/limits.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timer } from '../ports/timers.js';
@@ -58,6 +58,8 @@ export class Watches {
   watch({ target, correlation, deadlineMs }: Asker, request: WatchRequest): void {
     const { turn, timers } = this.#options;
     const watcher = new Watcher(request, target, correlation);
+    // Waiting watchers have a bound of their own. A client does not say when it ends one, and goes on with other requests.
+    target.inflight--;
     const error = this.#refusalOf(watcher);
     if (error !== undefined) {
       this.#answers.fail(watcher, error);
@@ -97,6 +99,7 @@ export class Watches {
 
   #refusalOf({ request }: Watcher): ReplyError | undefined {
     if (request.token.length !== 0 && !isToken(request.token)) return BAD_TOKEN;
+    if (request.prefix.length > KEY_BYTES_HARD_MAX) return PREFIX_TOO_LONG;
     if (this.#bytes > WATCHERS_BYTES_MAX) return TOO_MANY;
     const older = this.logs.olderMember;
     if (older === undefined) return undefined;
@@ -124,5 +127,9 @@ function bytesOf({ request: { prefix, token, due } }: Watcher): number {
 const BAD_TOKEN: ReplyError = refusal(
   'bad-request',
   'this is no token of a watch, or only a part of one; give the whole token of an event, or none',
+);
+const PREFIX_TOO_LONG: ReplyError = refusal(
+  'key-too-large',
+  `a prefix has at most ${KEY_BYTES_HARD_MAX} bytes, as a key`,
 );
 const TOO_MANY: ReplyError = refusal('overloaded', 'too many watches wait at this node; try another one');

@@ -306,6 +306,37 @@ test('what cannot be watched is refused with what to do, and the connection goes
   t.is(db.stats.connectionsLost, lost);
   t.deepEqual(said(await settle(untilSynced(db.watch({ from: ' now\n' })))), ['synced']);
   const small = connect('small', { maxInFlight: 4 });
+  const early = small.watch({ from: 'now' });
+  await settle(untilSynced(early));
   for (const _ of [1, 2]) void untilSynced(small.watch({ from: token }));
   t.regex((await failureOf(small.watch())).message, /2 watches, half of maxInFlight/);
+  const [heard] = await settle(Promise.all([take(early, 1), db.set('key', 'value')]));
+  t.deepEqual(said(heard), ['put key value'], 'one that has begun goes on');
+});
+
+test('a watch that begins while a node is away is not told all of its log when it returns', async (t) => {
+  const { db, settle, cluster, pass } = running(16);
+  await settle(db.set('old', '1', { consistency: 'all' }));
+  cluster.shutDown('n3');
+  const watch = db.watch({ from: 'now' });
+  await settle(untilSynced(watch));
+  t.deepEqual(said((await settle(Promise.all([take(watch, 1), db.set('new', '2')])))[0]), ['put new 2']);
+  const next = untilSynced(watch);
+  await pass(3000);
+  cluster.start(['n3']);
+  t.deepEqual(said(await settle(next)).sort(), ['gap', 'put new 2', 'put old 1', 'synced']);
+});
+
+test('watches that were ended while they waited take no room from other requests', async (t) => {
+  const { db, settle, pass, total } = running(17, { nodes: 1 });
+  for (let round = 0; round < 5; round++) {
+    const watches = Array.from({ length: 2000 }, () => db.watch({ from: 'now' }));
+    await settle(Promise.all(watches.map(untilSynced)));
+    for (const watch of watches) void watch.next();
+    await pass(100);
+    for (const watch of watches) void watch.return();
+    await pass(1);
+  }
+  t.true(total('watchers') > 8192);
+  await settle(db.set('key', 'value'), 100);
 });

@@ -1,4 +1,5 @@
 import {
+  ConnectError,
   type ConnectRouterOptions,
   createConnectRouter,
   createContextValues,
@@ -76,7 +77,7 @@ function explainFailures({ options }: DataContext): Interceptor {
     try {
       return await next(request);
     } catch (error) {
-      if (problemOf(error).problem.code === 'internal') {
+      if (!(error instanceof ConnectError) && problemOf(error).problem.code === 'internal') {
         const message = error instanceof Error ? error.message : String(error);
         options.telemetry.log('error', 'request-failed', { message, path: new URL(request.url).pathname });
       }

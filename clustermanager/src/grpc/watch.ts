@@ -1,6 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromDate } from '@bufbuild/protobuf/wkt';
-import type { HandlerContext } from '@connectrpc/connect';
+import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
 import type { WatchEvent } from '@memdb/client';
 import { type DataContext, openData } from '../api/data/data-context.js';
 import { feedOf } from '../api/data/watch-feed.js';
@@ -25,11 +25,12 @@ export async function* watchCall(
       if (events.length === 0) yield { kind: Kind.PROGRESS, token: watch.token };
       for (const event of events) yield responseOf(event);
     }
-    // An end without an error would look as if nothing changed any more.
-    throw new ApiError(503, 'shutting-down', 'This manager is stopping; go on from the last token.');
   } catch (error) {
-    throw callError(error);
+    if (!signal.aborted) throw callError(error);
   }
+  if (signal.reason instanceof ConnectError && signal.reason.code === Code.DeadlineExceeded) throw signal.reason;
+  // An end without an error would look as if nothing changed any more.
+  throw callError(new ApiError(503, 'shutting-down', 'This manager is stopping; go on from the last token.'));
 }
 
 function responseOf({ kind, keyBytes, bytes, stamp, expiresAt, token }: WatchEvent): Response {

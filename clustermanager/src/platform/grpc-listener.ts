@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import {
   constants,
   createSecureServer,
@@ -47,6 +48,8 @@ export class GrpcListener {
   #address: Address | undefined;
 
   constructor({ tls, calls }: GrpcListenerOptions) {
+    // Each call under way listens.
+    setMaxListeners(0, this.#closing.signal);
     this.#calls = calls(this.#closing.signal);
     const maxSessionMemory = SESSION_MEGABYTES_MAX;
     const settings = {

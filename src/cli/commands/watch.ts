@@ -27,6 +27,7 @@ export function registerWatch(program: Command, context: CliContext): void {
     await withClient(context, options, async (client) => {
       const { prefix, from, counters, timeout: timeoutMs } = options;
       const watch = client.watch({ prefix, from, counters, timeoutMs });
+      const first = watch.token;
       const stop = new StopRequest(new SystemClock());
       void stop.requested.then(() => watch.return());
       try {
@@ -36,8 +37,8 @@ export function registerWatch(program: Command, context: CliContext): void {
         }
       } finally {
         stop.close();
+        if (watch.token !== first) report.note(`memdb: the same command goes on from here with --from ${watch.token}`);
       }
-      report.note(`memdb: the same command goes on from here with --from ${watch.token}`);
     });
   });
 }

@@ -1,9 +1,9 @@
 import { Namespace } from '@memdb/protocol';
 import type { Store } from '../../../src/storage/store.js';
-import { WatchTokens } from '../../../src/watch/watch-tokens.js';
+import { UNHEARD, WatchTokens } from '../../../src/watch/watch-tokens.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 
-/** The position of a token of keys in the log of each member; none where the token is not for the owners of now. */
+/** The position of a token of keys in each log that it has one in; none where the token is not for the owners of now. */
 export function positionsIn({ topology }: SimCluster, prefix: string, token: string): Map<number, number> {
   if (topology === undefined) return new Map();
   const tokens = new WatchTokens(topology);
@@ -13,7 +13,8 @@ export function positionsIn({ topology }: SimCluster, prefix: string, token: str
     prefix: Buffer.from(prefix),
     token: Buffer.from(token, 'base64url'),
   });
-  return new Map(positions && tokens.members.map((member, log) => [member, positions[log]]));
+  const all = tokens.members.map((member, log) => [member, positions?.[log] ?? UNHEARD] as const);
+  return new Map(all.filter(([, position]) => position !== UNHEARD));
 }
 
 /** Undefined while the member does not run, and where its disk has lost something. */

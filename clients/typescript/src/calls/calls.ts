@@ -97,10 +97,10 @@ export class Calls {
   }
 
   /** A request that a node holds until it has something to tell. `stopper` ends it, and so does `close`. */
-  async held(request: PreparedRequest, timeoutMs: number, stopper: AbortController): Promise<unknown> {
-    // They must leave room for all other requests on a connection.
+  async held(request: PreparedRequest, timeoutMs: number, stopper: AbortController, isNew: boolean): Promise<unknown> {
+    // They must leave room for all other requests on a connection. A watch that has begun goes on.
     const most = Math.floor(this.#settings.maxInFlight / 2);
-    if (this.#held.size >= most) throw tooManyWatchesError(most);
+    if (isNew && this.#held.size >= most) throw tooManyWatchesError(most);
     this.#held.add(stopper);
     try {
       return await this.prepared(request, { timeoutMs, signal: stopper.signal });

@@ -20,7 +20,12 @@ import { checkTimeoutMs } from './settings.js';
 import { eventOf, type WatchEvent } from './watch-event.js';
 
 export interface WatchPort extends Pick<ClientPorts, 'clock' | 'timers' | 'random'> {
-  readonly ask: (request: PreparedRequest, timeoutMs: number, stopper: AbortController) => Promise<unknown>;
+  readonly ask: (
+    request: PreparedRequest,
+    timeoutMs: number,
+    stopper: AbortController,
+    isNew: boolean,
+  ) => Promise<unknown>;
 }
 
 /** How long a node may take beyond the time that it is to wait. */
@@ -150,7 +155,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
       const request = this.#state.request(this.#isAnswered ? leftMs / 2 : 0);
       const timeoutMs = Math.max(1, Math.ceil(Math.min(leftMs, request.waitMs + ANSWER_MS)));
       try {
-        const reply = (await ask(this.#prepared(request), timeoutMs, this.#stopper)) as WatchReply;
+        const reply = (await ask(this.#prepared(request), timeoutMs, this.#stopper, !this.#isAnswered)) as WatchReply;
         this.#isAnswered = true;
         return this.#state.take(reply);
       } catch (error) {

@@ -11,12 +11,20 @@ import { Room } from './room.js';
 export interface DataContext
   extends Pick<ApiContext, 'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'idempotent'> {
   readonly room: Room;
+  /** Each call resolves in a turn of the event loop of its own. */
+  readonly turns: { next(): Promise<void> };
 }
 
 export function dataContextOf(context: ApiContext): DataContext {
   const { world } = context;
+  let last = Promise.resolve();
+  const next = (): Promise<void> => {
+    last = last.then(() => new Promise((resolve) => world.after(0, resolve)));
+    return last;
+  };
   return {
     ...context,
+    turns: { next },
     room: new Room(() => world.monotonicMs()),
     // Programs do not push out what repeats of administrators need.
     idempotent: new IdempotentAnswers(() => world.monotonicMs(), ADD_ANSWERS_MAX),

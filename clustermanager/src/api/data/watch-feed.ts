@@ -6,6 +6,8 @@ import type { DataContext } from './data-context.js';
 /** What an event takes beside its key and its value, each of which is there as bytes, as text, and on its way out. */
 const EVENT_BYTES = 500;
 const COPIES = 3;
+/** A reply with more events waits for its turn, so that requests of others are served between those of many watches. */
+const EVENTS_AT_ONCE = 100;
 
 /** The client of the manager that a watch is for. */
 export interface Follower {
@@ -19,7 +21,7 @@ export interface Follower {
  * next one is asked for, so slow followers together hold no more than that. Throws ApiError and MemDbError.
  */
 export async function* feedOf(
-  { room, world }: DataContext,
+  { room, world, turns }: DataContext,
   watch: KeyWatch,
   { exchange, expiresAtMs = Number.POSITIVE_INFINITY }: Follower,
 ): AsyncGenerator<readonly WatchEvent[], void, undefined> {
@@ -44,6 +46,7 @@ export async function* feedOf(
         0,
       );
       room.take(holder(), events.length * EVENT_BYTES + COPIES * bytes);
+      if (events.length > EVENTS_AT_ONCE) await turns.next();
       yield events;
       release();
     }
