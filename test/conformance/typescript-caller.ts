@@ -1,0 +1,60 @@
+import { setTimeout } from 'node:timers/promises';
+import { type Client, connect, MemDbError } from '@memdb/client';
+import type { Case } from './cases.js';
+import type { Called } from './run-cases.js';
+
+type Operation = (db: Client, key: string) => Promise<unknown>;
+
+/** The operations of cases.txt. Those of the Java client are in ConformanceCaller.java. */
+const OPERATIONS: Readonly<Record<string, Operation>> = {
+  get: (db, key) => db.get(key),
+  contains: (db, key) => db.contains(key),
+  'quorum-get': async (db, key) => (await db.quorumGet(key)).value,
+  set: (db, key) => db.set(key, 'new'),
+  delete: (db, key) => db.delete(key),
+  'set-twice': async (db, key) => (await Promise.all(['1', '2'].map((value) => told(db.set(key, value))))).join(', '),
+  'get-many': async (db, key) => only(await db.getMany([key])),
+  'set-many': async (db, key) => only(await db.setMany([[key, 'new']])),
+  add: (db, key) => db.counter(key).add(1n),
+  'counter-get': (db, key) => db.counter(key).get(),
+  'serial-set': (db, key) => db.set(key, 'new', { consistency: 'serial' }),
+  cas: (db, key) => db.cas(key, 'old', 'new'),
+  change: async (db, key) => (await db.change(key, { then: { set: 'new' } })).before,
+  'serial-add': (db, key) => db.counter(key).add(1n, { consistency: 'serial' }),
+  'cas-and-resolve': (db, key) => resolved(db, OPERATIONS.cas(db, key)),
+  'serial-add-and-resolve': (db, key) => resolved(db, OPERATIONS['serial-add'](db, key)),
+  keys: async (db) => {
+    const keys: string[] = [];
+    for await (const key of db.keys()) keys.push(key);
+    return keys.join(' ');
+  },
+  watch: async (db, prefix) => {
+    const kinds: string[] = [];
+    for await (const { kind } of db.watch({ prefix })) if (kinds.push(kind) === 3) break;
+    return kinds.join(' ');
+  },
+};
+
+export async function callTypeScript({ operation, key, nodes, timeoutMs }: Case, url: string): Promise<Called> {
+  const db = await connect(url, { timeoutMs, connectTimeoutMs: 60_000 });
+  while (db.stats.connections < nodes) await setTimeout(2);
+  return { result: await told(OPERATIONS[operation](db, key)), close: () => db.close() };
+}
+
+async function told(call: Promise<unknown>): Promise<string> {
+  try {
+    return String((await call) ?? 'done');
+  } catch (error) {
+    if (!(error instanceof MemDbError)) throw error;
+    return `${error.code} ${error.outcome}${error.operationId === undefined ? '' : ' id'}`;
+  }
+}
+
+function only([{ value, error }]: readonly { value: unknown; error: MemDbError | undefined }[]): unknown {
+  if (error !== undefined) throw error;
+  return value;
+}
+
+function resolved(db: Client, call: Promise<unknown>): Promise<unknown> {
+  return call.catch((error: MemDbError) => db.resolve(error.operationId ?? ''));
+}
