@@ -1,0 +1,72 @@
+package memdb.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.time.Duration;
+
+/** Checks of what programs pass, and text as bytes. Each check throws a MemDbException that says what to change. */
+final class Arguments {
+  private static final Duration MILLISECOND = Duration.ofMillis(1);
+
+  private Arguments() {}
+
+  static <T> T given(String name, T argument) {
+    if (argument == null) throw Failures.badArgument("The " + name + " is null.");
+    return argument;
+  }
+
+  static int within(String name, int number, int least, int most) {
+    if (number >= least && number <= most) return number;
+    throw Failures.badArgument(name + " must be from " + least + " to " + most + ", not " + number + ".");
+  }
+
+  static long timeoutMs(String name, Duration timeout) {
+    return milliseconds(name, timeout, Integer.MAX_VALUE);
+  }
+
+  static long ttlMs(Duration ttl) {
+    return milliseconds("ttl", ttl, Wire.TTL_MS_MAX);
+  }
+
+  /** A key that is written, or the name of a counter. */
+  static byte[] key(byte[] key) {
+    return keyOfAtMost(key, Wire.KEY_BYTES_MAX);
+  }
+
+  /** A key that is read or deleted. Nodes of earlier releases stored longer keys than can be written now. */
+  static byte[] storedKey(byte[] key) {
+    return keyOfAtMost(key, Wire.STORED_KEY_BYTES_MAX);
+  }
+
+  static byte[] prefix(byte[] prefix) {
+    if (given("prefix", prefix).length > Wire.KEY_BYTES_MAX) throw Failures.keyLength(prefix.length).here();
+    return prefix.clone();
+  }
+
+  static byte[] value(byte[] value) {
+    if (given("value", value).length > Wire.VALUE_BYTES_MAX) throw Failures.valueTooLarge().here();
+    return value;
+  }
+
+  /** Null stays null: a later check knows what that means, or what it is called. */
+  static byte[] bytes(String text) {
+    return text == null ? null : text.getBytes(UTF_8);
+  }
+
+  static String text(byte[] bytes) {
+    return bytes == null ? null : new String(bytes, UTF_8);
+  }
+
+  private static byte[] keyOfAtMost(byte[] key, int most) {
+    if (given("key", key).length == 0 || key.length > most) throw Failures.keyLength(key.length).here();
+    return key;
+  }
+
+  private static long milliseconds(String name, Duration duration, long mostMs) {
+    if (given(name, duration).compareTo(MILLISECOND) >= 0 && duration.compareTo(Duration.ofMillis(mostMs)) <= 0) {
+      return duration.toMillis();
+    }
+    long days = Duration.ofMillis(mostMs).toDays();
+    throw Failures.badArgument(name + " must be from 1 ms to " + days + " days, not " + duration + ".");
+  }
+}

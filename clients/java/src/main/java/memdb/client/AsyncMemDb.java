@@ -1,0 +1,165 @@
+package memdb.client;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The calls of a {@link MemDb} as futures. No method waits. Calls that are made without waiting in between share
+ * connections and writes, and those on one key take effect in the order of the calls. Scans and watches have
+ * {@link Cursor#nextAsync}.
+ *
+ * <p>A future fails with a {@link MemDbException}, also for arguments that cannot be. It is completed on a small pool
+ * of the client, and never on a thread that reads a connection. A callback may call the client and wait for it. One
+ * that blocks for anything else holds up other callbacks, so it belongs on an executor of the program.
+ *
+ * <p>Cancelling a future aborts its call, and so does {@code orTimeout}. The cause of the {@link CancellationException}
+ * says what became of the operation. A future whose call has ended already gets that result instead. That of a batch
+ * gets its results, with {@link ErrorCode#ABORTED} for the keys that had none yet.
+ */
+public final class AsyncMemDb {
+  private final Calls calls;
+
+  AsyncMemDb(Calls calls) {
+    this.calls = calls;
+  }
+
+  /** As {@link MemDb#get}. */
+  public CompletableFuture<Optional<String>> get(String key, Option... options) {
+    return Call.futureOf(() -> calls.get(Arguments.bytes(key), options));
+  }
+
+  /** As {@link MemDb#getBytes(String, Option...)}. */
+  public CompletableFuture<Optional<byte[]>> getBytes(String key, Option... options) {
+    return getBytes(Arguments.bytes(key), options);
+  }
+
+  /** As {@link MemDb#getBytes(byte[], Option...)}. */
+  public CompletableFuture<Optional<byte[]>> getBytes(byte[] key, Option... options) {
+    return Call.futureOf(() -> calls.getBytes(key, options));
+  }
+
+  /** As {@link MemDb#getVersion(String, Option...)}. */
+  public CompletableFuture<Version> getVersion(String key, Option... options) {
+    return getVersion(Arguments.bytes(key), options);
+  }
+
+  /** As {@link MemDb#getVersion(byte[], Option...)}. */
+  public CompletableFuture<Version> getVersion(byte[] key, Option... options) {
+    return Call.futureOf(() -> calls.getVersion(key, options));
+  }
+
+  /** As {@link MemDb#contains(String, Option...)}. */
+  public CompletableFuture<Boolean> contains(String key, Option... options) {
+    return contains(Arguments.bytes(key), options);
+  }
+
+  /** As {@link MemDb#contains(byte[], Option...)}. */
+  public CompletableFuture<Boolean> contains(byte[] key, Option... options) {
+    return Call.futureOf(() -> calls.contains(key, options));
+  }
+
+  /** As {@link QuorumGet#await}. */
+  public CompletableFuture<QuorumResult> quorumGet(String key, Option... options) {
+    return quorumGet(Arguments.bytes(key), options);
+  }
+
+  /** As {@link QuorumGet#await}. */
+  public CompletableFuture<QuorumResult> quorumGet(byte[] key, Option... options) {
+    return Call.futureOf(() -> calls.quorumGet(key, options));
+  }
+
+  /** As {@link MemDb#set(String, String, Option...)}. */
+  public CompletableFuture<Void> set(String key, String value, Option... options) {
+    return set(Arguments.bytes(key), Arguments.bytes(value), options);
+  }
+
+  /** As {@link MemDb#set(String, byte[], Option...)}. */
+  public CompletableFuture<Void> set(String key, byte[] value, Option... options) {
+    return set(Arguments.bytes(key), value, options);
+  }
+
+  /** As {@link MemDb#set(byte[], byte[], Option...)}. */
+  public CompletableFuture<Void> set(byte[] key, byte[] value, Option... options) {
+    return Call.futureOf(() -> calls.set(key, value, options));
+  }
+
+  /** As {@link MemDb#delete(String, Option...)}. */
+  public CompletableFuture<Void> delete(String key, Option... options) {
+    return delete(Arguments.bytes(key), options);
+  }
+
+  /** As {@link MemDb#delete(byte[], Option...)}. */
+  public CompletableFuture<Void> delete(byte[] key, Option... options) {
+    return Call.futureOf(() -> calls.delete(key, options));
+  }
+
+  /** As {@link MemDb#cas(String, String, String, Option...)}. */
+  public CompletableFuture<Boolean> cas(String key, String expected, String next, Option... options) {
+    return cas(Arguments.bytes(key), Arguments.bytes(expected), Arguments.bytes(next), options);
+  }
+
+  /** As {@link MemDb#cas(byte[], byte[], byte[], Option...)}. */
+  public CompletableFuture<Boolean> cas(byte[] key, byte[] expected, byte[] next, Option... options) {
+    return Call.futureOf(() -> calls.cas(key, expected, next, options));
+  }
+
+  /** As {@link MemDb#compareAndSet(String, String, String, Option...)}. */
+  public CompletableFuture<CasResult> compareAndSet(String key, String expected, String next, Option... options) {
+    return compareAndSet(Arguments.bytes(key), Arguments.bytes(expected), Arguments.bytes(next), options);
+  }
+
+  /** As {@link MemDb#compareAndSet(byte[], byte[], byte[], Option...)}. */
+  public CompletableFuture<CasResult> compareAndSet(byte[] key, byte[] expected, byte[] next, Option... options) {
+    return Call.futureOf(() -> calls.compareAndSet(key, expected, next, options));
+  }
+
+  /** As {@link MemDb#change(String, Change, Option...)}. */
+  public CompletableFuture<ChangeResult> change(String key, Change change, Option... options) {
+    return change(Arguments.bytes(key), change, options);
+  }
+
+  /** As {@link MemDb#change(byte[], Change, Option...)}. */
+  public CompletableFuture<ChangeResult> change(byte[] key, Change change, Option... options) {
+    return Call.futureOf(() -> calls.change(key, change, options));
+  }
+
+  /** As {@link MemDb#resolve}. */
+  public CompletableFuture<Resolution> resolve(String operationId, Option... options) {
+    return Call.futureOf(() -> calls.resolve(operationId, options));
+  }
+
+  /** As {@link MemDb#getMany}. */
+  public CompletableFuture<List<KeyResult<String>>> getMany(Collection<String> keys, Option... options) {
+    return Call.futureOf(() -> calls.getMany(keys, options));
+  }
+
+  /** As {@link MemDb#getManyBytes}. */
+  public CompletableFuture<List<KeyResult<byte[]>>> getManyBytes(Collection<byte[]> keys, Option... options) {
+    return Call.futureOf(() -> calls.getManyBytes(keys, options));
+  }
+
+  /** As {@link MemDb#setMany}. */
+  public CompletableFuture<List<KeyResult<Void>>> setMany(Map<String, String> entries, Option... options) {
+    return Call.futureOf(() -> calls.setMany(entries, options));
+  }
+
+  /** As {@link MemDb#setManyBytes}. */
+  public CompletableFuture<List<KeyResult<Void>>> setManyBytes(
+      Collection<Map.Entry<byte[], byte[]>> entries, Option... options) {
+    return Call.futureOf(() -> calls.setManyBytes(entries, options));
+  }
+
+  /** As {@link MemDb#counter(String)}. A name that cannot be is refused at once, by an exception. */
+  public AsyncCounter counter(String name) {
+    return counter(Arguments.bytes(name));
+  }
+
+  /** As {@link #counter(String)}, for a name of any bytes. */
+  public AsyncCounter counter(byte[] name) {
+    return new AsyncCounter(calls, name);
+  }
+}

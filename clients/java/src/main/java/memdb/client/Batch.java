@@ -1,0 +1,106 @@
+package memdb.client;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Function;
+
+/** A call about many keys. It succeeds when every key has a result or an error of its own. */
+final class Batch<V> extends Call<List<KeyResult<V>>> {
+  /** One key, and what is known of it. */
+  static final class Item {
+    final byte[] key;
+    /** Null in a batch of reads. */
+    final byte[] value;
+    int hash;
+    /** The place of a write among all writes that were called; 0 before its first attempt. */
+    long sequence;
+    private int index;
+
+    Item(byte[] key, byte[] value) {
+      this.key = key;
+      this.value = value;
+    }
+  }
+
+  final boolean isWrite;
+  final Consistency consistency;
+  final long ttlMs;
+  /** Those that carry keys of this batch. */
+  final Set<BatchOperation> operations = new LinkedHashSet<>();
+  private final long timeoutMs;
+  private final List<Item> items;
+  private final Function<byte[], V> convert;
+  private final List<KeyResult<V>> results;
+  private int missing;
+
+  Batch(Engine engine, boolean isWrite, List<Item> items, Choices choices, Function<byte[], V> convert) {
+    super(engine);
+    this.isWrite = isWrite;
+    this.items = items;
+    this.convert = convert;
+    consistency = choices.consistencyOr(engine.settings.consistency());
+    timeoutMs = choices.timeoutMsOr(engine.settings.timeoutMs());
+    ttlMs = choices.ttlMs;
+    results = new ArrayList<>(Collections.nCopies(items.size(), null));
+    missing = items.size();
+    for (int index = 0; index < items.size(); index++) items.get(index).index = index;
+  }
+
+  @Override
+  void start() {
+    List<Item> sound = failWhere(this::problemOf);
+    if (!sound.isEmpty()) engine.dispatcher.start(new BatchOperation(this, timeoutMs, sound, false));
+  }
+
+  @Override
+  void abort() {
+    List.copyOf(operations).forEach(engine.dispatcher::abort);
+  }
+
+  @Override
+  void refuse(MemDbException reason) {
+    failWhere(item -> reason);
+  }
+
+  /** {@code value} is null for a write, and for a key without one. */
+  void succeedItem(Item item, byte[] value) {
+    engine.counts.succeeded++;
+    settle(item, new KeyResult<>(item.key, value == null ? null : convert.apply(value), null));
+  }
+
+  void failItem(Item item, MemDbException error) {
+    engine.counts.failed(error);
+    settle(item, new KeyResult<>(item.key, null, error));
+  }
+
+  /** Counts the keys, fails those that have a problem, and returns the others. */
+  private List<Item> failWhere(Function<Item, MemDbException> problemOf) {
+    engine.counts.operations += items.size();
+    if (items.isEmpty()) succeed(List.of());
+    List<Item> sound = new ArrayList<>();
+    for (Item item : items) {
+      MemDbException problem = problemOf.apply(item);
+      if (problem == null) sound.add(item);
+      else failItem(item, problem);
+    }
+    return sound;
+  }
+
+  private MemDbException problemOf(Item item) {
+    int length = item.key.length;
+    if (length == 0 || length > (isWrite ? Wire.KEY_BYTES_MAX : Wire.STORED_KEY_BYTES_MAX)) {
+      return Failures.keyLength(length);
+    }
+    return isWrite && item.value.length > Wire.VALUE_BYTES_MAX ? Failures.valueTooLarge() : null;
+  }
+
+  private void settle(Item item, KeyResult<V> result) {
+    if (results.set(item.index, result) != null) {
+      throw new IllegalStateException("invariant: a key of a batch ended twice");
+    }
+    if (--missing == 0) succeed(Collections.unmodifiableList(results));
+  }
+}

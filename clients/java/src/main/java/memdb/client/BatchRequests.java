@@ -1,0 +1,68 @@
+package memdb.client;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+
+/** The bytes of getMany and setMany, and of their replies. */
+final class BatchRequests {
+  /** What one key was answered. The value is null for a write, and for a key without one. */
+  record Answer(byte[] value, MemDbException error) {}
+
+  private static final Answer NOTHING = new Answer(null, null);
+
+  private BatchRequests() {}
+
+  static Request<List<Answer>> getMany(int level, List<byte[]> keys) {
+    int length = 4;
+    for (byte[] key : keys) length += 2 + key.length;
+    BodyWriter body = new BodyWriter(length).u8(level).u8(0).u16(keys.size());
+    for (byte[] key : keys) body.u16(key.length).bytes(key);
+    return new Request<>(Wire.GET_MANY, Request.Kind.READ, body.finish(), null, frame -> answers(frame, keys.size()));
+  }
+
+  static Request<List<Answer>> setMany(int level, List<byte[]> keys, List<byte[]> values, long ttlMs) {
+    int length = ttlMs == 0 ? 4 : 12;
+    for (int at = 0; at < keys.size(); at++) length += 8 + keys.get(at).length + values.get(at).length;
+    BodyWriter body = new BodyWriter(length).u8(level).u8(ttlMs == 0 ? 0 : Wire.OPTION_TTL).u16(keys.size());
+    if (ttlMs != 0) body.u64(ttlMs);
+    for (int at = 0; at < keys.size(); at++) {
+      body.u16(keys.get(at).length).u16(0).u32(values.get(at).length).bytes(keys.get(at)).bytes(values.get(at));
+    }
+    return new Request<>(Wire.SET_MANY, Request.Kind.WRITE, body.finish(), null, frame -> answers(frame, keys.size()));
+  }
+
+  /** One key of a batch as a plain get, whose reply has room for the longest value. */
+  static Request<List<Answer>> getAlone(int level, byte[] key) {
+    return alone(KeyRequests.getBytes(level, key), value -> new Answer(value.orElse(null), null));
+  }
+
+  /** One key of a batch as a plain set, whose frame a node takes up to its limits. */
+  static Request<List<Answer>> setAlone(int level, byte[] key, byte[] value, long ttlMs) {
+    return alone(KeyRequests.set(level, key, value, ttlMs), done -> NOTHING);
+  }
+
+  private static <T> Request<List<Answer>> alone(Request<T> plain, Function<T, Answer> answer) {
+    return new Request<>(plain.opcode(), plain.kind(), plain.body(), null,
+        plain.reader().andThen(answer).andThen(List::of));
+  }
+
+  private static List<Answer> answers(Frame frame, int asked) {
+    BodyReader body = frame.body();
+    int count = body.u16();
+    body.zeros(2);
+    if (count != asked) throw new MalformedException(count + " answers to a batch of " + asked);
+    List<Answer> answers = new ArrayList<>(count);
+    for (int read = 0; read < count; read++) {
+      long kind = body.u32();
+      if (kind > 2) throw new MalformedException("an item of kind " + kind);
+      if (kind == 2) {
+        answers.add(new Answer(null, body.error()));
+        continue;
+      }
+      body.stamp();
+      answers.add(kind == 0 && frame.opcode() == Wire.GET_MANY ? new Answer(body.bytes(body.u32()), null) : NOTHING);
+    }
+    return body.finish(answers);
+  }
+}

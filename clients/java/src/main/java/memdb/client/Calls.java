@@ -1,0 +1,159 @@
+package memdb.client;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * Turns what a program passed into a call that is not made yet. Arguments are checked and copied here, on the thread of
+ * the program and without the lock. Every method throws MemDbException for arguments that cannot be.
+ */
+final class Calls {
+  private final Engine engine;
+  private final Settings settings;
+
+  Calls(Engine engine) {
+    this.engine = engine;
+    settings = engine.settings;
+  }
+
+  Call<Optional<String>> get(byte[] key, Option[] options) {
+    return read("get", key, options, KeyRequests::getText);
+  }
+
+  Call<Optional<byte[]>> getBytes(byte[] key, Option[] options) {
+    return read("getBytes", key, options, KeyRequests::getBytes);
+  }
+
+  Call<Version> getVersion(byte[] key, Option[] options) {
+    return read("getVersion", key, options, KeyRequests::getVersion);
+  }
+
+  Call<Boolean> contains(byte[] key, Option[] options) {
+    return read("contains", key, options, KeyRequests::contains);
+  }
+
+  Call<QuorumResult> quorumGet(byte[] key, Option[] options) {
+    Choices choices = new Choices("quorumGet", Choices.REPLIES, options);
+    return plain(KeyRequests.quorumGet(choices.replies, Arguments.storedKey(key)), choices);
+  }
+
+  Call<Void> set(byte[] key, byte[] value, Option[] options) {
+    Choices choices = new Choices("set", Choices.CONSISTENCY_AND_TTL, options);
+    Consistency consistency = choices.consistencyOr(settings.consistency());
+    Arguments.key(key);
+    Arguments.value(value);
+    if (consistency == Consistency.SERIAL) return serial(SerialRequest.set(key, value, choices.ttlMs), choices);
+    return plain(KeyRequests.set(consistency.level, key, value, choices.ttlMs), choices);
+  }
+
+  Call<Void> delete(byte[] key, Option[] options) {
+    Choices choices = new Choices("delete", Choices.CONSISTENCY, options);
+    Consistency consistency = choices.consistencyOr(settings.consistency());
+    if (consistency == Consistency.SERIAL) return serial(SerialRequest.delete(Arguments.key(key)), choices);
+    return plain(KeyRequests.delete(consistency.level, Arguments.storedKey(key)), choices);
+  }
+
+  Call<Boolean> cas(byte[] key, byte[] expected, byte[] next, Option[] options) {
+    Choices choices = new Choices("cas", Choices.TTL, options);
+    return serial(casRequest(key, expected, next, choices).map(CasResult::applied), choices);
+  }
+
+  Call<CasResult> compareAndSet(byte[] key, byte[] expected, byte[] next, Option[] options) {
+    Choices choices = new Choices("compareAndSet", Choices.TTL, options);
+    return serial(casRequest(key, expected, next, choices), choices);
+  }
+
+  Call<ChangeResult> change(byte[] key, Change change, Option[] options) {
+    Choices choices = new Choices("change", Choices.TIMEOUT, options);
+    return serial(SerialRequest.change(Arguments.key(key), Arguments.given("change", change)), choices);
+  }
+
+  Call<Resolution> resolve(String operationId, Option[] options) {
+    Choices choices = new Choices("resolve", Choices.TIMEOUT, options);
+    return plain(SerialRequest.resolve(Arguments.given("operationId", operationId)), choices);
+  }
+
+  Call<List<KeyResult<String>>> getMany(Collection<String> keys, Option[] options) {
+    return getMany(keys, Arguments::bytes, Arguments::text, options);
+  }
+
+  Call<List<KeyResult<byte[]>>> getManyBytes(Collection<byte[]> keys, Option[] options) {
+    return getMany(keys, byte[]::clone, value -> value, options);
+  }
+
+  Call<List<KeyResult<Void>>> setMany(Map<String, String> entries, Option[] options) {
+    return setMany(Arguments.given("map of entries", entries).entrySet(), Arguments::bytes, options);
+  }
+
+  Call<List<KeyResult<Void>>> setManyBytes(Collection<Map.Entry<byte[], byte[]>> entries, Option[] options) {
+    return setMany(Arguments.given("collection of entries", entries), byte[]::clone, options);
+  }
+
+  Call<Long> add(byte[] name, long amount, boolean subtracts, Option[] options) {
+    String call = subtracts ? "subtract" : "add";
+    Choices choices = new Choices(call, Choices.CONSISTENCY, options);
+    if (choices.consistencyOr(Consistency.SERIAL) != Consistency.SERIAL) {
+      throw Failures.badArgument(call + " is always serial; " + call + "Plain takes the other consistencies.");
+    }
+    return serial(SerialRequest.add(name, amount, subtracts), choices);
+  }
+
+  Call<Void> addPlain(byte[] name, long amount, boolean subtracts, Option[] options) {
+    String call = subtracts ? "subtract" : "add";
+    Choices choices = new Choices(call + "Plain", Choices.CONSISTENCY, options);
+    Consistency consistency = choices.consistencyOr(Consistency.ONE);
+    if (consistency == Consistency.SERIAL) throw Failures.badArgument(call + "Plain is never serial; " + call + " is.");
+    return plain(KeyRequests.counterAdd(consistency.level, name, amount, subtracts), choices);
+  }
+
+  Call<Long> getCounter(byte[] name, Option[] options) {
+    return read("get", name, options, KeyRequests::counterGet);
+  }
+
+  private interface Read<T> {
+    Request<T> at(int level, byte[] key);
+  }
+
+  private <T> Call<T> read(String call, byte[] key, Option[] options, Read<T> read) {
+    Choices choices = new Choices(call, Choices.CONSISTENCY, options);
+    return plain(read.at(choices.consistencyOr(settings.consistency()).level, Arguments.storedKey(key)), choices);
+  }
+
+  private <K, V> Call<List<KeyResult<V>>> getMany(
+      Collection<K> keys, Function<K, byte[]> copy, Function<byte[], V> convert, Option[] options) {
+    List<Batch.Item> items = new ArrayList<>();
+    for (K key : Arguments.given("collection of keys", keys)) {
+      items.add(new Batch.Item(copy.apply(Arguments.given("key", key)), null));
+    }
+    return new Batch<>(engine, false, items, new Choices("getMany", Choices.CONSISTENCY, options), convert);
+  }
+
+  private <K> Call<List<KeyResult<Void>>> setMany(
+      Collection<Map.Entry<K, K>> entries, Function<K, byte[]> copy, Option[] options) {
+    List<Batch.Item> items = new ArrayList<>();
+    for (Map.Entry<K, K> entry : entries) {
+      byte[] key = copy.apply(Arguments.given("key", Arguments.given("entry", entry).getKey()));
+      items.add(new Batch.Item(key, copy.apply(Arguments.given("value", entry.getValue()))));
+    }
+    Choices choices = new Choices("setMany", Choices.CONSISTENCY_AND_TTL, options);
+    return new Batch<>(engine, true, items, choices, value -> null);
+  }
+
+  private static SerialRequest<CasResult> casRequest(byte[] key, byte[] expected, byte[] next, Choices choices) {
+    if (expected != null) Arguments.value(expected);
+    if (next != null) Arguments.value(next);
+    return SerialRequest.cas(Arguments.key(key), expected, next, choices.ttlMs);
+  }
+
+  private <T> Call<T> plain(Request<T> request, Choices choices) {
+    return new PlainCall<>(engine, request, choices.timeoutMsOr(settings.timeoutMs()));
+  }
+
+  private <T> Call<T> serial(SerialRequest<T> request, Choices choices) {
+    return new SerialCall<>(engine, request, choices.timeoutMsOr(settings.timeoutMs()));
+  }
+}

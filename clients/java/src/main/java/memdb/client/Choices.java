@@ -1,0 +1,60 @@
+package memdb.client;
+
+import java.util.EnumSet;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** The options of one call. What was not given is null or 0. */
+final class Choices {
+  static final Set<NamedOption.Name> TIMEOUT = taking();
+  static final Set<NamedOption.Name> CONSISTENCY = taking(NamedOption.Name.CONSISTENCY);
+  static final Set<NamedOption.Name> CONSISTENCY_AND_TTL = taking(NamedOption.Name.CONSISTENCY, NamedOption.Name.TTL);
+  static final Set<NamedOption.Name> TTL = taking(NamedOption.Name.TTL);
+  static final Set<NamedOption.Name> REPLIES = taking(NamedOption.Name.REPLIES);
+  static final Set<NamedOption.Name> FROM = taking(NamedOption.Name.FROM);
+
+  private Consistency consistency;
+  private long timeoutMs;
+  long ttlMs;
+  /** As it travels: 0 asks for a majority. */
+  int replies;
+  String from;
+
+  /** Refuses an option that is not among those {@code taken}: what it asks for would silently not happen. */
+  Choices(String call, Set<NamedOption.Name> taken, Option[] options) {
+    for (Option option : Arguments.given("list of options", options)) {
+      NamedOption named = Arguments.given("option", option) instanceof NamedOption one ? one : null;
+      NamedOption.Name name = named == null ? NamedOption.Name.CONSISTENCY : named.name();
+      if (!taken.contains(name)) throw refusal(call, name, taken);
+      switch (name) {
+        case CONSISTENCY -> consistency = (Consistency) option;
+        case TIMEOUT -> timeoutMs = named.number();
+        case TTL -> ttlMs = named.number();
+        case REPLIES -> replies = (int) named.number();
+        case FROM -> from = named.text();
+      }
+    }
+  }
+
+  Consistency consistencyOr(Consistency otherwise) {
+    return consistency == null ? otherwise : consistency;
+  }
+
+  long timeoutMsOr(long otherwise) {
+    return timeoutMs == 0 ? otherwise : timeoutMs;
+  }
+
+  private static Set<NamedOption.Name> taking(NamedOption.Name... names) {
+    return EnumSet.of(NamedOption.Name.TIMEOUT, names);
+  }
+
+  private static MemDbException refusal(String call, NamedOption.Name name, Set<NamedOption.Name> taken) {
+    String known = taken.stream().map(Choices::word).collect(Collectors.joining(", "));
+    return Failures.badArgument(call + " does not take the option " + word(name) + "; it takes " + known + ".");
+  }
+
+  private static String word(NamedOption.Name name) {
+    return name.name().toLowerCase(Locale.ROOT);
+  }
+}

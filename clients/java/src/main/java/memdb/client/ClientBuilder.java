@@ -1,0 +1,110 @@
+package memdb.client;
+
+import java.time.Duration;
+import java.util.function.LongSupplier;
+import javax.net.ssl.SSLContext;
+
+/** The settings of a client beside its URL; {@link MemDb#builder} makes one. What is set here wins over the URL. */
+public final class ClientBuilder {
+  private static final int IN_FLIGHT_MAX = 32_768;
+
+  private final ConnectionUrl url;
+  private long timeoutMs;
+  private long connectTimeoutMs = 5000;
+  private Consistency consistency;
+  private long token;
+  private int maxInFlight = 4096;
+  private int maxQueued = 262_144;
+  private SSLContext sslContext;
+  private String serverName;
+  private ClusterListener listener;
+  private LongSupplier nanoseconds = System::nanoTime;
+
+  ClientBuilder(String text) {
+    url = new ConnectionUrl(text);
+    timeoutMs = url.timeoutMs;
+    consistency = url.consistency;
+  }
+
+  /** How long a call may take, retries included, unless it says otherwise. The default is 2 seconds. */
+  public ClientBuilder timeout(Duration timeout) {
+    timeoutMs = Arguments.timeoutMs("timeout", timeout);
+    return this;
+  }
+
+  /** How long {@link #connect} may take until a node answers. The default is 5 seconds. */
+  public ClientBuilder connectTimeout(Duration timeout) {
+    connectTimeoutMs = Arguments.timeoutMs("connectTimeout", timeout);
+    return this;
+  }
+
+  /** The consistency of calls that name none. The default is {@link Consistency#QUORUM}. */
+  public ClientBuilder consistency(Consistency level) {
+    consistency = Arguments.given("consistency", level);
+    return this;
+  }
+
+  /** The {@link MemDb#token} of another client. Writes of this one are newer than all that the other had seen. */
+  public ClientBuilder token(long sessionToken) {
+    if (sessionToken < 0 || sessionToken > Wire.COUNTER_MAX) {
+      throw Failures.badArgument("token must be what token() of a client gave, a number from 0 to 2^53 - 1.");
+    }
+    token = sessionToken;
+    return this;
+  }
+
+  /** Requests that may wait for replies on one connection, from 1 to 32,768. The default is 4,096. More are queued. */
+  public ClientBuilder maxInFlight(int requests) {
+    maxInFlight = Arguments.within("maxInFlight", requests, 1, IN_FLIGHT_MAX);
+    return this;
+  }
+
+  /** Operations that may be queued in the client. The default is 262,144. One more fails with {@code QUEUE_FULL}. */
+  public ClientBuilder maxQueued(int operations) {
+    maxQueued = Arguments.within("maxQueued", operations, 0, Integer.MAX_VALUE);
+    return this;
+  }
+
+  /** Connections use TLS, and trust whom this context trusts. The name in a certificate is checked all the same. */
+  public ClientBuilder tls(SSLContext context) {
+    sslContext = Arguments.given("SSLContext", context);
+    return this;
+  }
+
+  /** The name that the certificates of all nodes must have, in the place of the host that is dialed. */
+  public ClientBuilder serverName(String name) {
+    if (Arguments.given("server name", name).isBlank()) throw Failures.badArgument("The server name is empty.");
+    serverName = name;
+    return this;
+  }
+
+  /** The listener is told of nodes that come and go, from the first connection on. */
+  public ClientBuilder listener(ClusterListener told) {
+    listener = Arguments.given("listener", told);
+    return this;
+  }
+
+  /** Connects as {@link MemDb#connect} does. Each call makes a new client. */
+  public MemDb connect() {
+    Engine engine = build();
+    engine.open();
+    return new MemDb(engine);
+  }
+
+  /** Tests move time themselves. */
+  ClientBuilder clock(LongSupplier monotonicNanoseconds) {
+    nanoseconds = monotonicNanoseconds;
+    return this;
+  }
+
+  Engine build() {
+    boolean isTls = sslContext != null || Boolean.TRUE.equals(url.tls);
+    if (serverName != null && !isTls) {
+      throw Failures.badArgument("serverName needs TLS: add tls=true or ca=FILE to the URL.");
+    }
+    Tls tls = isTls ? new Tls(sslContext == null ? url.caFile : null, sslContext, serverName) : null;
+    return new Engine(new Settings(
+        url.seeds, url.keyId, url.secret, tls, timeoutMs, connectTimeoutMs, consistency, token, maxInFlight, maxQueued,
+        listener, nanoseconds));
+  }
+}

@@ -1,0 +1,214 @@
+package memdb.client;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Finds a node through the seeds, learns the topology from it, and keeps a connection to every node that it names. */
+final class Connections implements Link.Owner {
+  /**
+   * How long connect waits for the other nodes after the first one answered, so that requests go straight to owners.
+   */
+  private static final int SETTLE_MS = 300;
+  /**
+   * A node that cannot be dialed may have moved. This is the pause between two requests for the topology because of
+   * that.
+   */
+  private static final int REFRESH_PAUSE_MS = 1000;
+
+  private final Engine engine;
+  private final SeedSearch seeds;
+  private final Heartbeat heartbeat;
+  private final TopologyRequest request;
+  /** Is set from the first topology until the client is open. */
+  private final Loop.Timer settleTimer;
+  /** Connections to seeds, until the topology tells which nodes they are. */
+  private final Set<Link> guests = new LinkedHashSet<>();
+  private Map<Integer, Dialer> nodes = Map.of();
+  private ContactCheck check;
+  /** Why the last dial to a node failed; null once one succeeded. */
+  private MemDbException dialError;
+  private double refreshedAtMs = Double.NEGATIVE_INFINITY;
+  private boolean isClosed;
+
+  Connections(Engine engine) {
+    this.engine = engine;
+    seeds = new SeedSearch(engine, this);
+    heartbeat = new Heartbeat(engine);
+    request = new TopologyRequest(engine, this::judge);
+    settleTimer = engine.loop.timer(() -> engine.onOpened(null));
+  }
+
+  void start() {
+    seeds.start();
+    heartbeat.start();
+  }
+
+  /** Closes every connection once the replies that are due have come. */
+  void close() {
+    isClosed = true;
+    seeds.stop();
+    if (check != null) check.stop();
+    heartbeat.stop();
+    request.stop();
+    settleTimer.stop();
+    nodes.values().forEach(Dialer::stop);
+    List.copyOf(guests).forEach(Link::drain);
+  }
+
+  /** Connections that take requests. */
+  int up() {
+    return (int) nodes.values().stream().filter(node -> node.up != null).count();
+  }
+
+  /** Why no node is connected; null while nothing has failed. */
+  MemDbException lastError() {
+    if (request.lastError != null) return request.lastError;
+    return dialError != null ? dialError : seeds.lastError();
+  }
+
+  /** The node behind the link knows a newer topology. */
+  void refresh(Link link) {
+    request.send(link);
+  }
+
+  boolean isDialed(Address seed) {
+    return nodes.values().stream().anyMatch(node -> node.address.equals(seed));
+  }
+
+  /** A seed has answered. */
+  void onFound(Link link) {
+    link.owner = this;
+    guests.add(link);
+    if (isClosed) {
+      link.drain();
+      return;
+    }
+    // The node may be known, and then it can serve at once. It may also know that others have moved.
+    seat(link);
+    request.send(link);
+  }
+
+  /** Every seed that answers refuses this client for a lasting reason. */
+  void onHopeless(MemDbException error) {
+    if (engine.dispatcher.routes == null) engine.onOpened(error);
+    else engine.callbacks.tell(listener -> listener.onError(error));
+  }
+
+  /** Is called for guests alone. */
+  @Override
+  public void onClosed(Link link, MemDbException error) {
+    guests.remove(link);
+    searchIfAlone();
+  }
+
+  void onUp(Dialer node) {
+    String address = node.address.toString();
+    engine.callbacks.tell(listener -> listener.onNodeUp(node.number, address));
+    seeds.stop();
+    dialError = null;
+    engine.dispatcher.unpark();
+    openIfSettled();
+  }
+
+  void onDown(Dialer node, MemDbException error, boolean wasUp) {
+    if (isClosed) return;
+    dialError = error;
+    if (wasUp) {
+      String address = node.address.toString();
+      engine.counts.connectionsLost++;
+      engine.callbacks.tell(listener -> listener.onNodeDown(node.number, address, error));
+    } else {
+      refreshFromAny();
+    }
+    if (Failures.isLasting(error)) engine.callbacks.tell(listener -> listener.onError(error));
+    searchIfAlone();
+    openIfSettled();
+  }
+
+  /** Ignores topologies of other clusters: one of their nodes may have taken over an address of this cluster. */
+  private void judge(Placement placement, Link link) {
+    if (engine.clusterId.equals(Handshake.NO_CLUSTER)) {
+      if (check != null) return;
+      check = new ContactCheck(engine, link, placement, (clusterId, links) -> {
+        engine.clusterId = clusterId;
+        links.forEach(this::onFound);
+        if (clusterId.equals(placement.topology().clusterId())) learn(placement);
+      });
+      check.start();
+    } else if (engine.clusterId.equals(placement.topology().clusterId())) {
+      learn(placement);
+    } else {
+      link.drain();
+    }
+  }
+
+  private void learn(Placement placement) {
+    Topology topology = placement.topology();
+    Routes known = engine.dispatcher.routes;
+    if (known != null && topology.epoch() < known.topology.epoch()) {
+      seatGuests();
+      return;
+    }
+    Map<Integer, Dialer> former = new HashMap<>(nodes);
+    List<Dialer> freshOrMoved = new ArrayList<>();
+    nodes = new LinkedHashMap<>();
+    for (int place = 0; place < topology.nodes().size(); place++) {
+      int number = topology.nodes().get(place).number();
+      Address address = placement.addresses().get(place);
+      Dialer before = former.remove(number);
+      Dialer node = before != null ? before : new Dialer(engine, number, address);
+      if (before == null || !node.address.equals(address)) freshOrMoved.add(node);
+      node.address = address;
+      nodes.put(number, node);
+    }
+    engine.session.epoch = topology.epoch();
+    engine.dispatcher.routes = new Routes(placement, List.copyOf(nodes.values()));
+    former.values().forEach(Dialer::stop);
+    if (known == null || !topology.equals(known.topology)) {
+      engine.callbacks.tell(listener -> listener.onTopology(topology));
+    }
+    if (known == null) settleTimer.after(SETTLE_MS);
+    seatGuests();
+    freshOrMoved.forEach(Dialer::dial);
+  }
+
+  /** Gives guests to the dialers of their nodes, and closes those that no dialer needs. */
+  private void seatGuests() {
+    for (Link link : List.copyOf(guests)) {
+      if (!seat(link)) link.drain();
+    }
+  }
+
+  private boolean seat(Link guest) {
+    Dialer node = nodes.get(guest.peer.number());
+    if (node == null || node.up != null || !guest.isReady()) return false;
+    guests.remove(guest);
+    node.adopt(guest);
+    return true;
+  }
+
+  private void refreshFromAny() {
+    if (engine.loop.nowMs() < refreshedAtMs + REFRESH_PAUSE_MS) return;
+    Link link = engine.dispatcher.routes.any();
+    if (link == null) return;
+    refreshedAtMs = engine.loop.nowMs();
+    request.send(link);
+  }
+
+  private void searchIfAlone() {
+    if (!isClosed && guests.isEmpty() && up() == 0) seeds.start();
+  }
+
+  /** The client is open once a node is connected, and each other node is connected or has failed once. */
+  private void openIfSettled() {
+    if (!settleTimer.isSet() || up() == 0) return;
+    if (nodes.values().stream().anyMatch(node -> node.up == null && node.failures == 0)) return;
+    settleTimer.stop();
+    engine.onOpened(null);
+  }
+}

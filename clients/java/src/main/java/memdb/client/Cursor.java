@@ -1,0 +1,157 @@
+package memdb.client;
+
+import java.util.ArrayDeque;
+import java.util.Iterator;
+import java.util.List;
+import java.util.NoSuchElementException;
+import java.util.Optional;
+import java.util.Spliterator;
+import java.util.Spliterators;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+
+/**
+ * Items that come from the cluster a reply at a time: the keys of a scan, or the events of a {@link Watch}. A cursor
+ * holds one reply, and asks for the next when the program has taken all of that. It serves one caller at a time, and
+ * goes through its items once. After a failure or an interrupt the next call goes on where the cursor stood.
+ *
+ * @param <T> the type of the items
+ */
+public abstract class Cursor<T> implements Iterable<T>, AutoCloseable {
+  final Engine engine;
+  private final ArrayDeque<T> items = new ArrayDeque<>();
+  private boolean hasMore = true;
+  private Next waiting;
+
+  Cursor(Engine engine) {
+    this.engine = engine;
+  }
+
+  /**
+   * Waits for the next item.
+   *
+   * @return the item, or nothing at the end
+   * @throws MemDbException when the cluster gave no answer, or the thread was interrupted
+   */
+  public final Optional<T> next() {
+    return new Next().await();
+  }
+
+  /** As {@link #next}, without waiting. Cancelling the future loses no item. */
+  public final CompletableFuture<Optional<T>> nextAsync() {
+    return new Next().future();
+  }
+
+  /** {@return an iterator whose {@code hasNext} waits and throws as {@link #next} does} */
+  @Override
+  public final Iterator<T> iterator() {
+    return new Iterator<>() {
+      private Optional<T> ahead = Optional.empty();
+
+      @Override
+      public boolean hasNext() {
+        if (ahead.isEmpty()) ahead = Cursor.this.next();
+        return ahead.isPresent();
+      }
+
+      @Override
+      public T next() {
+        if (!hasNext()) throw new NoSuchElementException();
+        T item = ahead.orElseThrow();
+        ahead = Optional.empty();
+        return item;
+      }
+    };
+  }
+
+  /** {@return the remaining items as a stream, which waits and throws as {@link #next} does} */
+  public final Stream<T> stream() {
+    return StreamSupport.stream(Spliterators.spliteratorUnknownSize(iterator(), Spliterator.ORDERED), false);
+  }
+
+  /**
+   * Ends the cursor, and a call that waits for it in any thread. No node keeps anything for a cursor, so one for which
+   * no call waits need not be closed.
+   */
+  @Override
+  public final void close() {
+    engine.loop.run(this::end);
+  }
+
+  /** Asks for more, and calls {@link #onItems} or {@link #onFailure} in the end. */
+  abstract void fetch();
+
+  /** Gives up the fetch that is under way. Neither of the two is called for it. */
+  abstract void stopFetch();
+
+  /** The program is given this item. */
+  void onTaken(T item) {}
+
+  /** Whether the cursor ends without a failure when its client is closed. */
+  boolean endsWithClient() {
+    return false;
+  }
+
+  final void onItems(List<T> more, boolean isLast) {
+    items.addAll(more);
+    hasMore = !isLast;
+    serve();
+  }
+
+  final void onFailure(MemDbException error) {
+    takeWaiting().fail(error);
+  }
+
+  final void end() {
+    items.clear();
+    hasMore = false;
+    if (waiting == null) return;
+    stopFetch();
+    serve();
+  }
+
+  private void serve() {
+    if (items.isEmpty() && hasMore) {
+      fetch();
+      return;
+    }
+    Optional<T> item = Optional.ofNullable(items.poll());
+    item.ifPresent(this::onTaken);
+    takeWaiting().succeed(item);
+  }
+
+  private Next takeWaiting() {
+    Next call = waiting;
+    waiting = null;
+    return call;
+  }
+
+  private final class Next extends Call<Optional<T>> {
+    Next() {
+      super(Cursor.this.engine);
+    }
+
+    @Override
+    void start() {
+      if (waiting != null) {
+        fail(Failures.badArgument("Another call waits for this cursor: wait for it, or cancel it."));
+        return;
+      }
+      waiting = this;
+      serve();
+    }
+
+    @Override
+    void abort() {
+      stopFetch();
+      onFailure(Failures.abortedUnsent());
+    }
+
+    @Override
+    void refuse(MemDbException reason) {
+      if (reason.code() == ErrorCode.CLIENT_CLOSED && endsWithClient()) succeed(Optional.empty());
+      else fail(reason);
+    }
+  }
+}

@@ -1,0 +1,132 @@
+package memdb.client;
+
+import java.util.List;
+
+/**
+ * Decides what happens to an operation between its start and its end: whether it is tried again after a failure, and
+ * when it is given up. The rule that nothing here may break: <b>a plain write that was sent is never sent again, unless
+ * it was answered not-applied</b>. A late first copy could replace a newer write of another client.
+ */
+final class Dispatcher {
+  final Operations operations;
+  /** Null until the first topology has come. */
+  Routes routes;
+  private final Engine engine;
+
+  Dispatcher(Engine engine) {
+    this.engine = engine;
+    operations = new Operations(engine.loop, engine.settings.maxQueued());
+  }
+
+  void start(Operation<?> operation) {
+    operation.follow();
+    dispatch(operation);
+  }
+
+  /** Sends a request of the client's own on this very connection. */
+  <T> void ask(Link link, Request<T> request, long timeoutMs, Receiver<T> receiver) {
+    Operation<T> operation = new SingleOperation<>(engine, request, timeoutMs, receiver);
+    operation.follow();
+    operation.link = link;
+    link.send(operation);
+  }
+
+  /** Programs get a client only once it has a topology, so every operation finds routes. */
+  void dispatch(Operation<?> operation) {
+    operation.route(routes);
+  }
+
+  /** A connection takes requests now. */
+  void unpark() {
+    operations.takeAll(operations.parked).forEach(this::dispatch);
+  }
+
+  void abort(Operation<?> operation) {
+    boolean isSent = operation.state == Operation.State.SENT;
+    if (isSent) operation.link.abandon(operation);
+    operations.fail(operation, Failures.aborted(operation.kind, isSent));
+  }
+
+  /** {@code sent} waited for replies on the link. What waits in its queue was not sent. */
+  void onConnectionLost(Link link, List<Operation<?>> sent, MemDbException error) {
+    List<Operation<?>> unsent = operations.takeAll(link.queue);
+    // All are unbound first: a write that is routed again must not follow one that is still bound to this connection.
+    unsent.forEach(operations::unbind);
+    sent.forEach(operations::unbind);
+    for (Operation<?> operation : sent) {
+      MemDbException lost = Failures.lostRequest(operation.kind, error);
+      if (Retry.mayMove(operation.kind)) retry(operation, lost, 0);
+      else operations.fail(operation, lost);
+    }
+    unsent.forEach(this::dispatch);
+  }
+
+  void onRefused(Operation<?> operation, Link link, MemDbException refusal) {
+    boolean isTooOld =
+        (Wire.featureOf(operation.request.opcode()) & ~link.peer.features()) != 0 && !refusal.isRetryable();
+    MemDbException error = isTooOld ? Failures.olderNode(link.node(), refusal) : refusal;
+    if (operation.overcomes(error)) return;
+    ErrorCode code = error.code();
+    if (code == ErrorCode.OVERLOADED && operation.kind.isPlain()) link.onOverloaded();
+    if (code == ErrorCode.SHUTTING_DOWN) link.drain();
+    if (code == ErrorCode.WRONG_EPOCH || code == ErrorCode.NOT_REPLICA) engine.connections.refresh(link);
+    double delayMs = Retry.delayMs(operation.kind, operation.attempts, error, routes == null ? 1 : routes.replicas);
+    if (delayMs == Retry.NEVER) operations.fail(operation, error);
+    else retry(operation, error, delayMs);
+  }
+
+  /** Is called at the deadline, at the end of a back-off, and when the node may have gone silent. */
+  void onDue(Operation<?> operation) {
+    if (engine.loop.nowMs() >= operation.deadlineMs) expire(operation);
+    else if (operation.state == Operation.State.BACKING_OFF) start(operation);
+    else {
+      operation.follow();
+      if (operation.link != null) leaveIfSilent(operation, operation.link);
+    }
+  }
+
+  private void leaveIfSilent(Operation<?> operation, Link link) {
+    boolean isQueued = operation.state == Operation.State.QUEUED;
+    // Pings show whether a node is there that is to hold a request.
+    boolean goesByOthers = isQueued || operation.kind == Request.Kind.HELD;
+    if (goesByOthers ? !link.isSilent : link.chunks != operation.heardAt) return;
+    link.isSilent = true;
+    if (!Retry.mayMove(operation.kind)) return;
+    Link other = routes.any();
+    if (other == null || other.isSilent) return;
+    if (isQueued) operations.leaveQueue(operation);
+    else link.abandon(operation);
+    retry(operation, Failures.silent(link.address), 0);
+  }
+
+  private void retry(Operation<?> operation, MemDbException error, double delayMs) {
+    operations.unbind(operation);
+    operation.lastError = error;
+    operation.attempts++;
+    if (engine.loop.nowMs() + delayMs >= operation.deadlineMs) {
+      operations.fail(operation, Failures.gaveUp(error, operation.attempts, operation.timeoutMs));
+      return;
+    }
+    engine.counts.retries++;
+    if (delayMs == 0) start(operation);
+    else {
+      operation.state = Operation.State.BACKING_OFF;
+      operation.timer.after(delayMs);
+    }
+  }
+
+  private void expire(Operation<?> operation) {
+    boolean isSent = operation.state == Operation.State.SENT;
+    Link link = operation.link;
+    if (isSent) link.abandon(operation);
+    MemDbException error;
+    if (!isSent && operation.lastError != null) {
+      error = Failures.gaveUp(operation.lastError, operation.attempts, operation.timeoutMs);
+    } else if (operation.list == operations.parked) {
+      error = Failures.unreachable(operation.timeoutMs, engine.connections.lastError());
+    } else {
+      error = Failures.timeout(operation.kind, isSent, operation.timeoutMs, link == null ? null : link.node());
+    }
+    operations.fail(operation, error);
+  }
+}

@@ -1,0 +1,137 @@
+package memdb.client;
+
+import java.security.SecureRandom;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+
+/**
+ * The parts of one client, its opening and its end. Everything here but the final fields needs the lock of the loop.
+ */
+final class Engine {
+  final Settings settings;
+  final SecureRandom random = new SecureRandom();
+  final UUID identity = UUID.randomUUID();
+  final Loop loop;
+  final Callbacks callbacks;
+  final Session session;
+  final Counts counts = new Counts();
+  final Patience patience = new Patience();
+  final Dispatcher dispatcher;
+  final Connections connections;
+  /** Every connection that has not ended. */
+  final Set<Link> links = new LinkedHashSet<>();
+  /** Watches that wait for a node. */
+  final Set<Watch> watches = new LinkedHashSet<>();
+  /** The cluster that nodes must belong to, once the first topology has come. */
+  UUID clusterId = Handshake.NO_CLUSTER;
+  boolean isClosing;
+  private final Loop.Timer connectTimer;
+  /** Brings null, or why the client could not be opened. */
+  private final CompletableFuture<MemDbException> opened = new CompletableFuture<>();
+  private final CompletableFuture<Void> closed = new CompletableFuture<>();
+  private boolean isOpening = true;
+  private boolean isDisconnecting;
+  private int calls;
+
+  Engine(Settings settings) {
+    this.settings = settings;
+    loop = new Loop(settings.nanoseconds());
+    callbacks = new Callbacks(loop, settings.listener());
+    session = new Session(settings.token(), random.nextLong());
+    dispatcher = new Dispatcher(this);
+    connections = new Connections(this);
+    connectTimer = loop.timer(this::giveUpOpening);
+  }
+
+  /** Waits until a node has answered and the topology is known. A client that fails to open closes itself. */
+  void open() {
+    loop.start();
+    loop.run(() -> {
+      connectTimer.after(settings.connectTimeoutMs());
+      connections.start();
+    });
+    if (!await(opened)) {
+      loop.run(this::beginClosing);
+      throw Failures.abortedUnsent().here();
+    }
+    if (opened.join() != null) throw opened.join().here();
+  }
+
+  /** An interrupt ends the waiting, and the client goes on closing by itself. */
+  void close() {
+    loop.run(this::beginClosing);
+    await(closed);
+  }
+
+  Statistics statistics() {
+    return loop.get(() -> new Statistics(
+        counts.operations, counts.succeeded, counts.notApplied, counts.unknown, counts.retries, counts.connectionsLost,
+        counts.reconnects, calls, dispatcher.operations.queued(), connections.up()));
+  }
+
+  /** {@code error} is null when the client is ready. Only the first call counts. */
+  void onOpened(MemDbException error) {
+    if (!isOpening) return;
+    isOpening = false;
+    connectTimer.stop();
+    loop.afterwards(() -> opened.complete(error));
+    if (error != null) loop.soon(this::beginClosing);
+  }
+
+  void onCallBegun() {
+    calls++;
+  }
+
+  void onCallEnded() {
+    calls--;
+    if (isClosing) loop.soon(this::goOnClosing);
+  }
+
+  void onLinkEnded(Link link) {
+    links.remove(link);
+    if (isClosing) loop.soon(this::goOnClosing);
+  }
+
+  /** False when the thread was interrupted; its flag is set again then. The future must never fail. */
+  static boolean await(CompletableFuture<?> future) {
+    try {
+      future.get();
+      return true;
+    } catch (InterruptedException interrupted) {
+      Thread.currentThread().interrupt();
+      return false;
+    } catch (ExecutionException failure) {
+      throw new IllegalStateException("invariant: a future of the client itself failed", failure);
+    }
+  }
+
+  private void giveUpOpening() {
+    MemDbException last = connections.lastError();
+    // A refusal tells more than a seed that did not answer.
+    if (Failures.isLasting(last)) onOpened(last);
+    else onOpened(Failures.connectFailed(settings.connectTimeoutMs(), settings.seeds(), last));
+  }
+
+  private void beginClosing() {
+    isClosing = true;
+    connectTimer.stop();
+    for (Watch watch : List.copyOf(watches)) watch.end();
+    goOnClosing();
+  }
+
+  /** Calls end first, each by its time limit at the latest. The connections end after them, and the timers last. */
+  private void goOnClosing() {
+    if (calls > 0) return;
+    if (!isDisconnecting) {
+      isDisconnecting = true;
+      connections.close();
+    }
+    if (!links.isEmpty()) return;
+    loop.stop();
+    loop.afterwards(() -> closed.complete(null));
+  }
+}

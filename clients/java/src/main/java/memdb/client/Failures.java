@@ -1,0 +1,136 @@
+package memdb.client;
+
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+
+/** The failures that the client itself reports: code, outcome, and what a person can do. */
+final class Failures {
+  private static final String NO_EFFECT = "It had no effect.";
+  /** These stay the same however often the client tries: a person has to correct a key, a URL or a release. */
+  private static final Set<ErrorCode> LASTING = EnumSet.of(
+      ErrorCode.AUTHENTICATION_FAILED, ErrorCode.NOT_PERMITTED, ErrorCode.TLS_FAILED, ErrorCode.UNSUPPORTED_VERSION,
+      ErrorCode.WRONG_CLUSTER);
+
+  private Failures() {}
+
+  static boolean isLasting(MemDbException error) {
+    return error != null && LASTING.contains(error.code());
+  }
+
+  static MemDbException badArgument(String message) {
+    return new MemDbException(ErrorCode.BAD_REQUEST, message).here();
+  }
+
+  static MemDbException keyLength(int length) {
+    return length == 0
+        ? new MemDbException(ErrorCode.KEY_EMPTY, "The key is empty; a key has 1 to " + Wire.KEY_BYTES_MAX + " bytes.")
+        : new MemDbException(ErrorCode.KEY_TOO_LARGE,
+            "The key is longer than " + Wire.KEY_BYTES_MAX + " bytes, the most any cluster takes; use a shorter one.");
+  }
+
+  static MemDbException valueTooLarge() {
+    return new MemDbException(ErrorCode.VALUE_TOO_LARGE,
+        "The value is longer than " + Wire.VALUE_BYTES_MAX + " bytes, the most any cluster takes; store it in parts.");
+  }
+
+  /** {@code node} may be null. */
+  static MemDbException timeout(Request.Kind kind, boolean isSent, long timeoutMs, String node) {
+    String what = isSent ? "No answer came" : "The request could not be sent";
+    return interrupted(ErrorCode.TIMEOUT, what + " within " + timeoutMs + " ms.", kind, isSent, node, null);
+  }
+
+  static MemDbException aborted(Request.Kind kind, boolean isSent) {
+    String what = "The operation was interrupted or cancelled " + (isSent ? "after" : "before") + " it was sent.";
+    return interrupted(ErrorCode.ABORTED, what, kind, isSent, null, null);
+  }
+
+  static MemDbException abortedUnsent() {
+    return aborted(Request.Kind.READ, false);
+  }
+
+  /** The loss of a connection as it concerns one request that was sent on it. */
+  static MemDbException lostRequest(Request.Kind kind, MemDbException lost) {
+    return interrupted(lost.code(), lost.getMessage(), kind, true, lost.node().orElse(null), lost.getCause());
+  }
+
+  /** Every attempt was refused until the time was over, so nothing was applied. */
+  static MemDbException gaveUp(MemDbException last, int attempts, long timeoutMs) {
+    String tries = attempts <= 1 ? "once" : attempts + " times";
+    String message = last.getMessage() + " (tried " + tries + " within " + timeoutMs + " ms)";
+    return new MemDbException(
+        last.code(), message, Outcome.NOT_APPLIED, last.isRetryable(), last.node().orElse(null), last.getCause());
+  }
+
+  static MemDbException unreachable(long timeoutMs, MemDbException last) {
+    String reason = last == null ? "no seed has answered yet." : last.getMessage();
+    String message = "No node of the cluster answered within " + timeoutMs + " ms: " + reason;
+    return at(null, ErrorCode.UNAVAILABLE, message, last);
+  }
+
+  static MemDbException connectFailed(long timeoutMs, List<Address> seeds, MemDbException last) {
+    String why = (last == null ? "nothing answered" : last.getMessage()).replaceFirst("\\.?$", ".");
+    String message = "No connection to " + Address.listed(seeds) + " within " + timeoutMs + " ms: " + why
+        + " Check the addresses in the URL, and that the cluster is running.";
+    return at(null, ErrorCode.UNAVAILABLE, message, last);
+  }
+
+  static MemDbException connectionLost(Address address, String why, Throwable cause) {
+    return at(address, ErrorCode.CONNECTION_LOST, "The connection to " + address + " was lost: " + why + ".", cause);
+  }
+
+  static MemDbException silent(Address address) {
+    return at(address, ErrorCode.TIMEOUT, "The node at " + address + " has gone silent.", null);
+  }
+
+  static MemDbException olderNode(String node, MemDbException refusal) {
+    String message =
+        "Node " + node + " is of an earlier release, which does not know this operation: upgrade all nodes first.";
+    return at(node, ErrorCode.NOT_SUPPORTED, message, refusal);
+  }
+
+  /** A node of another cluster answers at an address of this one now. Other failures stay as they are. */
+  static MemDbException ofDial(Address address, MemDbException error) {
+    if (error.code() != ErrorCode.WRONG_CLUSTER) return error;
+    String message = "The node at " + address + " is of another cluster, and is left alone: nothing is read or written"
+        + " there. " + error.getMessage();
+    return at(address, ErrorCode.WRONG_CLUSTER, message, error);
+  }
+
+  static MemDbException closed() {
+    return new MemDbException(ErrorCode.CLIENT_CLOSED, "The client is closed. " + NO_EFFECT);
+  }
+
+  static MemDbException queueFull(int maxQueued) {
+    return new MemDbException(ErrorCode.QUEUE_FULL,
+        maxQueued + " operations wait already (maxQueued). It had no effect: wait for some of them first.");
+  }
+
+  static MemDbException tooManyWatches(int most) {
+    String message = "This client has " + most + " watches. End some, or watch a shorter prefix that covers several.";
+    return new MemDbException(ErrorCode.QUEUE_FULL, message, Outcome.NOT_APPLIED, false, null, null);
+  }
+
+  /** The operation would have waited too long for its turn. */
+  static MemDbException crowded(String node, int waiting) {
+    String message = "Node " + node + " does not keep up: " + waiting + " operations wait for it already. " + NO_EFFECT
+        + " Have fewer under way at once, or try again later.";
+    return at(node, ErrorCode.OVERLOADED, message, null);
+  }
+
+  /** A failure without an effect. {@code node} is a number or an address; it and the cause may be null. */
+  static MemDbException at(Object node, ErrorCode code, String message, Throwable cause) {
+    String name = Objects.toString(node, null);
+    return new MemDbException(code, message, Outcome.NOT_APPLIED, code.isRetryable, name, cause);
+  }
+
+  /** An operation that ended without an answer. A read never has an effect, and a write only once it was sent. */
+  private static MemDbException interrupted(
+      ErrorCode code, String what, Request.Kind kind, boolean isSent, String node, Throwable cause) {
+    if (!isSent || !kind.acts()) return at(node, code, what + " " + NO_EFFECT, cause);
+    String advice = kind == Request.Kind.SERIAL ? "pass its operationId() to resolve" : "read the key to find out";
+    String message = what + " It may have been applied, or may yet be: " + advice + ".";
+    return new MemDbException(code, message, Outcome.UNKNOWN, code.isRetryable, node, cause);
+  }
+}

@@ -1,0 +1,62 @@
+package memdb.client;
+
+import java.util.List;
+
+/**
+ * Closes connections whose other end is gone without a word, as when a machine loses power or a cable is cut. A node
+ * that says nothing is sent a ping, and has to answer it, or at least to take what is sent.
+ */
+final class Heartbeat {
+  private static final int BEAT_MS = 1000;
+  private static final int SILENT_BEATS_MAX = 5;
+  private static final Request<Void> PING =
+      new Request<>(Wire.PING, Request.Kind.OWN, new byte[0], null, frame -> null);
+
+  /** What was heard of a connection up to the last beat. */
+  static final class Pulse {
+    private long chunks = -1;
+    private long pushedBytes;
+    private int silentBeats;
+  }
+
+  private final Engine engine;
+  private final Loop.Timer timer;
+
+  Heartbeat(Engine engine) {
+    this.engine = engine;
+    timer = engine.loop.timer(this::beat);
+  }
+
+  void start() {
+    timer.after(BEAT_MS);
+  }
+
+  void stop() {
+    timer.stop();
+  }
+
+  private void beat() {
+    start();
+    for (Link link : List.copyOf(engine.links)) {
+      if (link.peer != null) examine(link, link.pulse);
+    }
+  }
+
+  private void examine(Link link, Pulse pulse) {
+    long pushedBytes = link.pushedBytes();
+    // A node that receives a long value over a slow line cannot answer what was sent after it yet.
+    boolean isTaking = pulse.pushedBytes != 0 && pushedBytes > pulse.pushedBytes;
+    pulse.pushedBytes = pushedBytes;
+    if (link.chunks != pulse.chunks || isTaking) {
+      pulse.chunks = link.chunks;
+      pulse.silentBeats = 0;
+    } else if (++pulse.silentBeats > SILENT_BEATS_MAX) {
+      String why = "it said nothing for " + pulse.silentBeats * BEAT_MS + " ms";
+      link.destroy(Failures.connectionLost(link.address, why, null));
+    } else if (pulse.silentBeats == 1 && link.takesPing()) {
+      // The answer counts as bytes that arrived, so nothing waits for it.
+      engine.dispatcher.ask(link, PING, SILENT_BEATS_MAX * BEAT_MS,
+          Receiver.soon(engine.loop, pong -> {}, error -> {}));
+    }
+  }
+}

@@ -1,0 +1,51 @@
+package memdb.client;
+
+import java.util.Optional;
+
+/**
+ * What became of one key of a batch.
+ *
+ * @param <V> the type of values; {@code Void} in a batch of writes
+ */
+public final class KeyResult<V> {
+  private final byte[] key;
+  private final V value;
+  private final MemDbException error;
+
+  KeyResult(byte[] key, V value, MemDbException error) {
+    this.key = key;
+    this.value = value;
+    this.error = error;
+  }
+
+  /** {@return the key as text} */
+  public String key() {
+    return Arguments.text(key);
+  }
+
+  /** {@return the key} */
+  public byte[] keyBytes() {
+    return key;
+  }
+
+  /**
+   * {@return the value that was read, or nothing where the key has none}
+   *
+   * @throws MemDbException the failure of this key, so that a failure is never taken for an absent key
+   */
+  public Optional<V> value() {
+    if (error != null) throw error.here();
+    return Optional.ofNullable(value);
+  }
+
+  /** {@return why this key failed, or nothing where it succeeded} */
+  public Optional<MemDbException> error() {
+    return Optional.ofNullable(error);
+  }
+
+  /** Shows the key, and its value or its error. */
+  @Override
+  public String toString() {
+    return "KeyResult[key=" + key() + (error == null ? ", value=" + value() : ", error=" + error) + "]";
+  }
+}

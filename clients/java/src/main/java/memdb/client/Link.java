@@ -1,0 +1,280 @@
+package memdb.client;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** One connection to one node, from its dial to its end. The dispatcher decides what becomes of its operations. */
+final class Link {
+  /** A machine that does not accept a connection within this time counts as unreachable. */
+  private static final int DIAL_MS = 3000;
+  /** How long the node may take to close its side after this side was closed. */
+  private static final int CLOSE_MS = 1000;
+  /** The connection is closed when the node owes so many replies for which no caller waits any more. */
+  private static final int ABANDONED_MAX = 32_768;
+
+  /** What made a connection, and is told when its state changes. */
+  interface Owner {
+    default void onReady(Link link) {}
+
+    /** The link takes no more requests. */
+    default void onDraining(Link link) {}
+
+    void onClosed(Link link, MemDbException error);
+  }
+
+  private enum State { DIALING, READY, DRAINING, CLOSED }
+
+  /** A reply that the node owes. The operation is null once its caller has given up. */
+  private static final class Owed {
+    Operation<?> operation;
+    final long cost;
+
+    Owed(Operation<?> operation, long cost) {
+      this.operation = operation;
+      this.cost = cost;
+    }
+  }
+
+  final Address address;
+  /** Operations that wait for room. They were not sent. */
+  final OperationList queue = new OperationList();
+  final SendWindow window = new SendWindow();
+  final Heartbeat.Pulse pulse = new Heartbeat.Pulse();
+  Owner owner;
+  /** Null until the connection is ready. */
+  Handshake.Peer peer;
+  /** How often bytes have arrived. While the number stays the same, the node says nothing. */
+  long chunks;
+  /** The node said nothing while an answer was due. The next bytes clear this. */
+  boolean isSilent;
+  double readyAtMs;
+
+  private final Engine engine;
+  private final Transport transport;
+  /** By correlation id, in the order of sending. An id is not used again before its reply has come. */
+  private final Map<Integer, Owed> owed = new LinkedHashMap<>();
+  private final Loop.Timer dialTimer;
+  private final Loop.Timer closeTimer;
+  /** Is set while nothing is sent because the node is overloaded. */
+  private final Loop.Timer restTimer;
+  private State state = State.DIALING;
+  private boolean isReached;
+  private int lastCorrelation;
+  /** Requests whose callers wait, and those among them that the node holds. */
+  private int inFlight;
+  private int held;
+  /** How often the node refused a request as overloaded since its last success. */
+  private int refusals;
+  /** What the node's goodbye said. */
+  private MemDbException goodbye;
+
+  /** Dials at once. */
+  Link(Engine engine, Address address, Owner owner) {
+    this.engine = engine;
+    this.address = address;
+    this.owner = owner;
+    dialTimer = engine.loop.timer(this::giveUpDialing);
+    closeTimer = engine.loop.timer(this::hangUp);
+    restTimer = engine.loop.timer(() -> engine.dispatcher.operations.pump(this));
+    transport = new Transport(engine, this, address);
+    engine.links.add(this);
+    dialTimer.after(DIAL_MS);
+    transport.start();
+  }
+
+  boolean isReady() {
+    return state == State.READY;
+  }
+
+  /** The number of the node, or its address before that is known; for errors. */
+  String node() {
+    return peer == null || peer.number() == 0 ? address.toString() : Integer.toString(peer.number());
+  }
+
+  /** Whether a request can be sent now. */
+  boolean hasRoom() {
+    return takesPing() && !restTimer.isSet() && window.hasRoom();
+  }
+
+  /** Unlike other requests, a ping is also sent to an overloaded node. */
+  boolean takesPing() {
+    return state == State.READY && inFlight - held < engine.settings.maxInFlight();
+  }
+
+  long pushedBytes() {
+    return transport.pushedBytes();
+  }
+
+  /** From here on the operation counts as sent, although the writing thread may not have taken it yet. */
+  void send(Operation<?> operation) {
+    Request<?> request = operation.request;
+    boolean isHeld = operation.kind == Request.Kind.HELD;
+    int bytes = Wire.HEADER_BYTES + request.body().length;
+    // 0 is the correlation id of the handshake and of goodbye.
+    do {
+      lastCorrelation++;
+    } while (lastCorrelation == 0 || owed.containsKey(lastCorrelation));
+    owed.put(lastCorrelation, new Owed(operation, isHeld ? 0 : window.onRequest(bytes, !operation.isWrite())));
+    inFlight++;
+    if (isHeld) held++;
+    operation.state = Operation.State.SENT;
+    operation.correlation = lastCorrelation;
+    operation.heardAt = chunks;
+    // At least 1: 0 would mean that the request may take for ever.
+    long deadlineMs = Math.max(1, Math.round(operation.deadlineMs - engine.loop.nowMs()));
+    Session session = engine.session;
+    byte[] body = request.bodyFor(peer.features());
+    transport.send(
+        new OutgoingFrame(request.opcode(), 0, lastCorrelation, deadlineMs, session.counter, session.epoch, body));
+  }
+
+  /** The node refused a request as overloaded. It is sent less; if it refused its only request, nothing for a while. */
+  void onOverloaded() {
+    window.onOverloaded(inFlight - held);
+    if (inFlight == held && !restTimer.isSet()) restTimer.after(Retry.backoffMs(refusals++));
+  }
+
+  /** The caller does not wait for the reply any more. */
+  void abandon(Operation<?> operation) {
+    owed.get(operation.correlation).operation = null;
+    release(operation);
+    if (owed.size() - inFlight >= ABANDONED_MAX) {
+      String why = ABANDONED_MAX + " requests were never answered";
+      engine.loop.soon(() -> destroy(Failures.connectionLost(address, why, null)));
+    }
+    endWhenIdle();
+  }
+
+  /** Takes no more requests, waits for the replies that are due, then closes. Closes at once if it is not ready yet. */
+  void drain() {
+    if (state == State.DIALING) hangUp();
+    if (state != State.READY) return;
+    state = State.DRAINING;
+    owner.onDraining(this);
+    endWhenIdle();
+  }
+
+  /** Closes at once. The operations are handed back now, and the owner is told at the end of the step. */
+  void destroy(MemDbException error) {
+    if (state == State.CLOSED) return;
+    state = State.CLOSED;
+    dialTimer.stop();
+    closeTimer.stop();
+    restTimer.stop();
+    engine.loop.afterwards(transport::destroy);
+    engine.loop.soon(() -> {
+      engine.onLinkEnded(this);
+      owner.onClosed(this, goodbye == null ? error : goodbye);
+    });
+    owner.onDraining(this);
+    List<Operation<?>> sent = new ArrayList<>();
+    for (Owed reply : owed.values()) {
+      if (reply.operation != null) sent.add(reply.operation);
+    }
+    owed.clear();
+    engine.dispatcher.onConnectionLost(this, sent, error);
+  }
+
+  /** The machine has accepted the connection. */
+  void onReached() {
+    if (state != State.DIALING) return;
+    isReached = true;
+    dialTimer.after(engine.patience.with(address));
+  }
+
+  void onReady(Handshake.Peer proved) {
+    if (state != State.DIALING) return;
+    peer = proved;
+    state = State.READY;
+    readyAtMs = engine.loop.nowMs();
+    dialTimer.stop();
+    engine.patience.reset(address);
+    owner.onReady(this);
+  }
+
+  void onData(FrameInput input) {
+    chunks++;
+    isSilent = false;
+    try {
+      for (Frame frame; state != State.CLOSED && (frame = input.next()) != null; ) onFrame(frame);
+    } catch (MalformedException malformed) {
+      destroy(notUnderstood(malformed));
+    }
+    engine.dispatcher.operations.pump(this);
+    endWhenIdle();
+  }
+
+  /** A thread of the transport has ended. */
+  void onBroken(MemDbException error) {
+    destroy(goodbye == null ? error : goodbye);
+  }
+
+  MemDbException notUnderstood(MalformedException malformed) {
+    String message = address + " sent what is no MemDB reply: " + malformed.getMessage() + ".";
+    return Failures.at(address, ErrorCode.CONNECTION_LOST, message, malformed);
+  }
+
+  private void onFrame(Frame frame) {
+    // Only after the handshake: a stranger's counter could make every node refuse this client as too far ahead.
+    engine.session.observe(frame.counter());
+    if (frame.opcode() == Wire.GOODBYE) {
+      if (goodbye == null && frame.has(Wire.FLAG_ERROR)) goodbye = frame.body().error();
+      drain();
+      return;
+    }
+    Owed reply = owed.get(frame.correlation());
+    if (reply == null) throw new MalformedException("a reply to nothing that was asked");
+    if (reply.operation == null) settle(frame, reply);
+    else onReply(frame, reply, reply.operation);
+  }
+
+  /** The operation stays owed until its reply is understood, so that a broken reply loses it with the connection. */
+  private <T> void onReply(Frame frame, Owed reply, Operation<T> operation) {
+    if (frame.opcode() != operation.request.opcode() || !frame.has(Wire.FLAG_REPLY)) {
+      throw new MalformedException("a reply of another kind than the request");
+    }
+    if (frame.has(Wire.FLAG_ERROR)) {
+      MemDbException refusal = frame.body().error();
+      settle(frame, reply);
+      engine.dispatcher.onRefused(operation, this, refusal);
+    } else {
+      int bytes = Wire.HEADER_BYTES + frame.body().remaining();
+      T answer = operation.request.reader().apply(frame);
+      settle(frame, reply);
+      refusals = 0;
+      if (!operation.isWrite() && operation.kind != Request.Kind.HELD) window.onRead(bytes);
+      operation.onAnswer(answer, this);
+    }
+    // The reply to a request for the topology brings the newer epoch itself.
+    if (frame.epoch() > engine.session.epoch && frame.opcode() != Wire.TOPOLOGY) engine.connections.refresh(this);
+  }
+
+  private void settle(Frame frame, Owed reply) {
+    owed.remove(frame.correlation());
+    window.onAnswer(reply.cost, queue.size() > 0);
+    if (reply.operation != null) release(reply.operation);
+  }
+
+  private void release(Operation<?> operation) {
+    inFlight--;
+    if (operation.kind == Request.Kind.HELD) held--;
+  }
+
+  private void endWhenIdle() {
+    if (state != State.DRAINING || inFlight > 0 || closeTimer.isSet()) return;
+    transport.end();
+    closeTimer.after(CLOSE_MS);
+  }
+
+  private void hangUp() {
+    destroy(Failures.connectionLost(address, "it was closed", null));
+  }
+
+  private void giveUpDialing() {
+    int waitedMs = isReached ? engine.patience.with(address) : DIAL_MS;
+    if (isReached) engine.patience.grow(address);
+    destroy(Failures.at(address, ErrorCode.UNAVAILABLE, address + " did not answer within " + waitedMs + " ms.", null));
+  }
+}

@@ -1,0 +1,185 @@
+package memdb.client;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeSet;
+import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * The one lock of a client, and its timers. All state is changed in steps under this lock, so that the rules read as
+ * those of the TypeScript client, which has one thread. No step does I/O, waits, or calls code of the program.
+ */
+final class Loop {
+  private static final double NEVER = Double.POSITIVE_INFINITY;
+
+  private final ReentrantLock lock = new ReentrantLock();
+  private final LongSupplier nanoseconds;
+  private final long origin;
+  private final TreeSet<Timer> timers = new TreeSet<>();
+  private final ArrayDeque<Runnable> soon = new ArrayDeque<>();
+  private final Thread timerThread = daemon("memdb-timers", this::keepTime);
+  private List<Runnable> afterwards = new ArrayList<>();
+  private long timersSet;
+  /** Below 0 until the step under way has asked for the time. */
+  private double nowMs = -1;
+  private volatile double wakeAtMs = NEVER;
+  private volatile boolean isStopped;
+
+  Loop(LongSupplier nanoseconds) {
+    this.nanoseconds = nanoseconds;
+    origin = nanoseconds.getAsLong();
+  }
+
+  static Thread daemon(String name, Runnable work) {
+    Thread thread = new Thread(work, name);
+    thread.setDaemon(true);
+    return thread;
+  }
+
+  void start() {
+    timerThread.start();
+  }
+
+  /** No timer fires any more, and their thread ends. */
+  void stop() {
+    isStopped = true;
+    LockSupport.unpark(timerThread);
+  }
+
+  /** Takes one step. Steps do not nest. */
+  void run(Runnable step) {
+    lock.lock();
+    try {
+      step.run();
+    } finally {
+      leave();
+    }
+  }
+
+  <T> T get(Supplier<T> step) {
+    lock.lock();
+    try {
+      return step.get();
+    } finally {
+      leave();
+    }
+  }
+
+  /** Runs at the end of this step, under the lock: for what must not begin in the middle of another change. */
+  void soon(Runnable action) {
+    soon.add(action);
+  }
+
+  /** Runs once the lock is free: a thread that is woken earlier would only wait for the lock. */
+  void afterwards(Runnable action) {
+    afterwards.add(action);
+  }
+
+  /** Monotonic milliseconds, read at most once in a step. */
+  double nowMs() {
+    if (nowMs < 0) nowMs = clockMs();
+    return nowMs;
+  }
+
+  /** A timer that is not set yet. */
+  Timer timer(Runnable action) {
+    return new Timer(action);
+  }
+
+  /** Fires the timers that are due. */
+  void fireTimers() {
+    run(() -> {
+      while (!isStopped && !timers.isEmpty() && timers.first().atMs <= nowMs()) {
+        Timer timer = timers.pollFirst();
+        timer.isSet = false;
+        timer.action.run();
+        runSoon();
+      }
+      wakeAtMs = timers.isEmpty() ? NEVER : timers.first().atMs;
+    });
+  }
+
+  private void keepTime() {
+    while (!isStopped) {
+      try {
+        fireTimers();
+        // A thread that something has interrupted would not park any more.
+        Thread.interrupted();
+        // Both fields are read anew: waiting for any lock may have used up the permit that was to tell of a change.
+        if (!isStopped) LockSupport.parkNanos((long) ((wakeAtMs - clockMs()) * 1e6));
+      } catch (RuntimeException | Error failure) {
+        // Without this thread no call would ever time out.
+        timerThread.getUncaughtExceptionHandler().uncaughtException(timerThread, failure);
+      }
+    }
+  }
+
+  private double clockMs() {
+    return (nanoseconds.getAsLong() - origin) / 1e6;
+  }
+
+  private void runSoon() {
+    for (Runnable action = soon.poll(); action != null; action = soon.poll()) action.run();
+  }
+
+  private void leave() {
+    List<Runnable> due = List.of();
+    try {
+      runSoon();
+    } finally {
+      nowMs = -1;
+      if (!afterwards.isEmpty()) {
+        due = afterwards;
+        afterwards = new ArrayList<>();
+      }
+      lock.unlock();
+      for (Runnable action : due) action.run();
+    }
+  }
+
+  /** Fires once each time that it is set. It is set and stopped in steps, and fires in one. */
+  final class Timer implements Comparable<Timer> {
+    private final Runnable action;
+    private double atMs;
+    /** Timers of the same moment fire in the order in which they were set. */
+    private long order;
+    private boolean isSet;
+
+    private Timer(Runnable action) {
+      this.action = action;
+    }
+
+    boolean isSet() {
+      return isSet;
+    }
+
+    void after(double delayMs) {
+      at(nowMs() + delayMs);
+    }
+
+    void at(double dueMs) {
+      stop();
+      atMs = dueMs;
+      order = timersSet++;
+      isSet = true;
+      timers.add(this);
+      if (dueMs >= wakeAtMs) return;
+      wakeAtMs = dueMs;
+      LockSupport.unpark(timerThread);
+    }
+
+    void stop() {
+      if (isSet) timers.remove(this);
+      isSet = false;
+    }
+
+    @Override
+    public int compareTo(Timer other) {
+      return atMs != other.atMs ? Double.compare(atMs, other.atMs) : Long.compare(order, other.order);
+    }
+  }
+}

@@ -1,0 +1,291 @@
+package memdb.client;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A cluster, as a program sees it. A program makes one client, and all its threads share it. Each call here waits for
+ * its result; {@link #async} has the same calls as futures.
+ *
+ * <pre>{@code
+ * try (MemDb db = MemDb.connect("memdb://app:SECRET@10.0.0.1:10000,10.0.0.2:10000/")) {
+ *   db.set("user:1", "Ada");
+ *   Optional<String> name = db.get("user:1");
+ * }
+ * }</pre>
+ *
+ * <p>Every failure is a {@link MemDbException}, whose outcome says what became of the operation. The client retries
+ * within the time limit, and only where that is safe: a plain write that was sent is sent again only if it was answered
+ * as not applied. A serial operation may be sent several times under one id, and has its effect once.
+ *
+ * <p>An interrupt ends a call with {@link ErrorCode#ABORTED}, and the flag of the thread stays set. Arrays that are
+ * passed are copied before the call begins. Every call that asks a node takes {@link Option#timeout}.
+ */
+public final class MemDb implements AutoCloseable {
+  private final Engine engine;
+  private final Calls calls;
+  private final AsyncMemDb async;
+
+  MemDb(Engine engine) {
+    this.engine = engine;
+    calls = new Calls(engine);
+    async = new AsyncMemDb(calls);
+  }
+
+  /**
+   * Connects to a cluster. One of the hosts has to answer, and the client learns the other nodes from it.
+   *
+   * @param url {@code memdb://KEYID:SECRET@host:port,host:port/?timeout=2000&consistency=quorum&tls=true&ca=FILE}
+   * @throws MemDbException {@code BAD_REQUEST} for a URL that cannot be, {@code AUTHENTICATION_FAILED} or
+   *     {@code TLS_FAILED} where the nodes refuse the client, {@code UNAVAILABLE} where none answered in 5 seconds
+   */
+  public static MemDb connect(String url) {
+    return builder(url).connect();
+  }
+
+  /** Begins a client that has more settings than {@link #connect} takes in its URL. */
+  public static ClientBuilder builder(String url) {
+    return new ClientBuilder(url);
+  }
+
+  /** {@return the calls of this client as futures} */
+  public AsyncMemDb async() {
+    return async;
+  }
+
+  /** {@return the value as text, or nothing where the key has none} Bytes that are not UTF-8 come as U+FFFD. */
+  public Optional<String> get(String key, Option... options) {
+    return calls.get(Arguments.bytes(key), options).await();
+  }
+
+  /** {@return the value, or nothing where the key has none} */
+  public Optional<byte[]> getBytes(String key, Option... options) {
+    return getBytes(Arguments.bytes(key), options);
+  }
+
+  /** As {@link #getBytes(String, Option...)}, for a key of any bytes. */
+  public Optional<byte[]> getBytes(byte[] key, Option... options) {
+    return calls.getBytes(key, options).await();
+  }
+
+  /** {@return what the key holds, with the stamp of that version and when it expires} */
+  public Version getVersion(String key, Option... options) {
+    return getVersion(Arguments.bytes(key), options);
+  }
+
+  /** As {@link #getVersion(String, Option...)}, for a key of any bytes. */
+  public Version getVersion(byte[] key, Option... options) {
+    return calls.getVersion(key, options).await();
+  }
+
+  /** {@return whether the key has a value} */
+  public boolean contains(String key, Option... options) {
+    return contains(Arguments.bytes(key), options);
+  }
+
+  /** As {@link #contains(String, Option...)}, for a key of any bytes. */
+  public boolean contains(byte[] key, Option... options) {
+    return calls.contains(key, options).await();
+  }
+
+  /**
+   * A question to the replicas of the key, whose result tells what each of them holds and which version is the newest.
+   * Nothing is asked before a method of the question is called. It takes {@link Option#replies}.
+   */
+  public QuorumGet quorumGet(String key, Option... options) {
+    return quorumGet(Arguments.bytes(key), options);
+  }
+
+  /** As {@link #quorumGet(String, Option...)}, for a key of any bytes. */
+  public QuorumGet quorumGet(byte[] key, Option... options) {
+    return new QuorumGet(calls, key, options);
+  }
+
+  /**
+   * Stores the value under the key. It takes a {@link Consistency} and {@link Option#ttl}. A failure of unknown outcome
+   * means that the value may have been stored, or may yet be.
+   */
+  public void set(String key, String value, Option... options) {
+    set(Arguments.bytes(key), Arguments.bytes(value), options);
+  }
+
+  /** As {@link #set(String, String, Option...)}, for a value of any bytes. */
+  public void set(String key, byte[] value, Option... options) {
+    set(Arguments.bytes(key), value, options);
+  }
+
+  /** As {@link #set(String, String, Option...)}, for a key and a value of any bytes. */
+  public void set(byte[] key, byte[] value, Option... options) {
+    calls.set(key, value, options).await();
+  }
+
+  /** Deletes the key. Deleting what is absent is no failure. */
+  public void delete(String key, Option... options) {
+    delete(Arguments.bytes(key), options);
+  }
+
+  /** As {@link #delete(String, Option...)}, for a key of any bytes. */
+  public void delete(byte[] key, Option... options) {
+    calls.delete(key, options).await();
+  }
+
+  /**
+   * Sets the key if it holds what is expected. The call is linearizable, and the key is a serial key from then on. It
+   * takes {@link Option#ttl}.
+   *
+   * @param expected the value that the key must have; null where it must have none
+   * @param next the new value; null deletes the key
+   * @return whether the key was changed; a comparison that fails is no failure
+   */
+  public boolean cas(String key, String expected, String next, Option... options) {
+    return cas(Arguments.bytes(key), Arguments.bytes(expected), Arguments.bytes(next), options);
+  }
+
+  /** As {@link #cas(String, String, String, Option...)}, with bytes. */
+  public boolean cas(byte[] key, byte[] expected, byte[] next, Option... options) {
+    return calls.cas(key, expected, next, options).await();
+  }
+
+  /** As {@link #cas(String, String, String, Option...)}, and tells what the key held instead, and its stamp. */
+  public CasResult compareAndSet(String key, String expected, String next, Option... options) {
+    return compareAndSet(Arguments.bytes(key), Arguments.bytes(expected), Arguments.bytes(next), options);
+  }
+
+  /** As {@link #compareAndSet(String, String, String, Option...)}, with bytes. */
+  public CasResult compareAndSet(byte[] key, byte[] expected, byte[] next, Option... options) {
+    return calls.compareAndSet(key, expected, next, options).await();
+  }
+
+  /**
+   * Changes the key in one linearizable step, and tells what it held before. When the answer is lost and others have
+   * changed the key since, the failure is {@link ErrorCode#OPERATION_FORGOTTEN}, and {@link #resolve} says that the
+   * change was made.
+   */
+  public ChangeResult change(String key, Change change, Option... options) {
+    return change(Arguments.bytes(key), change, options);
+  }
+
+  /** As {@link #change(String, Change, Option...)}, for a key of any bytes. */
+  public ChangeResult change(byte[] key, Change change, Option... options) {
+    return calls.change(key, change, options).await();
+  }
+
+  /**
+   * Finds out what became of a serial operation of unknown outcome, in this process or another. Ask within 30 seconds.
+   *
+   * @param operationId the {@link MemDbException#operationId} of its failure
+   */
+  public Resolution resolve(String operationId, Option... options) {
+    return calls.resolve(operationId, options).await();
+  }
+
+  /** {@return a value or a failure for each key, in their order} A key that fails does not fail the call. */
+  public List<KeyResult<String>> getMany(Collection<String> keys, Option... options) {
+    return calls.getMany(keys, options).await();
+  }
+
+  /** As {@link #getMany}, with bytes. */
+  public List<KeyResult<byte[]>> getManyBytes(Collection<byte[]> keys, Option... options) {
+    return calls.getManyBytes(keys, options).await();
+  }
+
+  /**
+   * Stores many values, without atomicity and in no order. It takes the options of {@code set}.
+   *
+   * @return a result for each entry, in the order of the map; <b>a key that fails does not fail the call</b>
+   */
+  public List<KeyResult<Void>> setMany(Map<String, String> entries, Option... options) {
+    return calls.setMany(entries, options).await();
+  }
+
+  /** As {@link #setMany}, with bytes. */
+  public List<KeyResult<Void>> setManyBytes(Collection<Map.Entry<byte[], byte[]>> entries, Option... options) {
+    return calls.setManyBytes(entries, options).await();
+  }
+
+  /**
+   * {@return the keys that begin with the prefix, in no particular order} The empty prefix asks for all. A key that is
+   * there throughout comes once. One that is written or deleted meanwhile may come or not.
+   */
+  public Cursor<String> keys(String prefix, Option... options) {
+    return new Scan<>(engine, Wire.SCAN, Arguments.bytes(prefix), options, Arguments::text);
+  }
+
+  /** As {@link #keys}, with bytes. */
+  public Cursor<byte[]> keysBytes(byte[] prefix, Option... options) {
+    return new Scan<>(engine, Wire.SCAN, prefix, options, key -> key);
+  }
+
+  /** {@return the counter of this name} Nothing is asked yet. */
+  public Counter counter(String name) {
+    return counter(Arguments.bytes(name));
+  }
+
+  /** As {@link #counter(String)}, for a name of any bytes. */
+  public Counter counter(byte[] name) {
+    return new Counter(calls, name);
+  }
+
+  /**
+   * {@return the names of the counters that begin with the prefix} Each comes once a majority of its replicas knows it.
+   */
+  public Cursor<String> counters(String prefix, Option... options) {
+    return new Scan<>(engine, Wire.COUNTER_SCAN, Arguments.bytes(prefix), options, Arguments::text);
+  }
+
+  /** As {@link #counters}, with bytes. */
+  public Cursor<byte[]> countersBytes(byte[] prefix, Option... options) {
+    return new Scan<>(engine, Wire.COUNTER_SCAN, prefix, options, name -> name);
+  }
+
+  /**
+   * Tells of every key with the prefix that changes. Several changes of a key may come as the last one. The watch
+   * begins when its first event is asked for: with a gap and all keys that exist, unless {@link Option#from} or
+   * {@link Option#fromNow} is given.
+   */
+  public Watch watch(String prefix, Option... options) {
+    return watch(Arguments.bytes(prefix), options);
+  }
+
+  /** As {@link #watch(String, Option...)}, for a prefix of any bytes. */
+  public Watch watch(byte[] prefix, Option... options) {
+    return new Watch(engine, false, prefix, options);
+  }
+
+  /** As {@link #watch(String, Option...)}, for counters. The value of a put is the sum in decimal digits. */
+  public Watch watchCounters(String prefix, Option... options) {
+    return watchCounters(Arguments.bytes(prefix), options);
+  }
+
+  /** As {@link #watchCounters(String, Option...)}, for a prefix of any bytes. */
+  public Watch watchCounters(byte[] prefix, Option... options) {
+    return new Watch(engine, true, prefix, options);
+  }
+
+  /** {@return what this client has seen} {@link ClientBuilder#token} carries it to another process. It only grows. */
+  public long token() {
+    return engine.loop.get(() -> engine.session.counter);
+  }
+
+  /** {@return the nodes of the cluster, as the client last learned them} */
+  public Topology topology() {
+    return engine.loop.get(() -> engine.dispatcher.routes.topology);
+  }
+
+  /** {@return counts since the client was made, and how things stand now} */
+  public Statistics statistics() {
+    return engine.statistics();
+  }
+
+  /**
+   * Takes no more calls, ends all watches, waits for the calls under way, and closes the connections. Each of those
+   * calls ends by its time limit at the latest. Callbacks of their futures may still run afterwards. An interrupt ends
+   * the waiting, and the client goes on closing by itself.
+   */
+  @Override
+  public void close() {
+    engine.close();
+  }
+}

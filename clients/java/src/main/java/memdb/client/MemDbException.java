@@ -1,0 +1,81 @@
+package memdb.client;
+
+import java.util.Optional;
+
+/**
+ * An expected failure. Programs go by {@link #code()} and {@link #outcome()}. The message tells a person what to do,
+ * and may change with any release.
+ */
+public final class MemDbException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  private final ErrorCode code;
+  private final Outcome outcome;
+  private final boolean isRetryable;
+  private final String node;
+  private final String operationId;
+
+  /** For a failure that had no effect. */
+  MemDbException(ErrorCode code, String message) {
+    this(code, message, Outcome.NOT_APPLIED, code.isRetryable, null, null);
+  }
+
+  /** Has no stack trace: that of a thread of the client would tell a program nothing. */
+  MemDbException(ErrorCode code, String message, Outcome outcome, boolean isRetryable, String node, Throwable cause) {
+    super(message, cause, true, false);
+    this.code = code;
+    this.outcome = outcome;
+    this.isRetryable = isRetryable;
+    this.node = node;
+    this.operationId = null;
+  }
+
+  private MemDbException(MemDbException error, String message, Outcome outcome, String operationId, boolean hasTrace) {
+    super(message, error.getCause(), true, hasTrace);
+    this.code = error.code;
+    this.outcome = outcome;
+    this.isRetryable = error.isRetryable;
+    this.node = error.node;
+    this.operationId = operationId;
+  }
+
+  /** {@return why the operation failed} */
+  public ErrorCode code() {
+    return code;
+  }
+
+  /** {@return whether the operation may have had an effect} */
+  public Outcome outcome() {
+    return outcome;
+  }
+
+  /** {@return whether the same call may succeed later} Whether it is safe to repeat is what the outcome says. */
+  public boolean isRetryable() {
+    return isRetryable;
+  }
+
+  /** {@return the node that failed: its number, or its address where the number is not known} */
+  public Optional<String> node() {
+    return Optional.ofNullable(node);
+  }
+
+  /** {@return what {@link MemDb#resolve} takes} Every serial operation of unknown outcome has it. */
+  public Optional<String> operationId() {
+    return Optional.ofNullable(operationId);
+  }
+
+  /** Names code and outcome before the message, for logs. */
+  @Override
+  public String toString() {
+    return getClass().getName() + ": " + code + ", " + outcome + ": " + getMessage();
+  }
+
+  /** The same failure with the stack trace of the calling thread. */
+  MemDbException here() {
+    return new MemDbException(this, getMessage(), outcome, operationId, true);
+  }
+
+  MemDbException ofOperation(String id, Outcome newOutcome, String message) {
+    return new MemDbException(this, message, newOutcome, id, false);
+  }
+}

@@ -1,0 +1,72 @@
+package memdb.client;
+
+/** One operation between its start and its end. The dispatcher moves it; a subclass knows its keys and its caller. */
+abstract class Operation<T> {
+  enum State { NEW, QUEUED, SENT, BACKING_OFF }
+
+  /**
+   * A node that said nothing for this long after a request, or for a quarter of the request's time, counts as silent.
+   */
+  private static final double SILENCE_MS = 500;
+  private static final double SILENCE_PARTS = 4;
+
+  final Engine engine;
+  final Operations operations;
+  final Request.Kind kind;
+  final long timeoutMs;
+  /** Fires at the deadline, at the end of a back-off, and when the node may have gone silent. */
+  final Loop.Timer timer;
+  /** Of a batch it is null until its keys have a connection. */
+  Request<T> request;
+  State state = State.NEW;
+  double deadlineMs;
+  /** The connection that it was sent on, or waits for. */
+  Link link;
+  int correlation;
+  /** The chunks of the link when it was sent. The same number later means that the node is silent, not just slow. */
+  long heardAt;
+  /** Failed attempts so far; also which replica of the preference list comes next. */
+  int attempts;
+  MemDbException lastError;
+  OperationList list;
+  Operation<?> previous;
+  Operation<?> next;
+
+  Operation(Engine engine, Request.Kind kind, long timeoutMs) {
+    this.engine = engine;
+    this.kind = kind;
+    this.timeoutMs = timeoutMs;
+    operations = engine.dispatcher.operations;
+    timer = engine.loop.timer(() -> engine.dispatcher.onDue(this));
+    deadlineMs = engine.loop.nowMs() + timeoutMs;
+  }
+
+  /** Finds a connection, and is sent or queued there. Parks itself while there is none. */
+  abstract void route(Routes routes);
+
+  /** The node has done what it was asked to. */
+  abstract void onAnswer(T answer, Link from);
+
+  /** Tells the caller of the failure. The operation is retired already. */
+  abstract void report(MemDbException error);
+
+  /** A write leaves its connection, so that later writes to its keys need not follow it there. */
+  abstract void leaveOrder();
+
+  /** Whether the operation deals with this refusal in a way of its own. */
+  boolean overcomes(MemDbException refusal) {
+    return false;
+  }
+
+  /** The operation has ended, or others have taken its work over. */
+  void onRetired() {}
+
+  final boolean isWrite() {
+    return kind == Request.Kind.WRITE;
+  }
+
+  /** Sets the timer to the deadline, or to when the node would count as silent. */
+  final void follow() {
+    timer.at(Math.min(deadlineMs, engine.loop.nowMs() + Math.min(SILENCE_MS, timeoutMs / SILENCE_PARTS)));
+  }
+}

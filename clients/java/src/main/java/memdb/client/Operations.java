@@ -1,0 +1,119 @@
+package memdb.client;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Where operations wait, and what is released when one ends. Where an operation goes, and whether it is tried again, is
+ * up to the dispatcher.
+ */
+final class Operations {
+  /** How long an operation waits before it is told that too many wait before it. */
+  private static final int TURNED_AWAY_MS = 4;
+
+  final WriteOrder order = new WriteOrder();
+  /** Operations that wait until a node is connected. */
+  final OperationList parked = new OperationList();
+  private final Loop loop;
+  private final int maxQueued;
+  private int queued;
+
+  Operations(Loop loop, int maxQueued) {
+    this.loop = loop;
+    this.maxQueued = maxQueued;
+  }
+
+  /** Operations that wait for a connection, or for room on one. */
+  int queued() {
+    return queued;
+  }
+
+  void sendOrQueue(Operation<?> operation, Link link) {
+    operation.link = link;
+    if (link.hasRoom() && link.queue.size() == 0) link.send(operation);
+    else awaitRoom(operation, link);
+  }
+
+  /** Sends what waits for room on the link. */
+  void pump(Link link) {
+    while (link.queue.size() > 0 && link.hasRoom()) {
+      Operation<?> operation = link.queue.first();
+      leaveQueue(operation);
+      link.window.onBegun(loop.nowMs());
+      link.send(operation);
+    }
+  }
+
+  /** No node is connected. The operation waits for one until its deadline. */
+  void park(Operation<?> operation) {
+    enqueue(operation, parked, false);
+  }
+
+  /** Empties a queue. */
+  List<Operation<?>> takeAll(OperationList list) {
+    List<Operation<?>> taken = new ArrayList<>(list.size());
+    while (list.size() > 0) {
+      taken.add(list.first());
+      leaveQueue(list.first());
+    }
+    return taken;
+  }
+
+  void leaveQueue(Operation<?> operation) {
+    if (operation.list == null) return;
+    operation.list.remove(operation);
+    queued--;
+  }
+
+  /** Takes an operation off the connection that it was sent on, or waits for. */
+  void unbind(Operation<?> operation) {
+    if (operation.link == null) return;
+    operation.link = null;
+    if (operation.isWrite()) operation.leaveOrder();
+  }
+
+  void fail(Operation<?> operation, MemDbException error) {
+    retire(operation);
+    operation.report(error);
+  }
+
+  /** The end of an operation: it was answered, or other operations took its work over. */
+  void retire(Operation<?> operation) {
+    leaveQueue(operation);
+    unbind(operation);
+    operation.timer.stop();
+    operation.onRetired();
+  }
+
+  /**
+   * Queues an operation if room will come within half of its time, and turns it away otherwise. The caller hears of
+   * that a little later, since one that tries again at once would keep the lock from all others. There may be room by
+   * then.
+   */
+  private void awaitRoom(Operation<?> operation, Link link) {
+    int waiting = link.queue.size();
+    if (waiting == 0) link.window.onQueue();
+    boolean isCrowded = link.window.waitMs(waiting) > operation.timeoutMs / 2.0;
+    if (operation.attempts > 0 || !operation.kind.isPlain() || !isCrowded) {
+      enqueue(operation, link.queue, operation.attempts > 0);
+    } else if (operation.lastError != null) {
+      fail(operation, operation.lastError);
+    } else {
+      unbind(operation);
+      operation.lastError = Failures.crowded(link.node(), waiting);
+      operation.state = Operation.State.BACKING_OFF;
+      operation.timer.after(TURNED_AWAY_MS);
+    }
+  }
+
+  private void enqueue(Operation<?> operation, OperationList list, boolean isFirst) {
+    if (queued >= maxQueued) {
+      fail(operation, Failures.queueFull(maxQueued));
+      return;
+    }
+    operation.state = Operation.State.QUEUED;
+    queued++;
+    if (isFirst) list.addFirst(operation);
+    else list.addLast(operation);
+  }
+}

@@ -1,0 +1,20 @@
+package memdb.client;
+
+/** A frame that is to be sent. The body is not changed any more, so the writing thread needs no copy of it. */
+record OutgoingFrame(int opcode, int flags, int correlation, long deadlineMs, long counter, long epoch, byte[] body) {
+  /** Frames of the handshake have no other fields than these. */
+  OutgoingFrame(int opcode, int flags, byte[] body) {
+    this(opcode, flags, 0, 0, 0, 0, body);
+  }
+
+  byte[] header() {
+    return new BodyWriter(Wire.HEADER_BYTES)
+        .u32(Wire.HEADER_BYTES - 4 + body.length).u8(Wire.VERSION).u8(opcode).u16(flags)
+        .u32(correlation).u32(deadlineMs).u64(counter).u32(epoch)
+        .finish();
+  }
+
+  byte[] bytes() {
+    return new BodyWriter(Wire.HEADER_BYTES + body.length).bytes(header()).bytes(body).finish();
+  }
+}

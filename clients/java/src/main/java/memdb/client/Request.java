@@ -1,0 +1,64 @@
+package memdb.client;
+
+import java.util.function.Function;
+
+/**
+ * An encoded request: which rules hold for it, where it goes, and how its reply is read. The reader throws
+ * MalformedException before anything of a broken reply was used.
+ */
+record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Frame, T> reader) {
+  enum Kind {
+    /** A plain read of keys. */
+    READ,
+    /** A plain write of keys. It keeps its place among the writes to its keys. */
+    WRITE,
+    /** Any other request without an effect, which may be repeated. */
+    QUESTION,
+    /** A plain add to a counter. */
+    ADD,
+    /** One copy of a serial operation. */
+    SERIAL,
+    /** A request of a watch. The node may hold it for seconds, which is no silence and takes no room. */
+    HELD,
+    /** The client asks for itself, on one connection. Such a request is never tried again. */
+    OWN;
+
+    /** Whether it changes something. Once sent, such a request is sent again only if it was answered not-applied. */
+    boolean acts() {
+      return this == WRITE || this == ADD || this == SERIAL;
+    }
+
+    /** Whether the client fits its number to what a node can do. */
+    boolean isPlain() {
+      return this == READ || this == WRITE;
+    }
+  }
+
+  /** The owners of a key or counter, or those of a partition where the name is null. {@code skip} were asked before. */
+  record Target(byte[] name, boolean isCounter, int partition, int skip) {
+    static Target key(byte[] key) {
+      return new Target(key.clone(), false, 0, 0);
+    }
+
+    static Target counter(byte[] name) {
+      return new Target(name.clone(), true, 0, 0);
+    }
+
+    static Target partition(int partition) {
+      return new Target(null, false, partition, 0);
+    }
+
+    Target skipping(int count) {
+      return new Target(name, isCounter, partition, count);
+    }
+  }
+
+  /** The body for a node with these features. A node of an earlier release does not tell when a value expires. */
+  byte[] bodyFor(int features) {
+    boolean asksDeadline = (opcode == Wire.GET || opcode == Wire.QUORUM_GET) && (body[1] & Wire.OPTION_DEADLINE) != 0;
+    if (!asksDeadline || (features & Wire.FEATURE_DEADLINE) != 0) return body;
+    byte[] older = body.clone();
+    older[1] &= ~Wire.OPTION_DEADLINE;
+    return older;
+  }
+}

@@ -1,0 +1,63 @@
+package memdb.client;
+
+import java.util.List;
+
+/** Finds the connection for a request, by one topology. Each method returns null while no node is connected. */
+final class Routes {
+  final Topology topology;
+  final int replicas;
+  private final int hashSeed;
+  private final int[] owners;
+  private final List<Dialer> nodes;
+  private int turn;
+
+  /** {@code nodes} are in the order of the topology. */
+  Routes(Placement placement, List<Dialer> nodes) {
+    this.nodes = nodes;
+    topology = placement.topology();
+    replicas = topology.replicas();
+    hashSeed = placement.hashSeed();
+    owners = placement.owners();
+  }
+
+  int hashOf(byte[] name, boolean isCounter) {
+    return KeyHash.of(name, isCounter ? hashSeed ^ KeyHash.COUNTER_SEED : hashSeed);
+  }
+
+  Link find(Request.Target target, int attempts) {
+    if (target.name() == null) {
+      return owner(Integer.remainderUnsigned(target.partition(), topology.partitions()), attempts);
+    }
+    return pick(hashOf(target.name(), target.isCounter()), target.skip() + attempts);
+  }
+
+  Link pick(int hash, int skip) {
+    return owner(KeyHash.partition(hash, topology.partitions()), skip);
+  }
+
+  /** A different node each time, and a silent one only if there is no other. */
+  Link any() {
+    Link silent = null;
+    for (int tried = 0; tried < nodes.size(); tried++) {
+      turn = (turn + 1) % nodes.size();
+      Link link = nodes.get(turn).up;
+      if (link != null && !link.isSilent) return link;
+      if (link != null) silent = link;
+    }
+    return silent;
+  }
+
+  /**
+   * The first owner that answers, from place {@code skip} of the preference list on. If all connected owners are
+   * silent, it is one of those. If no owner is connected, it is any node, which forwards the request.
+   */
+  private Link owner(int partition, int skip) {
+    Link silent = null;
+    for (int at = 0; at < replicas; at++) {
+      Link link = nodes.get(owners[partition * replicas + (at + skip) % replicas]).up;
+      if (link != null && !link.isSilent) return link;
+      if (silent == null) silent = link;
+    }
+    return silent != null ? silent : any();
+  }
+}

@@ -1,0 +1,136 @@
+package memdb.client;
+
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.OptionalLong;
+import java.util.function.Function;
+
+/** The bytes of a serial operation and of its reply. The body has a gap at {@code idAt}, which each copy fills. */
+record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt, Function<Frame, T> reader) {
+  private static final int SERIAL = Consistency.SERIAL.level;
+  private static final int ID_BYTES = Wire.OPERATION_ID_BYTES;
+  private static final byte[] NOTHING = {};
+
+  static SerialRequest<Void> set(byte[] key, byte[] value, long ttlMs) {
+    return onKey(Wire.SET, 0, key, ttlMs, NOTHING, value, KeyRequests::confirmed);
+  }
+
+  static SerialRequest<Void> delete(byte[] key) {
+    return onKey(Wire.DELETE, 0, key, 0, NOTHING, NOTHING, KeyRequests::confirmed);
+  }
+
+  /** Null stands for a key without a value. */
+  static SerialRequest<CasResult> cas(byte[] key, byte[] expected, byte[] next, long ttlMs) {
+    int options = (expected == null ? 0 : Wire.OPTION_EXPECTED) | (next == null ? Wire.OPTION_DELETES : 0);
+    byte[] compared = expected == null ? NOTHING : expected;
+    byte[] comparison = new BodyWriter(4 + compared.length).u32(compared.length).bytes(compared).finish();
+    return onKey(Wire.CAS, options, key, ttlMs, comparison, next == null ? NOTHING : next, SerialRequest::casResult);
+  }
+
+  static SerialRequest<ChangeResult> change(byte[] key, Change change) {
+    return onKey(Wire.CHANGE, 0, key, change.ttlMs, NOTHING, change.encode(), frame -> changeResult(frame, change));
+  }
+
+  static SerialRequest<Long> add(byte[] name, long amount, boolean subtracts) {
+    byte[] body = KeyRequests.headWithAmount(SERIAL, Wire.OPTION_OPERATION, name, amount, subtracts, ID_BYTES)
+        .zeros(ID_BYTES).finish();
+    return new SerialRequest<>(Wire.COUNTER_ADD, Request.Target.counter(name), body, body.length - ID_BYTES, frame -> {
+      frame.body().stamp();
+      return frame.body().finish(frame.body().i64());
+    });
+  }
+
+  /**
+   * Asks what became of the operation that {@link #operationId} named. That changes no value, so it may be repeated.
+   */
+  static Request<Resolution> resolve(String operationId) {
+    byte[] named = operationId.matches("[\\w-]+") && operationId.length() % 4 != 1
+        ? Base64.getUrlDecoder().decode(operationId)
+        : NOTHING;
+    int nameBytes = named.length - ID_BYTES - 1;
+    boolean isSound = nameBytes >= 1 && nameBytes <= Wire.KEY_BYTES_MAX && (named[ID_BYTES] & ~1) == 0;
+    if (!isSound || !text(named).equals(operationId)) {
+      throw Failures.badArgument("operationId must be the one that the exception of a serial operation carries.");
+    }
+    boolean isCounter = named[ID_BYTES] == 1;
+    byte[] name = Arrays.copyOfRange(named, ID_BYTES + 1, named.length);
+    int options = Wire.OPTION_OPERATION | (isCounter ? Wire.OPTION_COUNTER : 0);
+    byte[] body = KeyRequests.head(SERIAL, options, name, ID_BYTES).bytes(Arrays.copyOf(named, ID_BYTES)).finish();
+    Request.Target target = isCounter ? Request.Target.counter(name) : Request.Target.key(name);
+    return new Request<>(Wire.RESOLVE, Request.Kind.QUESTION, body, target, SerialRequest::resolution);
+  }
+
+  /** Copy number {@code copy}, which begins at another owner than the one before. */
+  Request<T> copy(byte[] id, boolean isRepeated, int copy) {
+    byte[] filled = body.clone();
+    System.arraycopy(id, 0, filled, idAt, ID_BYTES);
+    if (isRepeated) filled[1] |= Wire.OPTION_REPEATED;
+    return new Request<>(opcode, Request.Kind.SERIAL, filled, target.skipping(copy), reader);
+  }
+
+  /**
+   * Id, namespace and key as text. The TypeScript client writes the same, so either can resolve what the other began.
+   */
+  String operationId(byte[] id) {
+    byte[] name = target.name();
+    int namespace = target.isCounter() ? 1 : 0;
+    return text(new BodyWriter(ID_BYTES + 1 + name.length).bytes(id).u8(namespace).bytes(name).finish());
+  }
+
+  <R> SerialRequest<R> map(Function<T, R> convert) {
+    return new SerialRequest<>(opcode, target, body, idAt, reader.andThen(convert));
+  }
+
+  private static <T> SerialRequest<T> onKey(
+      int opcode, int options, byte[] key, long ttlMs, byte[] comparison, byte[] value, Function<Frame, T> reader) {
+    int moreBytes = ID_BYTES + comparison.length + value.length;
+    byte[] body = KeyRequests.headWithTtl(SERIAL, options | Wire.OPTION_OPERATION, key, ttlMs, moreBytes)
+        .zeros(ID_BYTES).bytes(comparison).bytes(value).finish();
+    return new SerialRequest<>(opcode, Request.Target.key(key), body, body.length - moreBytes, reader);
+  }
+
+  private static String text(byte[] bytes) {
+    return Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);
+  }
+
+  private static CasResult casResult(Frame frame) {
+    BodyReader body = frame.body();
+    Stamp stamp = body.stamp();
+    boolean applied = body.flag();
+    boolean hasActual = body.flag();
+    body.zeros(2);
+    return body.finish(new CasResult(applied, new Version(hasActual ? body.bytes(body.remaining()) : null, stamp, 0)));
+  }
+
+  private static ChangeResult changeResult(Frame frame, Change change) {
+    BodyReader body = frame.body();
+    Stamp stamp = body.stamp();
+    boolean applied = body.flag();
+    boolean hasValue = body.flag();
+    body.zeros(2);
+    long expiresAtMs = body.u53();
+    byte[] value = body.finish(hasValue ? body.bytes(body.remaining()) : null);
+    if (!change.isAdd() || !applied || !hasValue) {
+      return new ChangeResult(applied, new Version(value, stamp, expiresAtMs), OptionalLong.empty());
+    }
+    try {
+      OptionalLong sum = OptionalLong.of(Long.parseLong(Arguments.text(value)));
+      return new ChangeResult(true, new Version(null, stamp, expiresAtMs), sum);
+    } catch (NumberFormatException notANumber) {
+      throw new MalformedException("a sum that is no number");
+    }
+  }
+
+  private static Resolution resolution(Frame frame) {
+    BodyReader body = frame.body();
+    int number = body.u8();
+    body.zeros(3);
+    body.stamp();
+    return body.finish(switch (number) {
+      case 1 -> Resolution.APPLIED;
+      case 2 -> Resolution.NOT_APPLIED;
+      case 3 -> Resolution.UNKNOWN;
+      default -> throw new MalformedException("the resolution " + number);
+    });
+  }
+}

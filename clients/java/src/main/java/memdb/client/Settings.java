@@ -1,0 +1,10 @@
+package memdb.client;
+
+import java.util.List;
+import java.util.function.LongSupplier;
+
+/** How a client behaves, checked and with its defaults. {@code tls} is null for plain TCP. */
+record Settings(
+    List<Address> seeds, String keyId, byte[] secret, Tls tls, long timeoutMs, long connectTimeoutMs,
+    Consistency consistency, long token, int maxInFlight, int maxQueued, ClusterListener listener,
+    LongSupplier nanoseconds) {}

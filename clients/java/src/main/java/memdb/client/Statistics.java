@@ -1,0 +1,20 @@
+package memdb.client;
+
+/**
+ * Counts since the client was made, and how things stand now. Each key of a batch counts as an operation, and so does
+ * each copy of a serial operation, each page of a scan and each request of a watch.
+ *
+ * @param operations operations that were begun
+ * @param succeeded operations that succeeded
+ * @param notApplied operations that failed without an effect
+ * @param unknown operations that failed, and may have been applied
+ * @param retries attempts after the first one of an operation
+ * @param connectionsLost connections that ended after they had been up
+ * @param reconnects connections after the first one to each node
+ * @param inProgress calls that have not ended
+ * @param queued operations that wait in the client for a connection, or for room on one
+ * @param connections connections that take requests
+ */
+public record Statistics(
+    long operations, long succeeded, long notApplied, long unknown, long retries, long connectionsLost,
+    long reconnects, int inProgress, int queued, int connections) {}

@@ -1,0 +1,107 @@
+package memdb.client;
+
+/**
+ * The changes of the keys with a prefix; {@link MemDb#watch} makes one. A watch goes on at another node by itself. It
+ * ends without a failure when it is closed, or its client is. A slow program gets the latest versions later, or a gap.
+ *
+ * <pre>{@code
+ * for (WatchEvent event : db.watch("config/", Option.from(savedToken))) {
+ *   if (event.kind() == WatchEvent.Kind.PUT) apply(event.key(), event.value());
+ *   savedToken = event.token();
+ * }
+ * }</pre>
+ */
+public final class Watch extends Cursor<WatchEvent> {
+  /** Nodes count held requests among the 8192 of a connection, and must have room for all others. */
+  static final int WAITING_MAX = 2048;
+  /** How long a node may take beyond the time that it is to wait. */
+  private static final int ANSWER_MS = 5000;
+  private static final int PAUSE_FIRST_MS = 20;
+  private static final int PAUSE_MAX_MS = 1000;
+
+  private final WatchState state;
+  /** 0 for a watch that tries on for ever. */
+  private final long timeoutMs;
+  private final Loop.Timer pause;
+  /** Chooses the node. Watches of one prefix go to the same one, which reads each key once for all of them. */
+  private int partition;
+  private volatile String token;
+  private double endMs;
+  private int failures;
+  private Operation<WatchMessages.Reply> operation;
+
+  Watch(Engine engine, boolean isCounters, byte[] prefix, Option[] options) {
+    super(engine);
+    Choices choices = new Choices("watch", Choices.FROM, options);
+    state = new WatchState(isCounters, Arguments.prefix(prefix), choices.from);
+    timeoutMs = choices.timeoutMsOr(0);
+    pause = engine.loop.timer(this::ask);
+    partition = KeyHash.of(prefix, 0);
+    token = state.token();
+  }
+
+  /**
+   * {@return the token of the last event, or a newer one where nothing has changed since} A program saves this one
+   * before it ends, since nodes keep deletions for a minute only.
+   */
+  public String token() {
+    return token;
+  }
+
+  @Override
+  void fetch() {
+    token = state.token();
+    if (engine.watches.size() >= WAITING_MAX) {
+      onFailure(Failures.tooManyWatches(WAITING_MAX));
+      return;
+    }
+    engine.watches.add(this);
+    endMs = timeoutMs == 0 ? Double.POSITIVE_INFINITY : engine.loop.nowMs() + timeoutMs;
+    failures = 0;
+    ask();
+  }
+
+  @Override
+  void stopFetch() {
+    engine.watches.remove(this);
+    if (pause.isSet()) pause.stop();
+    else engine.dispatcher.abort(operation);
+  }
+
+  @Override
+  void onTaken(WatchEvent event) {
+    token = event.token();
+  }
+
+  @Override
+  boolean endsWithClient() {
+    return true;
+  }
+
+  private void ask() {
+    double leftMs = endMs - engine.loop.nowMs();
+    WatchMessages.Ask ask = state.ask(leftMs / 2);
+    long requestMs = (long) Math.max(1, Math.ceil(Math.min(leftMs, ask.waitMs() + ANSWER_MS)));
+    Receiver<WatchMessages.Reply> receiver = Receiver.soon(engine.loop, this::onReply, this::onRefusal);
+    operation = new SingleOperation<>(engine, WatchMessages.request(ask, partition), requestMs, receiver);
+    engine.dispatcher.start(operation);
+  }
+
+  private void onReply(WatchMessages.Reply reply) {
+    engine.watches.remove(this);
+    onItems(state.take(reply), false);
+  }
+
+  /** The watch asks one node after the other until one answers. */
+  private void onRefusal(MemDbException error) {
+    if (!engine.watches.contains(this)) return;
+    double pauseMs = Retry.backoffMs(failures++, PAUSE_FIRST_MS, PAUSE_MAX_MS);
+    if (error.isRetryable() && engine.loop.nowMs() + pauseMs < endMs) {
+      partition++;
+      pause.after(pauseMs);
+    } else {
+      engine.watches.remove(this);
+      onFailure(error);
+    }
+  }
+}

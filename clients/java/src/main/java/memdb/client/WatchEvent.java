@@ -1,0 +1,84 @@
+package memdb.client;
+
+/** One thing that a {@link Watch} tells. */
+public final class WatchEvent {
+  /** What an event says. */
+  public enum Kind {
+    /** The key holds this value now. */
+    PUT,
+    /** The key has no value now. */
+    DELETE,
+    /** Changes may have been missed. A put of every key that exists follows. */
+    GAP,
+    /** Those puts have all come. A key that was not named since the gap does not exist. */
+    SYNCED
+  }
+
+  private final Kind kind;
+  private final byte[] key;
+  private final Version version;
+  private final String token;
+
+  /** Key and version are null for a gap and for synced. */
+  WatchEvent(Kind kind, byte[] key, Version version, String token) {
+    this.kind = kind;
+    this.key = key;
+    this.version = version;
+    this.token = token;
+  }
+
+  /** {@return what the event says} */
+  public Kind kind() {
+    return kind;
+  }
+
+  /** {@return what {@link Option#from} takes for a watch that goes on behind this event} */
+  public String token() {
+    return token;
+  }
+
+  /** {@return the key of a put or a delete as text} Other events throw {@link IllegalStateException}. */
+  public String key() {
+    return Arguments.text(keyBytes());
+  }
+
+  /** {@return the key of a put or a delete} Other events throw {@link IllegalStateException}. */
+  public byte[] keyBytes() {
+    return part(key, "key");
+  }
+
+  /** {@return the value of a put as text} Other events throw {@link IllegalStateException}. */
+  public String value() {
+    return Arguments.text(bytes());
+  }
+
+  /** {@return the value of a put} Other events throw {@link IllegalStateException}. */
+  public byte[] bytes() {
+    return part(version == null ? null : version.content, "value");
+  }
+
+  /**
+   * {@return value, stamp and deadline of a put or a delete} A delete has a deadline where the watch saw the value
+   * expire. Other events throw {@link IllegalStateException}.
+   */
+  public Version version() {
+    return part(version, "version");
+  }
+
+  /** Shows the kind, and key and version where there are any. */
+  @Override
+  public String toString() {
+    return key == null ? kind.toString() : kind + " " + key() + " " + version;
+  }
+
+  WatchEvent withToken(String newer) {
+    return new WatchEvent(kind, key, version, newer);
+  }
+
+  private <T> T part(T part, String name) {
+    if (part == null) {
+      throw new IllegalStateException("A " + kind + " event has no " + name + ": look at kind() first.");
+    }
+    return part;
+  }
+}

@@ -1,0 +1,82 @@
+package memdb.client;
+
+/** The numbers of protocol/PROTOCOL.md. */
+final class Wire {
+  static final int VERSION = 1;
+  static final int HEADER_BYTES = 28;
+  static final int STAMP_BYTES = 12;
+  static final int OPERATION_ID_BYTES = 16;
+
+  static final int PING = 0x01;
+  static final int TOPOLOGY = 0x02;
+  static final int GET = 0x10;
+  static final int SET = 0x11;
+  static final int DELETE = 0x12;
+  static final int CONTAINS = 0x13;
+  static final int QUORUM_GET = 0x14;
+  static final int GET_MANY = 0x15;
+  static final int SET_MANY = 0x16;
+  static final int SCAN = 0x17;
+  static final int WATCH = 0x1b;
+  static final int CAS = 0x40;
+  static final int RESOLVE = 0x41;
+  static final int CHANGE = 0x45;
+  static final int COUNTER_ADD = 0x50;
+  static final int COUNTER_GET = 0x51;
+  static final int COUNTER_SCAN = 0x54;
+  static final int HELLO = 0x70;
+  static final int WELCOME = 0x71;
+  static final int PROOF = 0x72;
+  static final int READY = 0x73;
+  static final int GOODBYE = 0x74;
+
+  static final int FLAG_REPLY = 1;
+  static final int FLAG_ERROR = 2;
+  static final int FLAG_ABSENT = 4;
+  static final int FLAG_EXPIRES = 16;
+  static final int FLAGS_KNOWN = 31;
+
+  static final int OPTION_TTL = 1;
+  static final int OPTION_SUBTRACT = 1;
+  static final int OPTION_OPERATION = 2;
+  static final int OPTION_REPEATED = 4;
+  static final int OPTION_EXPECTED = 8;
+  static final int OPTION_DELETES = 16;
+  static final int OPTION_COUNTER = 32;
+  static final int OPTION_DEADLINE = 64;
+
+  static final int FEATURE_DEADLINE = 512;
+  private static final int FEATURE_CHANGE = 1024;
+  private static final int FEATURE_COUNTER_SCAN = 2048;
+  private static final int FEATURE_WATCH = 4096;
+  /** Nodes of the first release refuse a peer that lacks one of the nine lowest bits. */
+  static final int FEATURES = 511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN | FEATURE_WATCH;
+
+  static final int ALL_REPLIES = 255;
+  static final int REPLICAS_MAX = 7;
+  static final int PARTITIONS_MAX = 65_536;
+  static final int KEY_BYTES_MAX = 16_384;
+  static final int STORED_KEY_BYTES_MAX = 65_535;
+  static final int VALUE_BYTES_MAX = 64 * 1024 * 1024;
+  static final int BATCH_ITEMS_MAX = 4096;
+  static final int ERROR_MESSAGE_BYTES_MAX = 512;
+  static final int HANDSHAKE_FRAME_BYTES_MAX = 576;
+  /** Every node takes a frame of this length, whatever its limits are. */
+  static final int FRAME_BYTES_FLOOR = 65_536;
+  /** A quorumGet in which every replica holds another version of the longest value. */
+  static final int REPLY_BYTES_MAX = HEADER_BYTES + 20 + REPLICAS_MAX * (20 + VALUE_BYTES_MAX);
+  static final long TTL_MS_MAX = 315_360_000_000L;
+  static final long COUNTER_MAX = (1L << 53) - 1;
+
+  private Wire() {}
+
+  /** The feature that a request needs as a whole; 0 where the first release has the operation. */
+  static int featureOf(int opcode) {
+    return switch (opcode) {
+      case CHANGE -> FEATURE_CHANGE;
+      case COUNTER_SCAN -> FEATURE_COUNTER_SCAN;
+      case WATCH -> FEATURE_WATCH;
+      default -> 0;
+    };
+  }
+}
