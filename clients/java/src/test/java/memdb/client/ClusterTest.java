@@ -1,0 +1,292 @@
+package memdb.client;
+
+import static memdb.client.Checks.refusal;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Queue;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+
+/**
+ * test/java/java.long.test.ts starts three real nodes, and passes their URL and the process to be killed as properties.
+ */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class ClusterTest {
+  private static final String URL = System.getProperty("cluster.url");
+  private static final Option HOUR = Option.ttl(Duration.ofHours(1));
+
+  private static MemDb db;
+
+  @BeforeAll
+  static void connect() {
+    assumeTrue(URL != null, "test/java/java.long.test.ts starts the cluster of these tests");
+    db = MemDb.builder(URL).connectTimeout(Checks.PATIENCE).connect();
+  }
+
+  @AfterAll
+  static void close() {
+    if (db != null) db.close();
+  }
+
+  @Test
+  void aClientWithTlsIsToldThatTheNodesHaveNone() {
+    ClientBuilder builder = MemDb.builder(URL + "&tls=true").connectTimeout(Checks.PATIENCE);
+    Checks.says("does not speak TLS", refusal(ErrorCode.TLS_FAILED, builder::connect));
+  }
+
+  @Test
+  void valuesOfAnyBytesComeBack() {
+    byte[] key = {0, -1};
+    byte[] value = new byte[5_000_000];
+    new Random(1).nextBytes(value);
+    db.set(key, value, Consistency.ALL);
+    assertArrayEquals(value, db.getBytes(key, Consistency.ONE).orElseThrow());
+    db.delete(key);
+    assertFalse(db.contains(key));
+    db.set("empty", "");
+    assertEquals(Optional.of(""), db.get("empty"));
+    refusal(ErrorCode.KEY_TOO_LARGE, () -> db.set("k".repeat(5000), "v"));
+  }
+
+  @Test
+  void versionsTellStampAndDeadlineAndReplicasAgree() {
+    db.set("version", "v", Consistency.ALL, HOUR);
+    Version version = db.getVersion("version");
+    assertTrue(version.expiresAt().orElseThrow().isAfter(Instant.now().plusSeconds(3000)));
+    assertTrue(db.token() >= version.stamp().counter());
+    QuorumResult result = db.quorumGet("version", Option.allReplies()).await();
+    assertTrue(result.agreed());
+    assertEquals(List.of(version, version, version),
+        result.responses().stream().map(one -> one.version().orElseThrow()).toList());
+    assertNull(db.quorumGet("never set").awaitQuorum(Checks.PATIENCE).orElseThrow().mostUpToDate());
+  }
+
+  @Test
+  void batchesAndScans() {
+    Map<String, String> entries = new TreeMap<>();
+    for (int at = 0; at < 5000; at++) entries.put("many/" + at, "value " + at);
+    assertTrue(db.setMany(entries, HOUR).stream().allMatch(result -> result.error().isEmpty()));
+    List<KeyResult<String>> read = db.getMany(entries.keySet());
+    assertEquals(List.copyOf(entries.values()), read.stream().map(result -> result.value().orElseThrow()).toList());
+    assertEquals(List.copyOf(entries.keySet()), db.keys("many/").stream().sorted().toList());
+  }
+
+  @Test
+  void valuesThatDoNotFitIntoOneReplyAreReadAlone() {
+    byte[] key = Arguments.bytes("large");
+    assertEquals(Optional.empty(), db.setManyBytes(List.of(Map.entry(key, new byte[2_000_000]))).get(0).error());
+    for (KeyResult<byte[]> result : db.getManyBytes(Collections.nCopies(5, key))) {
+      assertEquals(2_000_000, result.value().orElseThrow().length);
+    }
+  }
+
+  @Test
+  void compareAndSet() {
+    assertTrue(db.cas("cas", null, "a", HOUR));
+    CasResult lost = db.compareAndSet("cas", "b", "c");
+    assertEquals(List.of(false, Optional.of("a")), List.of(lost.applied(), lost.actual()));
+    assertTrue(db.compareAndSet("cas", "a", null).stamp().compareTo(lost.stamp()) > 0);
+    db.set("cas", "d", Consistency.SERIAL);
+    assertEquals(Optional.of("d"), db.get("cas", Consistency.SERIAL));
+    db.delete("cas", Consistency.SERIAL);
+    assertFalse(db.contains("cas"));
+  }
+
+  @Test
+  void changes() {
+    assertFalse(db.change("change", Change.set("1").ifPresent()).applied());
+    Stamp stamp = db.change("change", Change.set("1").ifAbsent().expireAfter(Duration.ofHours(1))).stamp();
+    Optional<Instant> deadline = db.getVersion("change").expiresAt();
+    assertEquals(Optional.of("1"), db.change("change", Change.append("0").ifStamp(stamp)).before());
+    assertFalse(db.change("change", Change.delete().ifStamp(stamp)).applied());
+    assertFalse(db.change("change", Change.delete().ifNotValue("10")).applied());
+    ChangeResult added = db.change("change", Change.add(-15).expireAfter(Duration.ofDays(1)).unlessExpiring());
+    assertEquals(List.of(OptionalLong.of(-5), Optional.of(deadline.orElseThrow())),
+        List.of(added.sum(), added.expiresAt()));
+    assertFalse(db.change("change", Change.add(10, -5, 4)).applied());
+    Instant later = Instant.ofEpochSecond(Instant.now().getEpochSecond() + 7200);
+    db.change("change", Change.keep().expireAt(later));
+    db.change("change", Change.set("text").ifValue("-5").keepExpiry());
+    assertEquals(Optional.of(later), db.getVersion("change").expiresAt());
+    refusal(ErrorCode.NO_NUMBER, () -> db.change("change", Change.add(1)));
+    db.change("change", Change.keep().neverExpire());
+    assertEquals(Optional.empty(), db.getVersion("change").expiresAt());
+    assertEquals(Optional.of("text"), db.change("change", Change.delete()).before());
+  }
+
+  @Test
+  void resolveTellsWhatBecameOfAnOperation() {
+    SerialRequest<CasResult> cas = SerialRequest.cas(Arguments.bytes("resolve"), null, new byte[1], 0);
+    Engine engine = MemDb.builder(URL).connectTimeout(Checks.PATIENCE).token(db.token()).build();
+    engine.open();
+    byte[] sent = engine.loop.get(engine.session::nextOperationId);
+    byte[] neverSent = engine.loop.get(engine.session::nextOperationId);
+    assertTrue(new PlainCall<>(engine, cas.copy(sent, false, 0), Checks.PATIENCE.toMillis()).await().applied());
+    engine.close();
+    assertEquals(Resolution.APPLIED, db.resolve(cas.operationId(sent)));
+    assertEquals(Resolution.NOT_APPLIED, db.resolve(cas.operationId(neverSent)));
+  }
+
+  @Test
+  void counters() {
+    Counter counter = db.counter("count/a");
+    assertEquals(5, counter.add(5));
+    assertEquals(3, counter.subtract(2));
+    counter.addPlain(20, Consistency.QUORUM);
+    counter.subtractPlain(10, Consistency.ALL);
+    assertEquals(13, counter.get());
+    Counter extreme = db.counter("count/b");
+    assertEquals(Long.MIN_VALUE, extreme.add(Long.MIN_VALUE));
+    refusal(ErrorCode.COUNTER_OVERFLOW, () -> extreme.subtract(1));
+    assertEquals(0, extreme.subtract(Long.MIN_VALUE));
+    assertEquals(List.of("count/a", "count/b"), db.counters("count/").stream().sorted().toList());
+    assertEquals("13", db.watchCounters("count/a").stream().skip(1).findFirst().orElseThrow().value());
+  }
+
+  @Test
+  void futuresDoTheSame() {
+    AsyncMemDb async = db.async();
+    IntStream.rangeClosed(1, 200).mapToObj(at -> async.set("async", "" + at)).toList().forEach(Checks::result);
+    assertEquals(Optional.of("200"), Checks.result(async.get("async")));
+    Checks.result(async.delete("async"));
+    assertFalse(Checks.result(async.contains("async")));
+    assertTrue(Checks.result(async.cas("async", null, "b")));
+    assertEquals(Optional.of("b"), Checks.result(async.change("async", Change.set("c"))).before());
+    assertEquals("c", Checks.result(async.quorumGet("async")).mostUpToDate());
+    assertEquals(-2, Checks.result(async.counter("async").subtract(2)));
+  }
+
+  @Test
+  void aWatchListsFollowsAndTellsOfExpiry() {
+    db.set("watch/a", "1");
+    Watch watch = db.watch("watch/");
+    assertEquals("GAP", told(watch));
+    assertEquals("PUT watch/a", told(watch));
+    assertEquals("SYNCED", told(watch));
+    db.delete("watch/a");
+    assertEquals("DELETE watch/a", told(watch));
+    db.set("watch/b", "2", Option.ttl(Duration.ofMillis(300)));
+    // On a busy machine the value may be over before the watch reads it, and then no put comes.
+    assertEquals("watch/b",
+        watch.stream().filter(event -> event.kind() == WatchEvent.Kind.DELETE).findFirst().orElseThrow().key());
+  }
+
+  /** Comes first, while the token is young. */
+  @Test
+  @Order(0)
+  void textAndTokensAreThoseOfTheTypeScriptClient() {
+    WatchEvent event = db.watch("shared/", Option.from(System.getProperty("cluster.token"))).next().orElseThrow();
+    assertEquals("shared/\u00fc from TypeScript", event.key() + " " + event.value());
+    db.set("shared/\u00f6", "from Java");
+  }
+
+  /** Callers write and count from before the kill until long after the client has noticed it. */
+  @Test
+  @Order(Integer.MAX_VALUE)
+  void nothingIsLostOrCountedTwiceWhenANodeIsKilled() throws ReflectiveOperationException {
+    Map<String, String> watched = new ConcurrentHashMap<>();
+    Watch watch = db.watch("kill/");
+    CompletableFuture<Long> watching = Checks.beside(() -> watch.stream()
+        .filter(event -> event.kind() == WatchEvent.Kind.PUT)
+        .map(event -> watched.put(event.key(), event.value()))
+        .collect(Collectors.counting()));
+    Load load = new Load();
+    ExecutorService threads = threads();
+    List<Future<?>> callers = new ArrayList<>();
+    for (int caller = 0; caller < 64; caller++) callers.add(threads.submit(load::run));
+    Supplier<Boolean> hasFailed = () -> callers.stream().anyMatch(Future::isDone);
+    Checks.until("the load runs", () -> load.written.size() >= 300 || hasFailed.get());
+    assertTrue(ProcessHandle.of(Long.getLong("cluster.victim")).orElseThrow().destroyForcibly());
+    Checks.until("the client notices", () -> db.statistics().connections() == 2);
+    int before = load.written.size();
+    Checks.until("writes succeed again", () -> load.written.size() >= before + 300 || hasFailed.get());
+    load.isOver = true;
+    callers.forEach(Checks::result);
+    threads.shutdown();
+
+    List<Long> eachOnce = IntStream.rangeClosed(1, load.rounds.get()).mapToObj(Long::valueOf).toList();
+    assertEquals(eachOnce, load.tickets.stream().sorted().toList());
+    long unacknowledged = db.counter("kill/plain").get() - load.added.get();
+    assertTrue(unacknowledged >= 0 && unacknowledged <= load.unknown.get(), unacknowledged + " of " + load.unknown);
+    for (KeyResult<String> result : db.getMany(load.written)) assertEquals(Optional.of(result.key()), result.value());
+    Checks.until("the watch tells of every write",
+        () -> load.written.stream().allMatch(key -> key.equals(watched.get(key))));
+    watch.close();
+    assertTrue(Checks.result(watching) >= load.written.size());
+    assertEquals(Optional.empty(), db.quorumGet("kill/1", Option.allReplies()).awaitQuorum(Duration.ofSeconds(1)));
+  }
+
+  private static final class Load {
+    final AtomicInteger rounds = new AtomicInteger();
+    final AtomicInteger added = new AtomicInteger();
+    final AtomicInteger unknown = new AtomicInteger();
+    final Set<String> written = ConcurrentHashMap.newKeySet();
+    final Queue<Long> tickets = new LinkedBlockingQueue<>();
+    volatile boolean isOver;
+
+    /** Reads and serial adds must not fail. A plain write may, when it was on its way to the node that died. */
+    void run() {
+      while (!isOver) {
+        String key = "kill/" + rounds.incrementAndGet();
+        if (failureOf(() -> db.set(key, key)) == null) {
+          written.add(key);
+          assertEquals(Optional.of(key), db.get(key));
+        }
+        Outcome failed = failureOf(() -> db.counter("kill/plain").addPlain(1, Consistency.QUORUM));
+        if (failed == null) added.incrementAndGet();
+        if (failed == Outcome.UNKNOWN) unknown.incrementAndGet();
+        tickets.add(db.counter("kill/tickets").add(1));
+      }
+    }
+
+    /** Null for a write that was acknowledged. */
+    private static Outcome failureOf(Runnable write) {
+      try {
+        write.run();
+        return null;
+      } catch (MemDbException error) {
+        return error.outcome();
+      }
+    }
+  }
+
+  /** Virtual threads where the runtime has them. */
+  private static ExecutorService threads() throws ReflectiveOperationException {
+    if (Runtime.version().feature() < 21) return Executors.newCachedThreadPool(work -> Loop.daemon("test", work));
+    return (ExecutorService) Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+  }
+
+  private static String told(Watch watch) {
+    return watch.next().orElseThrow().toString().replaceFirst(" (\"|absent).*", "");
+  }
+}

@@ -1,0 +1,125 @@
+package memdb.client;
+
+import static memdb.client.Checks.failure;
+import static memdb.client.Checks.refusal;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+/** Scans and watches over connections. */
+class CursorTest extends WithFakeNodes {
+  @Test
+  void aHeldRequestIsNoSilenceAndTakesNoRoom() {
+    connect(2, builder -> builder.maxInFlight(1));
+    CompletableFuture<Optional<WatchEvent>> event = db.watch("", Option.fromNow()).nextAsync();
+    FakeNode.Asked held = asked(1);
+    for (int step = 0; step < 40; step++) {
+      pass(250);
+      // The one request that a connection has room for is its ping, until that is answered.
+      Checks.until("pings are answered", () -> engine.loop.get(() -> engine.links.stream().allMatch(Link::takesPing)));
+    }
+    CompletableFuture<Void> write = async.set("k", "v");
+    asked(1).confirm();
+    Checks.result(write);
+    answer(held, 7);
+    assertEquals(WatchEvent.Kind.SYNCED, Checks.result(event).orElseThrow().kind());
+    assertEquals(0, db.statistics().retries());
+    assertNothingMoreIsSent();
+  }
+
+  @Test
+  void aWatchLeavesANodeThatAnswersNoPing() {
+    connect(2);
+    node(1).isMute = true;
+    db.watch("", Option.fromNow()).nextAsync();
+    asked(1);
+    pass(1000);
+    long heard = chunksOfNodeTwo();
+    pass(1000);
+    Checks.until("node 2 answers its ping", () -> chunksOfNodeTwo() > heard);
+    pass(500);
+    pass(500);
+    assertEquals(Wire.WATCH, asked(2).opcode());
+  }
+
+  @Test
+  void aQuietWatchAsksAgainWithTheNewTokenAndShowsIt() {
+    connect(1);
+    Watch watch = db.watch("", Option.from("AQ"));
+    CompletableFuture<Optional<WatchEvent>> event = watch.nextAsync();
+    answer(asked(1), 2);
+    assertEquals(2, asked(1).body()[12]);
+    assertEquals("Ag", watch.token());
+    Checks.says("Another call waits", refusal(ErrorCode.BAD_REQUEST, watch::next));
+    watch.close();
+    assertEquals(Optional.empty(), Checks.result(event));
+    assertEquals(Optional.empty(), watch.next());
+    assertNothingMoreIsSent();
+  }
+
+  @Test
+  void aWatchGoesOnAfterACancelAndEndsWithItsClient() {
+    connect(1);
+    Watch watch = db.watch("", Option.fromNow());
+    assertTrue(watch.nextAsync().cancel(true));
+    answer(asked(1), 1);
+    CompletableFuture<Optional<WatchEvent>> event = watch.nextAsync();
+    answer(asked(1), 2);
+    assertEquals("Ag", Checks.result(event).orElseThrow().token());
+    event = watch.nextAsync();
+    asked(1);
+    assertNothingMoreIsSent();
+    assertEquals(Optional.empty(), Checks.result(event));
+    assertEquals(Optional.empty(), watch.next());
+  }
+
+  @Test
+  void aWatchWithATimeLimitFailsWhenNoNodeAnswers() {
+    connect(1);
+    CompletableFuture<?> event = db.watch("", Option.timeout(Duration.ofMillis(400))).nextAsync();
+    assertEquals(200, new BodyReader(asked(1).body(), 8, 12).u32());
+    pass(400);
+    failure(ErrorCode.TIMEOUT, Outcome.NOT_APPLIED, event);
+  }
+
+  @Test
+  void watchesAreBounded() {
+    connect(1);
+    for (int count = 0; count < Watch.WAITING_MAX; count++) db.watch("").nextAsync();
+    assertFalse(refusal(ErrorCode.QUEUE_FULL, db.watch("")::next).isRetryable());
+    assertEquals(0, db.statistics().queued());
+  }
+
+  @Test
+  void aScanGoesOnWhereItStoodAndOnlyForwards() {
+    connect(1);
+    Cursor<String> keys = db.keys("");
+    CompletableFuture<Optional<String>> key = keys.nextAsync();
+    emptyPage(asked(1), 1L << 31);
+    asked(1).refuse(ErrorCode.NOT_PERMITTED, Outcome.NOT_APPLIED);
+    failure(ErrorCode.NOT_PERMITTED, Outcome.NOT_APPLIED, key);
+    key = keys.nextAsync();
+    FakeNode.Asked again = asked(1);
+    assertEquals(1L << 31, new BodyReader(again.body(), 4, 8).u32());
+    emptyPage(again, 5);
+    Checks.says("not behind", failure(ErrorCode.BAD_REQUEST, Outcome.NOT_APPLIED, key));
+  }
+
+  private long chunksOfNodeTwo() {
+    return engine.loop.get(() -> engine.dispatcher.routes.pick(0, 1).chunks);
+  }
+
+  /** A reply without versions, whose token is one byte. */
+  private static void answer(FakeNode.Asked held, int token) {
+    held.reply(0, new BodyWriter(13).zeros(2).u16(1).u64(1).u8(token).finish());
+  }
+
+  private static void emptyPage(FakeNode.Asked scan, long nextPosition) {
+    scan.reply(0, new BodyWriter(16).zeros(8).u32(nextPosition).zeros(4).finish());
+  }
+}

@@ -1,0 +1,45 @@
+package memdb.client;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import java.util.HexFormat;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.Collectors;
+
+/** Fake nodes with one partition, whose owners are all of them in their order. */
+final class FakeCluster {
+  final long id;
+  final List<FakeNode> nodes = new CopyOnWriteArrayList<>();
+  final BlockingQueue<FakeNode.Asked> requests = new LinkedBlockingQueue<>();
+  volatile long epoch = 1;
+  volatile long counter = 1000;
+
+  FakeCluster(long id, int count) {
+    this.id = id;
+    for (int number = 1; number <= count; number++) nodes.add(new FakeNode(this, number));
+  }
+
+  static String url(List<FakeNode> seeds) {
+    String hosts = seeds.stream().map(FakeNode::address).collect(Collectors.joining(","));
+    return "memdb://app:" + HexFormat.of().formatHex(FakeNode.SECRET) + "@" + hosts;
+  }
+
+  void stop() {
+    nodes.forEach(FakeNode::stop);
+  }
+
+  byte[] topology() {
+    List<FakeNode> members = List.copyOf(nodes);
+    List<byte[]> addresses = members.stream().map(node -> node.address().getBytes(US_ASCII)).toList();
+    BodyWriter body = new BodyWriter(32 + addresses.stream().mapToInt(address -> 32 + address.length).sum())
+        .u32(epoch).u64(id).zeros(8 + 4).u32(1).u16(members.size()).u16(members.size());
+    for (int at = 0; at < members.size(); at++) {
+      body.u16(members.get(at).number).zeros(20).u16(addresses.get(at).length).bytes(addresses.get(at)).zeros(6);
+    }
+    for (FakeNode node : members) body.u16(node.number);
+    return body.finish();
+  }
+}

@@ -1,0 +1,174 @@
+package memdb.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.Arrays;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+
+/** A node on a real socket. It answers pings and requests for the topology, and hands all others to the test. */
+final class FakeNode {
+  static final byte[] SECRET = new byte[32];
+
+  final int number;
+  final FakeCluster cluster;
+  final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
+  /** It answers no pings, and reads on. */
+  volatile boolean isMute;
+  /** Each request for data takes a permit before the next one is read. */
+  volatile Semaphore reads = new Semaphore(Integer.MAX_VALUE);
+  private volatile ServerSocket listener;
+  private Thread accepting;
+
+  FakeNode(FakeCluster cluster, int number) {
+    this.cluster = cluster;
+    this.number = number;
+    listen();
+  }
+
+  String address() {
+    return "127.0.0.1:" + listener.getLocalPort();
+  }
+
+  /** Takes a new port. */
+  void listen() {
+    ServerSocket server = io(() -> new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1")));
+    listener = server;
+    accepting = untilClosed(server, () -> {
+      for (;;) {
+        Socket socket = server.accept();
+        sockets.add(socket);
+        untilClosed(socket, () -> serve(socket));
+      }
+    });
+  }
+
+  void stop() {
+    close(listener);
+    // The kernel takes connections until the thread has left its accept.
+    Checks.until("the node accepts no more", () -> !accepting.isAlive());
+    sockets.forEach(FakeNode::close);
+  }
+
+  /** One request, and the ways to answer it. */
+  record Asked(FakeNode node, Socket socket, int opcode, int correlation, long counter, byte[] body) {
+    /** Of a plain set: "key=value". Of other requests about one key: "key=". */
+    String entry() {
+      BodyReader reader = new BodyReader(body, 2, body.length);
+      return reader.text(reader.u16()) + "=" + reader.text(reader.remaining());
+    }
+
+    void confirm() {
+      value("");
+    }
+
+    void value(String text) {
+      byte[] value = text.getBytes(UTF_8);
+      reply(0, new BodyWriter(Wire.STAMP_BYTES + value.length).u64(1).u32(node.number).bytes(value).finish());
+    }
+
+    void refuse(ErrorCode code, Outcome outcome) {
+      reply(Wire.FLAG_ERROR, error(code, outcome));
+    }
+
+    void goodbye() {
+      byte[] error = error(ErrorCode.SHUTTING_DOWN, Outcome.NOT_APPLIED);
+      send(socket, new OutgoingFrame(Wire.GOODBYE, Wire.FLAG_REPLY | Wire.FLAG_ERROR, error));
+    }
+
+    void drop() {
+      close(socket);
+    }
+
+    void reply(int flags, byte[] answer) {
+      FakeCluster cluster = node.cluster;
+      send(socket,
+          new OutgoingFrame(opcode, Wire.FLAG_REPLY | flags, correlation, 0, cluster.counter, cluster.epoch, answer));
+    }
+
+    private static byte[] error(ErrorCode code, Outcome outcome) {
+      return new BodyWriter(8).u16(code.number).u8(outcome.ordinal()).u8(code.isRetryable ? 1 : 0).zeros(4).finish();
+    }
+  }
+
+  private Void serve(Socket socket) throws IOException {
+    socket.setTcpNoDelay(true);
+    FrameInput input = new FrameInput(socket.getInputStream());
+    Frame hello = input.await();
+    if (hello == null) return null;
+    send(socket, new OutgoingFrame(Wire.WELCOME, 0, welcome(Handshake.bodyOf(hello, Wire.HELLO))));
+    Frame proof = input.await();
+    if (proof == null || proof.opcode() != Wire.PROOF) return null;
+    send(socket, new OutgoingFrame(Wire.READY, 0, new byte[0]));
+    input.trust();
+    for (Frame frame = input.await(); frame != null; frame = input.await()) {
+      byte[] body = frame.body().bytes(frame.body().remaining());
+      Asked asked = new Asked(this, socket, frame.opcode(), frame.correlation(), frame.counter(), body);
+      if (frame.opcode() == Wire.TOPOLOGY) asked.reply(0, cluster.topology());
+      else if (frame.opcode() != Wire.PING) {
+        cluster.requests.add(asked);
+        reads.acquireUninterruptibly();
+      } else if (!isMute) asked.reply(0, body);
+    }
+    return null;
+  }
+
+  private byte[] welcome(byte[] hello) {
+    byte[] scalar = new byte[32];
+    byte[] welcome = new BodyWriter(148)
+        .u16(Wire.VERSION).u16(number).u32(Wire.FEATURES).u64(cluster.id).zeros(8 + 28)
+        .bytes(Handshake.publicKey(scalar)).zeros(64)
+        .finish();
+    byte[] shared = Handshake.agree(scalar, Arrays.copyOfRange(hello, 52, 84));
+    System.arraycopy(Handshake.proofs(SECRET, shared, hello, welcome).server(), 0, welcome, 116, 32);
+    return welcome;
+  }
+
+  private interface Io<T> {
+    T run() throws IOException;
+  }
+
+  private Thread untilClosed(Closeable resource, Io<Void> work) {
+    Thread thread = Loop.daemon("fake-node", () -> {
+      try {
+        work.run();
+      } catch (IOException | UncheckedIOException closed) {
+        // Tests end connections and listeners at any moment.
+      } finally {
+        close(resource);
+        sockets.remove(resource);
+      }
+    });
+    thread.start();
+    return thread;
+  }
+
+  private static void send(Socket socket, OutgoingFrame frame) {
+    io(() -> {
+      socket.getOutputStream().write(frame.bytes());
+      return null;
+    });
+  }
+
+  private static void close(Closeable resource) {
+    io(() -> {
+      resource.close();
+      return null;
+    });
+  }
+
+  private static <T> T io(Io<T> work) {
+    try {
+      return work.run();
+    } catch (IOException failure) {
+      throw new UncheckedIOException(failure);
+    }
+  }
+}

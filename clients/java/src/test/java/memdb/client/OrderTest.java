@@ -1,0 +1,112 @@
+package memdb.client;
+
+import static memdb.client.Checks.failure;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Pipelining, the order of writes to one key, and sessions. */
+class OrderTest extends WithFakeNodes {
+  @Test
+  void repliesMayComeInAnyOrder() {
+    connect(1);
+    List<CompletableFuture<Optional<String>>> reads =
+        IntStream.range(0, 100).mapToObj(at -> async.get("k" + at)).toList();
+    List<FakeNode.Asked> asked = new ArrayList<>(reads.stream().map(read -> asked(1)).toList());
+    Collections.reverse(asked);
+    asked.forEach(one -> one.value(one.entry()));
+    for (int at = 0; at < 100; at++) assertEquals(Optional.of("k" + at + "="), Checks.result(reads.get(at)));
+  }
+
+  @Test
+  void writesKeepTheirOrderWhileTheyWaitForRoom() {
+    connect(3, builder -> builder.maxInFlight(2));
+    for (int at = 0; at < 20; at++) async.set("k", "" + at);
+    assertEquals(18, db.statistics().queued());
+    for (int at = 0; at < 20; at++) {
+      FakeNode.Asked write = asked(1);
+      assertEquals("k=" + at, write.entry());
+      write.confirm();
+    }
+    assertNothingMoreIsSent();
+  }
+
+  @Test
+  void aWriteWaitsBehindThoseThatANodeWhichIsGoingAwayStillOwes() {
+    connect(2);
+    CompletableFuture<Void> first = async.set("k", "1");
+    FakeNode.Asked owed = asked(1);
+    owed.goodbye();
+    untilStatistics("the goodbye is read", statistics -> statistics.connections() == 1);
+    CompletableFuture<Void> second = async.set("k", "2");
+    assertEquals(1, db.statistics().queued());
+    owed.confirm();
+    Checks.result(first);
+    asked(2).confirm();
+    Checks.result(second);
+  }
+
+  @Test
+  void whenAConnectionBreaksOnlyTheWritesThatWereNotSentGoElsewhere() {
+    connect(2, builder -> builder.maxInFlight(1));
+    CompletableFuture<Void> sent = async.set("k", "1");
+    CompletableFuture<Void> queued = async.set("k", "2");
+    asked(1).drop();
+    failure(ErrorCode.CONNECTION_LOST, Outcome.UNKNOWN, sent);
+    FakeNode.Asked moved = asked(2);
+    assertEquals("k=2", moved.entry());
+    moved.confirm();
+    Checks.result(queued);
+    assertNothingMoreIsSent();
+  }
+
+  @Test
+  void aLateAnswerIsNotTakenForThatOfAnotherRequest() {
+    connect(1);
+    CompletableFuture<Optional<String>> givenUp = async.get("old");
+    FakeNode.Asked late = asked(1);
+    pass(2000);
+    failure(ErrorCode.TIMEOUT, Outcome.NOT_APPLIED, givenUp);
+    CompletableFuture<Optional<String>> read = async.get("new");
+    FakeNode.Asked asked = asked(1);
+    late.value("old");
+    asked.value("new");
+    assertEquals(Optional.of("new"), Checks.result(read));
+  }
+
+  @Test
+  void requestsCarryAllThatTheClientHasSeen() {
+    connect(1, builder -> builder.token(5000));
+    CompletableFuture<?> first = async.get("k");
+    FakeNode.Asked asked = asked(1);
+    assertEquals(5000, asked.counter());
+    cluster.counter = 1L << 40;
+    asked.value("v");
+    Checks.result(first);
+    cluster.counter = 7;
+    CompletableFuture<?> second = async.set("k", "w");
+    asked = asked(1);
+    assertEquals(1L << 40, asked.counter());
+    asked.confirm();
+    Checks.result(second);
+    assertEquals(1L << 40, db.token());
+  }
+
+  @Test
+  void anArrayMayBeChangedAsSoonAsTheCallHasReturned() {
+    connect(1, builder -> builder.maxInFlight(1));
+    byte[] bytes = {'1'};
+    async.set(bytes, bytes);
+    bytes[0] = '2';
+    async.set(bytes, bytes);
+    bytes[0] = '3';
+    asked(1).confirm();
+    assertEquals("2=2", asked(1).entry());
+  }
+}
