@@ -11,6 +11,7 @@ import { clientRows } from './rows/client.js';
 import { clusterRows } from './rows/cluster.js';
 import { durableRows } from './rows/durable.js';
 import { httpRows } from './rows/http.js';
+import { javaRows } from './rows/java.js';
 import { joinRows } from './rows/join.js';
 import { latencyRows } from './rows/latency.js';
 import { memoryRows } from './rows/memory.js';
@@ -28,6 +29,7 @@ const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   memory: memoryRows,
   restart: restartRows,
   client: clientRows,
+  java: javaRows,
   redis: redisRows,
   http: httpRows,
   latency: latencyRows,

@@ -9,6 +9,7 @@ export const PARTS = [
   'memory',
   'restart',
   'client',
+  'java',
   'redis',
   'http',
   'latency',
