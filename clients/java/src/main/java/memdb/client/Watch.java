@@ -12,7 +12,7 @@ package memdb.client;
  * }</pre>
  */
 public final class Watch extends Cursor<WatchEvent> {
-  /** Nodes count held requests among the 8192 of a connection, and must have room for all others. */
+  /** While so many wait, no new watch begins. One that has begun goes on. */
   static final int WAITING_MAX = 2048;
   /** How long a node may take beyond the time that it is to wait. */
   private static final int ANSWER_MS = 5000;
@@ -28,6 +28,7 @@ public final class Watch extends Cursor<WatchEvent> {
   private volatile String token;
   private double endMs;
   private int failures;
+  private boolean isAnswered;
   private Operation<WatchMessages.Reply> operation;
 
   Watch(Engine engine, boolean isCounters, byte[] prefix, Option[] options) {
@@ -51,7 +52,7 @@ public final class Watch extends Cursor<WatchEvent> {
   @Override
   void fetch() {
     token = state.token();
-    if (engine.watches.size() >= WAITING_MAX) {
+    if (!isAnswered && engine.watches.size() >= WAITING_MAX) {
       onFailure(Failures.tooManyWatches(WAITING_MAX));
       return;
     }
@@ -89,6 +90,7 @@ public final class Watch extends Cursor<WatchEvent> {
 
   private void onReply(WatchMessages.Reply reply) {
     engine.watches.remove(this);
+    isAnswered = true;
     onItems(state.take(reply), false);
   }
 

@@ -90,7 +90,13 @@ class CursorTest extends WithFakeNodes {
   @Test
   void watchesAreBounded() {
     connect(1);
+    Watch begun = db.watch("", Option.fromNow());
+    CompletableFuture<Optional<WatchEvent>> synced = begun.nextAsync();
+    answer(asked(1), 7);
+    Checks.result(synced);
     for (int count = 0; count < Watch.WAITING_MAX; count++) db.watch("").nextAsync();
+    begun.nextAsync();
+    assertEquals(Watch.WAITING_MAX + 1, engine.loop.get(engine.watches::size));
     assertFalse(refusal(ErrorCode.QUEUE_FULL, db.watch("")::next).isRetryable());
     assertEquals(0, db.statistics().queued());
   }
