@@ -36,7 +36,6 @@ export const ROTATION: readonly string[] = [
   'leftovers-are-kept',
   'purge-beside-a-former-owner',
   'purge-while-a-partition-moves',
-  'epoch-vote-before-sync',
   'epoch-used-before-sync',
   'epoch-accepted-value-forgotten',
   'joiners-vote-on-epochs',

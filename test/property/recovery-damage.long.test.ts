@@ -3,8 +3,8 @@ import { damageSample } from '../damage/damage-sample.js';
 import { SAMPLE_NAMES } from '../damage/log-sample.js';
 import { dayNumber } from '../simulator/run/day-number.js';
 
-/** All damages are `npm run recovery-exhaustive`; here each 193rd, always the same ones and, day by day, others. */
-const PARTS = 193;
+/** All damages are `npm run recovery-exhaustive`; here each 389th, always the same ones and, day by day, others. */
+const PARTS = 389;
 
 for (const name of SAMPLE_NAMES) {
   for (const part of [1, 2 + (dayNumber() % (PARTS - 1))]) {

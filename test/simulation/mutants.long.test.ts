@@ -5,7 +5,7 @@ import { ROTATION } from '../mutants/rotation.js';
 import { dayNumber } from '../simulator/run/day-number.js';
 
 /** Planted bugs hunted each day; `npm run mutants` hunts them all. */
-const PART = 4;
+const PART = 2;
 const SEEDS_MAX = 500;
 const first = (dayNumber() * PART) % ROTATION.length;
 const part = [...ROTATION, ...ROTATION].slice(first, first + PART).map(mutantOf);

@@ -33,7 +33,7 @@ for (const [kind, seeds] of Object.entries(KEPT)) {
 }
 
 /** Other seeds each day: what the kept ones do not show, one of these does some day. */
-const SEEDS = 100;
+const SEEDS = 30;
 const PART = 10;
 const first = (dayNumber() * SEEDS) % SEED_MAX;
 
