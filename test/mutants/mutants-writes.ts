@@ -11,7 +11,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     name: 'appends-what-it-cannot-complete',
     why: 'A node refuses no write before it appends it, and clients use up the room in the log that replication needs.',
     file: 'dist/src/replicas/write-load.js',
-    find: 'refusal(target, bytes) {',
+    find: 'refusal(inflight, bytes) {',
     replace: 'refusal() { return undefined;',
     also: [
       {

@@ -86,6 +86,7 @@ export class RealNode {
     await new Promise<void>((resolve, reject) =>
       node.start((error) => (error === undefined ? resolve() : reject(error))),
     );
+    await until(() => node.ready() === undefined);
     return new RealNode(node, ports, telemetry.lines);
   }
 
