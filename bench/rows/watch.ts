@@ -28,6 +28,8 @@ const ROUND_FACTOR = 4;
 const PREFIXES = Array.from({ length: WATCHERS }, (_, at) => keyText(at * (KEYS / WATCHERS)).slice(0, -2));
 const ALL_KEYS = ['key:'];
 
+type Load = { readonly kind: 'closed'; readonly depth: number } | { readonly kind: 'open'; readonly rate: number };
+
 interface Watched {
   readonly context: Context;
   readonly writer: Side;
@@ -61,8 +63,10 @@ export async function watchRows(context: Context): Promise<void> {
     }
     rows.push(rowOfRounds(`quorum SET, ${title}`, peer, rounds, prefixes.length > 1 ? { target: atLeast(0.9) } : {}));
   }
-  const { operations, seconds } = await writeBeside(watched, ALL_KEYS, roundSeconds);
-  await measureDelays(watched, memdb, Math.round(operations / seconds / 2));
+  // Requests at a set rate come one by one, so the full load is that of such requests.
+  const full = await writeBeside(watched, ALL_KEYS, roundSeconds, { kind: 'closed', depth: 1 });
+  const db = await connect(memdb.url);
+  await measureDelays(watched, db, memdb, Math.round(full.operations / full.seconds / 2)).finally(() => db.close());
   await Promise.all([generator.stop(), watcher.stop(), memdb.stop()]);
   await measureMemory(context);
 }
@@ -72,11 +76,10 @@ async function writeBeside(
   { writer, watcher }: Watched,
   prefixes: readonly string[],
   seconds: number,
-  rate?: number,
+  load: Load = { kind: 'closed', depth: DEPTH },
 ): Promise<RunResult> {
   const serverPids = writer.pids;
   const watch = { kind: 'watch', prefixes, seconds: seconds + 2 * MARGIN_SECONDS, serverPids } as const;
-  const load = rate === undefined ? ({ kind: 'closed', depth: DEPTH } as const) : ({ kind: 'open', rate } as const);
   const [written] = await Promise.all([
     sleep(MARGIN_SECONDS * 1000).then(() => writer.generator.measure({ ...load, seconds, serverPids })),
     prefixes.length === 0 ? undefined : watcher.measure(watch),
@@ -84,9 +87,8 @@ async function writeBeside(
   return written;
 }
 
-async function measureDelays(watched: Watched, memdb: MemdbPeer, rate: number): Promise<void> {
+async function measureDelays(watched: Watched, db: Client, memdb: MemdbPeer, rate: number): Promise<void> {
   const { options, progress, notes } = watched.context;
-  const db = await connect(memdb.url);
   const seconds = options.rounds * options.seconds;
   for (const [others, prefixes] of [
     ['no other watcher', []],
@@ -95,11 +97,13 @@ async function measureDelays(watched: Watched, memdb: MemdbPeer, rate: number): 
   ] as const) {
     const title = `from acknowledgement to event at ${rate.toLocaleString('en')} SETs a second, beside ${others}`;
     progress(title);
-    const [delays] = await Promise.all([probe(db, memdb, seconds), writeBeside(watched, prefixes, seconds, rate)]);
+    const [delays] = await Promise.all([
+      probe(db, memdb, seconds),
+      writeBeside(watched, prefixes, seconds, { kind: 'open', rate }),
+    ]);
     const { p50Ms, p99Ms } = delays.percentiles();
     notes.push(`${title}: p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`);
   }
-  await db.close();
 }
 
 /** Writes new keys, each at its time, and watches them at the node that the others watch at. */
