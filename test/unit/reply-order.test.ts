@@ -19,3 +19,16 @@ test('replies leave in the order of their requests, in whatever order they come'
     t.is(replies.earlyBytes, 0);
   }
 });
+
+test('a connection goes on after four billion requests, whose numbers travel in 32 bits', (t) => {
+  const replies = new ReplyOrder(2 ** 32 - 2);
+  const numbers = Uint32Array.from({ length: 4 }, () => replies.begin());
+  t.is(replies.pending, 4);
+  for (const at of [3, 1, 0, 2]) {
+    replies.outOf(numbers[at]).appendText(`${at};`);
+    replies.done(numbers[at]);
+  }
+  t.is(Buffer.from(replies.out.bytes.subarray(0, replies.out.end)).toString(), '0;1;2;3;');
+  t.is(replies.pending, 0);
+  t.is(replies.begun, 2 ** 32 + 2);
+});
