@@ -101,6 +101,17 @@ export class KeyWrites extends WriteQueues {
     );
   }
 
+  /** Whether `count` writes that begin now, with so many bytes of keys and values in all, find room. */
+  takes(count: number, bytes: number): boolean {
+    const { store, lamport } = this.#options;
+    const length = count * RECORD_HEADER_BYTES + bytes;
+    return (
+      this.load.takes(length) &&
+      store.roomForClient(length, RecordKind.tombstone) !== 'busy' &&
+      lamport.hasStamps(0, count)
+    );
+  }
+
   /** Hot. */
   #room(inflight: number, valueLength: number, length: number, kind: number): Room {
     const { store } = this.#options;

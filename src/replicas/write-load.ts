@@ -67,6 +67,11 @@ export class WriteLoad {
     return inflight <= 1 && bytes <= SHORT_BYTES;
   }
 
+  /** Whether records of so many bytes can be added without any of them being refused. */
+  takes(bytes: number): boolean {
+    return this.#bytes + bytes < PENDING_BYTES_MIN && this.#longBytes + bytes < this.#longBytesMax;
+  }
+
   /**
    * Why a write of `bytes`, one of `inflight` requests of its connection, is not begun; undefined where it is. The only write of a connection finds
    * room, unless it is long and other long writes fill the room that those have. Hot.

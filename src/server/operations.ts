@@ -81,6 +81,11 @@ export class Operations {
     return this.#options.replication()?.writes.isHeldUp(inflight, bytes) === true;
   }
 
+  /** See `KeyWrites.takes`. */
+  takes(count: number, bytes: number): boolean {
+    return this.#options.replication()?.writes.takes(count, bytes) === true;
+  }
+
   /** Answers a request that nothing was done for. */
   refuse({ target, opcode, correlation }: Request, error: ReplyError): void {
     this.#refused.value++;

@@ -43,3 +43,17 @@ test('a command stays in its database, and answers in its protocol, when others 
   const [length, none, , , other, , value] = replies;
   t.deepEqual([length, none, other, value], [':5\r\n', '$-1\r\n', '_\r\n', '$5\r\nvalue\r\n']);
 });
+
+test('MGET and MSET have one reply each, in its place, also where one of their keys is refused', async (t) => {
+  const client = await startNodeClient(t);
+  const [stored, refusedSet, refusedGet, found] = await client.send([
+    ['mset', 'a', '1', 'b', '2', 'a', '3'],
+    ['mset', 'c', '4', '', '5'],
+    ['mget', 'a', ''],
+    ['mget', 'a', 'none', 'b', 'c'],
+  ]);
+  t.is(stored, '+OK\r\n');
+  t.regex(refusedSet, /^-ERR .*key/);
+  t.is(refusedGet, refusedSet);
+  t.is(found, '*4\r\n$1\r\n3\r\n$-1\r\n$1\r\n2\r\n$1\r\n4\r\n');
+});

@@ -1,8 +1,8 @@
 import test from 'ava';
-import { NOT_PLAIN, plainTtlMs } from '../../src/redis/endpoint/plain-command.js';
+import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from '../../src/redis/endpoint/plain-command.js';
 import { RespRequest } from '../../src/redis/endpoint/resp-reader.js';
 
-function ttlOf(line: string): number {
+function requestOf(line: string): RespRequest {
   const request = new RespRequest();
   request.bytes = Buffer.from(line);
   let at = 0;
@@ -10,8 +10,10 @@ function ttlOf(line: string): number {
     request.add(at, length);
     at += length + 1;
   }
-  return plainTtlMs(request);
+  return request;
 }
+
+const ttlOf = (line: string): number => plainTtlMs(requestOf(line));
 
 test('GET, and SET alone or with a time to live, go the short way; what may be wrong or serial does not', (t) => {
   t.deepEqual(['GET k', 'set k v', 'Set k v ex 60', 'SET k v PX 1500'].map(ttlOf), [0, 0, 60_000, 1500]);
@@ -27,4 +29,11 @@ test('GET, and SET alone or with a time to live, go the short way; what may be w
   ];
   const times = ['', '0', '01', '-1', '1.5', '1x', '999999999999'].map((time) => `SET k v EX ${time}`);
   for (const line of [...others, ...times]) t.is(ttlOf(line), NOT_PLAIN, line);
+});
+
+test('MGET and MSET go the short way where their arguments are complete', (t) => {
+  const perKey = (line: string): number => argumentsPerKey(requestOf(line));
+  t.deepEqual(['MGET a', 'mget a b', 'MSET a 1', 'Mset a 1 b 2'].map(perKey), [1, 1, 2, 2]);
+  for (const line of ['MGET', 'MSET', 'MSET a', 'MSET a 1 b', 'MSETNX a 1', 'HGET a b'])
+    t.is(perKey(line), NOT_PLAIN, line);
 });

@@ -1,9 +1,9 @@
 import type { RespRequest } from './resp-reader.js';
 
-/** What `plainTtlMs` says of every other command. */
+/** What the functions here say of every other command. */
 export const NOT_PLAIN = -1;
 
-const [G, E, T, S, P, X, ZERO] = Buffer.from('getspx0');
+const [M, G, E, T, S, P, X, ZERO] = Buffer.from('mgetspx0');
 const LOWER_CASE = 0x20;
 /** Three years in seconds. Longer times go the long way, where their bounds are known. */
 const TTL_DIGITS_MAX = 8;
@@ -24,4 +24,12 @@ export function plainTtlMs({ bytes, count, starts, lengths }: RespRequest): numb
     time = time * 10 + digit;
   }
   return time === 0 ? NOT_PLAIN : time * (unit === E ? 1000 : 1);
+}
+
+/** How many arguments there are for each key: of an MGET 1, of an MSET 2. */
+export function argumentsPerKey({ bytes, count, starts, lengths }: RespRequest): number {
+  const letter = (index: number): number => bytes[starts[0] + index] | LOWER_CASE;
+  if (lengths[0] !== 4 || count < 2 || letter(0) !== M || letter(2) !== E || letter(3) !== T) return NOT_PLAIN;
+  if (letter(1) === G) return 1;
+  return letter(1) === S && count % 2 === 1 ? 2 : NOT_PLAIN;
 }

@@ -20,10 +20,11 @@ import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import type { Arguments } from '../commands/arguments.js';
-import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
+import { OK, type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
 import { errorText } from './error-text.js';
-import { NOT_PLAIN, plainTtlMs } from './plain-command.js';
+import { GatheredReplies } from './gathered-replies.js';
+import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
 import { beginBulk, writeError, writeNil, writeReply } from './resp-writer.js';
@@ -52,7 +53,7 @@ const OK_LINE = '+OK\r\n';
 
 /**
  * One connection that speaks the Redis protocol. A plain GET or SET becomes an operation of this node at once, and the frame
- * that answers it is rewritten; all other commands go through a `CommandRunner`.
+ * that answers it is rewritten. MGET and MSET become several of these. All other commands go through a `CommandRunner`.
  *
  * Commands begin in their order. One that needs what an earlier one has not done yet waits, and so does all that follows it.
  */
@@ -68,6 +69,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly #context: RedisSessionContext;
   readonly #reader: RespReader;
   readonly #order: ReplyOrder = new ReplyOrder();
+  readonly #gathered: GatheredReplies = new GatheredReplies((number, reply) => this.#reply(number, reply));
   readonly #runner: CommandRunner;
   readonly #request: Request = new Request();
   #isFlushDue = false;
@@ -240,13 +242,29 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const bytes = starts[count - 1] + lengths[count - 1] - starts[0];
     if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= WINDOW_BYTES) return false;
     if (pending >= this.#context.inflightMax() || this.#isPaused) return false;
-    const ttlMs = this.#runner.takesPlain ? plainTtlMs(request) : NOT_PLAIN;
-    if (ttlMs !== NOT_PLAIN && !(count > 2 && this.#context.operations.isHeldUp(this.inflight + 1, bytes))) {
-      this.#runPlain(request, ttlMs);
-      return true;
-    }
+    if (this.#runner.takesPlain && this.#tookShortWay(request, bytes)) return true;
     const [name, ...given] = Array.from({ length: count }, (_, index) => request.argument(index));
     return this.#run(name, given);
+  }
+
+  /** False for other commands, and for writes that have to wait for room. Hot. */
+  #tookShortWay(request: RespRequest, bytes: number): boolean {
+    const { operations } = this.#context;
+    const ttlMs = plainTtlMs(request);
+    if (ttlMs !== NOT_PLAIN) {
+      const isSet = request.count > 2;
+      if (isSet && operations.isHeldUp(this.inflight + 1, bytes)) return false;
+      this.#runPlain(request, 1, isSet, ttlMs, this.#order.begin());
+      return true;
+    }
+    const each = argumentsPerKey(request);
+    if (each === NOT_PLAIN) return false;
+    const isSet = each === 2;
+    const keys = (request.count - 1) / each;
+    if (isSet && !operations.takes(keys, bytes)) return false;
+    const first = this.#gathered.begin(this.#order.begin(), keys);
+    for (let key = 0; key < keys; key++) this.#runPlain(request, 1 + key * each, isSet, 0, first + key);
+    return true;
   }
 
   #run(name: Uint8Array, given: Arguments): boolean {
@@ -295,14 +313,15 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     });
   }
 
-  #runPlain({ bytes, view, count, starts, lengths }: RespRequest, ttlMs: number): void {
+  /** The argument `at` is the key, and the next one the value of a SET. Hot. */
+  #runPlain(command: RespRequest, at: number, isSet: boolean, ttlMs: number, correlation: number): void {
+    const { bytes, view, starts, lengths } = command;
     const { operations, lamport } = this.#context;
     const request = this.#request;
-    const isSet = count > 2;
     this.inflight++;
     request.target = this;
     request.opcode = isSet ? Opcode.set : Opcode.get;
-    request.correlation = this.#order.begin();
+    request.correlation = correlation;
     request.consistency = isSet ? Consistency.quorum : this.#runner.readLevel;
     request.ttlMs = ttlMs;
     request.deadlineMs = operations.deadlineOf(0);
@@ -311,16 +330,20 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const { keyValue } = request;
     keyValue.bytes = bytes;
     keyValue.view = view;
-    keyValue.keyStart = starts[1];
-    keyValue.keyLength = lengths[1];
-    keyValue.valueStart = isSet ? starts[2] : starts[1] + lengths[1];
-    keyValue.valueLength = isSet ? lengths[2] : 0;
+    keyValue.keyStart = starts[at];
+    keyValue.keyLength = lengths[at];
+    keyValue.valueStart = isSet ? starts[at + 1] : starts[at] + lengths[at];
+    keyValue.valueLength = isSet ? lengths[at + 1] : 0;
     operations.run(request);
   }
 
   /** Rewrites the frame that answers a plain command. Hot. */
   #answer(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const number = frameCorrelation(view, start);
+    if (GatheredReplies.isPart(number)) {
+      this.#gathered.take(number, replyOf(bytes, view, start, end));
+      return;
+    }
     const flags = frameFlags(view, start);
     const out = this.#order.outOf(number);
     const body = start + FRAME_HEADER_BYTES;
@@ -345,4 +368,14 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: `${host}:${port}`, reason });
     this.#context.onClosed(this);
   }
+}
+
+/** What the frame that answers a plain command says. */
+function replyOf(bytes: Uint8Array, view: DataView, start: number, end: number): Reply {
+  const flags = frameFlags(view, start);
+  const body = start + FRAME_HEADER_BYTES;
+  const isSet = frameOpcode(view, start) === Opcode.set;
+  if ((flags & Flag.error) !== 0) return new RedisError(errorText(decodeErrorBody(bytes, view, body, end), isSet));
+  if (isSet) return OK;
+  return (flags & Flag.absent) !== 0 ? null : Buffer.from(bytes.subarray(body + STAMP_BYTES, end));
 }

@@ -1,0 +1,47 @@
+import { OK, RedisError, type Reply } from '../commands/reply.js';
+
+/** Set in the correlation of a part, and in no number of a `ReplyOrder`. */
+const PART: number = 2 ** 30;
+
+interface Gathering {
+  /** Of the command, in its `ReplyOrder`. */
+  readonly number: number;
+  readonly first: number;
+  readonly parts: Reply[];
+  missing: number;
+}
+
+/** MGET and MSET run as one GET or SET for each key. This gathers their replies, which come in any order. */
+export class GatheredReplies {
+  readonly #byPart: Map<number, Gathering> = new Map();
+  readonly #onWhole: (number: number, reply: Reply) => void;
+  #next = 0;
+
+  constructor(onWhole: (number: number, reply: Reply) => void) {
+    this.#onWhole = onWhole;
+  }
+
+  static isPart(correlation: number): boolean {
+    return correlation >= PART;
+  }
+
+  /** Returns the correlation of the first of `count` parts. Those of the others follow it. */
+  begin(number: number, count: number): number {
+    if (this.#next >= PART) this.#next = 0;
+    const first = PART + this.#next;
+    this.#next += count;
+    const gathering = { number, first, parts: new Array<Reply>(count), missing: count };
+    for (let part = 0; part < count; part++) this.#byPart.set(first + part, gathering);
+    return first;
+  }
+
+  take(correlation: number, reply: Reply): void {
+    const gathering = this.#byPart.get(correlation);
+    if (gathering === undefined) return;
+    this.#byPart.delete(correlation);
+    const { number, first, parts } = gathering;
+    parts[correlation - first] = reply;
+    if (--gathering.missing !== 0) return;
+    this.#onWhole(number, parts.find((part) => part instanceof RedisError) ?? (reply === OK ? OK : parts));
+  }
+}
