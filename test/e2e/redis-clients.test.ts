@@ -89,3 +89,12 @@ test('a client that sends more than the node can take is slowed down, and nothin
   t.deepEqual(replies.filter(({ status }) => status === 'rejected').slice(0, 1), []);
   t.deepEqual(await redis.mget('one', 'count', 'many:1499'), [`1499${value}`, '1500', value]);
 });
+
+test('a pipeline may ask for more than the replies of a native connection may hold', async (t) => {
+  const redis = new Redis((await startRedisNode(t)).redisUrl);
+  t.teardown(() => redis.disconnect());
+  await redis.set('long', Buffer.alloc(1_000_000));
+  const keys = Array.from({ length: 50 }, () => 'long');
+  const [several, ...single] = await Promise.all([redis.mgetBuffer(keys), ...keys.map((key) => redis.getBuffer(key))]);
+  t.deepEqual(new Set([...several, ...single].map((value) => value?.length)), new Set([1_000_000]));
+});

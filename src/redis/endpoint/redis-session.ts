@@ -14,7 +14,7 @@ import {
   OutgoingBuffer,
   STAMP_BYTES,
 } from '@memdb/protocol';
-import { SESSION_OUTPUT_MAX_BYTES, SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
+import { SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
 import type { LogLevel, Telemetry } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
@@ -46,6 +46,8 @@ const FIRST_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, req
  */
 const WINDOW_BYTES: number = 256 * 1024;
 const COMMAND_BYTES_MIN = 512;
+/** Replies that wait for their client. Nobody knows their length when commands begin, so this is a full window of 1 MiB each. */
+const OUTPUT_MAX_BYTES: number = 512 * MiB;
 /** While so much waits behind a command that cannot begin, no more is read. */
 const INPUT_PAUSE_BYTES: number = MiB;
 
@@ -122,7 +124,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   get saturation(): ReplyError | undefined {
-    return this.#waitingBytes > SESSION_OUTPUT_MAX_BYTES ? TARGET_SATURATED : undefined;
+    return this.#waitingBytes > OUTPUT_MAX_BYTES ? TARGET_SATURATED : undefined;
   }
 
   get #waitingBytes(): number {
@@ -242,6 +244,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const bytes = starts[count - 1] + lengths[count - 1] - starts[0];
     if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= WINDOW_BYTES) return false;
     if (pending >= this.#context.inflightMax() || this.#isPaused) return false;
+    if (this.out.end + this.#order.earlyBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     if (this.#runner.takesPlain && this.#tookShortWay(request, bytes)) return true;
     const [name, ...given] = Array.from({ length: count }, (_, index) => request.argument(index));
     return this.#run(name, given);
