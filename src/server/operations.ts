@@ -81,6 +81,11 @@ export class Operations {
     return this.#options.replication()?.writes.isHeldUp(inflight, bytes) === true;
   }
 
+  /** Serial keys that this node drives a round for. */
+  get keysInRounds(): number {
+    return this.#options.replication()?.serial.coordinator.underWay.size ?? 0;
+  }
+
   /** See `KeyWrites.takes`. */
   takes(count: number, bytes: number): boolean {
     return this.#options.replication()?.writes.takes(count, bytes) === true;

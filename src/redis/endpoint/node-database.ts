@@ -66,6 +66,10 @@ interface Call {
 
 const NO_BYTES = new Uint8Array(0);
 const DEADLINE_BYTES = 8;
+/** Keys that a node drives rounds for before clients are slowed down. With thousands, rounds take until their deadlines. */
+const ROUNDS_MAX = 512;
+/** So many calls of each connection begin all the same, or some connections would never have their turn. */
+const OWN_CALLS = 8;
 /** A cursor is a partition and a position in it, in one number below 2^53. */
 const POSITIONS: number = 2 ** 32;
 
@@ -124,8 +128,12 @@ export class NodeDatabase implements Database, ReplyTarget {
 
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
     const value = encodeKeyChange(change);
-    return this.#callInTurn(Opcode.change, key.length + value.length, (request) => {
-      this.#options.operations.runSerially(request, {
+    const { operations } = this.#options;
+    const isHeldUp = (): boolean =>
+      (operations.keysInRounds >= ROUNDS_MAX && this.inflight >= OWN_CALLS) ||
+      this.#lacksRoom(key.length + value.length);
+    return this.#callInTurn(Opcode.change, isHeldUp, (request) => {
+      operations.runSerially(request, {
         namespace: Namespace.key,
         key: this.#nameOf(key),
         ttlMs: 0,
@@ -193,7 +201,8 @@ export class NodeDatabase implements Database, ReplyTarget {
   ): Promise<Result> {
     const prefix = this.#prefix;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
-    return this.#callInTurn(opcode, isWrite ? prefix.length + key.length + value.length : undefined, (request) => {
+    const isHeldUp = (): boolean => isWrite && this.#lacksRoom(prefix.length + key.length + value.length);
+    return this.#callInTurn(opcode, isHeldUp, (request) => {
       const bytes = new Uint8Array(prefix.length + key.length + value.length);
       bytes.set(prefix);
       bytes.set(key, prefix.length);
@@ -212,10 +221,12 @@ export class NodeDatabase implements Database, ReplyTarget {
     });
   }
 
-  /** Calls once the node has room for what is `written`, and behind all that waits for room. */
-  #callInTurn<Result>(opcode: number, written: number | undefined, run: (request: Request) => void): Promise<Result> {
-    const { operations } = this.#options;
-    const isHeldUp = (): boolean => written !== undefined && operations.isHeldUp(this.inflight + 1, written);
+  #lacksRoom(bytes: number): boolean {
+    return this.#options.operations.isHeldUp(this.inflight + 1, bytes);
+  }
+
+  /** Calls once nothing holds the call up, and behind all that waits. */
+  #callInTurn<Result>(opcode: number, isHeldUp: () => boolean, run: (request: Request) => void): Promise<Result> {
     if (this.#held.isEmpty && !isHeldUp()) return this.#call(opcode, run);
     return new Promise((resolve) => {
       this.#held.add({ isHeldUp, begin: () => resolve(this.#call(opcode, run)) });
