@@ -97,17 +97,18 @@ async function measureDelays(watched: Watched, db: Client, memdb: MemdbPeer, rat
   ] as const) {
     const title = `from acknowledgement to event at ${rate.toLocaleString('en')} SETs a second, beside ${others}`;
     progress(title);
-    const [delays] = await Promise.all([
+    const [{ delays, writes }] = await Promise.all([
       probe(db, memdb, seconds),
       writeBeside(watched, prefixes, seconds, { kind: 'open', rate }),
     ]);
     const { p50Ms, p99Ms } = delays.percentiles();
-    notes.push(`${title}: p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`);
+    const own = `the SET itself took ${writes.percentiles().p50Ms.toFixed(1)} ms`;
+    notes.push(`${title}: p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms; ${own}`);
   }
 }
 
 /** Writes new keys, each at its time, and watches them at the node that the others watch at. */
-async function probe(db: Client, memdb: MemdbPeer, seconds: number): Promise<Histogram> {
+async function probe(db: Client, memdb: MemdbPeer, seconds: number): Promise<Record<'delays' | 'writes', Histogram>> {
   const watch = await watchAtFirstNode(db, memdb);
   const count = (seconds * 1000) / PROBE_EVERY_MS;
   const heardMs = new Map<string, number>();
@@ -118,15 +119,18 @@ async function probe(db: Client, memdb: MemdbPeer, seconds: number): Promise<His
     }
   })();
   const startMs = performance.now() + MARGIN_SECONDS * 1000;
+  const writes = new Histogram();
   const write = async (_: unknown, at: number): Promise<readonly [string, number]> => {
     await sleep(startMs + at * PROBE_EVERY_MS - performance.now());
+    const sentMs = performance.now();
     await db.set(watch.prefix + at, 'x');
+    writes.record(performance.now() - sentMs);
     return [watch.prefix + at, performance.now()];
   };
   const [acknowledged] = await Promise.all([Promise.all(Array.from({ length: count }, write)), hearing]);
   const delays = new Histogram();
   for (const [key, atMs] of acknowledged) delays.record(Math.max(0, (heardMs.get(key) ?? Number.NaN) - atMs));
-  return delays;
+  return { delays, writes };
 }
 
 /** The client chooses the node by the prefix, so prefixes are tried until the first node reads a key of one. */
