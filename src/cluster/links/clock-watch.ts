@@ -21,6 +21,8 @@ export class ClockWatch {
   readonly #options: ClockWatchOptions;
   #isWrong = false;
   #lastTickMs = 0;
+  /** The last tick followed a pause. Values do not expire until enough clocks have been told anew. */
+  #hasPaused = false;
 
   constructor(options: ClockWatchOptions) {
     this.#options = options;
@@ -32,14 +34,14 @@ export class ClockWatch {
   onAnswer(link: PeerLink, view: DataView, start: number, end: number): void {
     const wasRecent = link.clock?.isRecent === true;
     link.onAnswer(frameCorrelation(view, start), view, start + FRAME_HEADER_BYTES, end);
-    if (!wasRecent) this.hear();
+    if (!wasRecent || this.#hasPaused) this.hear();
   }
 
   /** Called every `TICK_MS`. After a pause all that was told is as old as that, so the next answers are waited for. */
   tick(nowMs: number): void {
-    const isLate = nowMs - this.#lastTickMs > PAUSE_MS;
+    this.#hasPaused = nowMs - this.#lastTickMs > PAUSE_MS;
     this.#lastTickMs = nowMs;
-    if (!isLate) this.hear();
+    if (!this.#hasPaused) this.hear();
   }
 
   hear(): void {
