@@ -11,7 +11,7 @@ export type Positions = readonly number[];
 export const LISTED: number = Number.MAX_SAFE_INTEGER;
 
 /** The position in a log that was away when the watch began. It lies beyond the end, so the return of that log is a gap. */
-export const UNHEARD: number = LISTED;
+export const UNHEARD: number = Number.MAX_SAFE_INTEGER;
 
 const FORMAT = 1;
 /** format 1 + zero 1 + number of positions 2 + what it is for 8. */

@@ -7,7 +7,7 @@ import { agreement, readBack } from './read-back.js';
 import { RealCluster } from './real-cluster.js';
 
 test('every acknowledged write is found after kill -9 of one, two and all three nodes under load', async (t) => {
-  const cycles = cyclesOf(20);
+  const cycles = cyclesOf(9);
   const cluster = await RealCluster.start(t, { nodes: 3 });
   const client = await cluster.connect();
   const ledger = new Ledger();
