@@ -37,7 +37,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServ
     operations,
     limits,
     keyCount,
-    facts: () => factsOf(node, server, redis.listen.port, keyCount(), ports.clock.wallMs()),
+    facts: () => factsOf(node, server, redis.listen.port, keyCount(), ports),
   });
   return server;
 }
@@ -48,16 +48,17 @@ function factsOf(
   server: RedisServer,
   port: number,
   keys: number,
-  nowMs: number,
+  { clock, disk }: NodeOptions,
 ): ReadonlyMap<string, Readonly<Record<string, string | number>>> {
   const { process, store } = node;
-  const uptimeSeconds = process === undefined ? 0 : Math.max(0, Math.round((nowMs - process.startedAtMs) / 1000));
+  const uptimeSeconds =
+    process === undefined ? 0 : Math.max(0, Math.round((clock.wallMs() - process.startedAtMs) / 1000));
   const isLoading = node.ready() !== undefined;
   return new Map<string, Readonly<Record<string, string | number>>>([
     ['Server', { ...SERVER_FACTS, process_id: process?.pid ?? 0, tcp_port: port, uptime_in_seconds: uptimeSeconds }],
     ['Clients', { connected_clients: server.connections, blocked_clients: 0 }],
     ['Memory', { used_memory: store?.stats().accountedBytes ?? 0 }],
-    ['Persistence', { loading: isLoading ? 1 : 0 }],
+    ['Persistence', { loading: isLoading ? 1 : 0, aof_enabled: disk === undefined ? 0 : 1 }],
     ['Stats', { total_connections_received: server.connectionsEver, total_commands_processed: server.commandsEver }],
     ['Replication', { role: 'master', connected_slaves: 0 }],
     ['Cluster', { cluster_enabled: 0 }],

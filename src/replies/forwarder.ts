@@ -80,6 +80,8 @@ export class Forwarder {
   readonly #free: number[] = [];
   /** What is not answered yet. */
   readonly underWay: HashChains<Forwarded> = new HashChains(BUCKETS);
+  /** Of these, the serial operations. */
+  serialUnderWay = 0;
   #order = 0;
   /** Of what is kept to be asked of another owner. */
   #bodyBytes = 0;
@@ -129,6 +131,7 @@ export class Forwarder {
     forwarded.deadlineMs = deadlineMs;
     forwarded.owners = owners;
     forwarded.isSerial = isSerial;
+    if (isSerial) this.serialUnderWay++;
     forwarded.body = write && !isSerial ? undefined : bytes.slice(bodyStart, end);
     this.#bodyBytes += forwarded.body?.length ?? 0;
     forwarded.isRepeated = isRepeated;
@@ -272,6 +275,7 @@ export class Forwarder {
     this.underWay.remove(forwarded);
     forwarded.target = undefined;
     forwarded.owners = undefined;
+    if (forwarded.isSerial) this.serialUnderWay--;
     this.#bodyBytes -= forwarded.body?.length ?? 0;
     forwarded.body = undefined;
     forwarded.resume = undefined;

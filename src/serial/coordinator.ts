@@ -86,6 +86,8 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   readonly options: SerialCoordinatorOptions;
   /** The keys and registers with operations under way. */
   readonly underWay: HashChains<RoundDriver> = new HashChains(KEY_BUCKETS);
+  /** Operations that wait here for a round, or for its end. */
+  unanswered = 0;
   /**
    * Promises for next rounds by the hash of the key, the oldest first. Of two keys with the same hash only the later one has
    * its promise kept. The other key cannot use it by mistake, since its state names other ballots.
@@ -136,6 +138,8 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     else {
       operation.heldBytes = heldBytesOf(operation.task);
       this.#heldBytes += operation.heldBytes;
+      operation.isCounted = true;
+      this.unanswered++;
       driven.add(operation);
     }
   }
@@ -143,6 +147,8 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   #letGo(operation: SerialOperation): void {
     this.#heldBytes -= operation.heldBytes;
     operation.heldBytes = 0;
+    if (operation.isCounted) this.unanswered--;
+    operation.isCounted = false;
   }
 
   /**

@@ -71,6 +71,8 @@ export interface SerialOperation extends SerialName, SerialAsker {
   proposed: readonly ChangeResult[];
   /** Of its values, as the coordinator counts them while it is under way there. */
   heldBytes: number;
+  /** The coordinator counts it among the unanswered. */
+  isCounted: boolean;
 }
 
 /** What a change that was applied, or whose condition did not hold, is answered. */
@@ -194,6 +196,7 @@ export function serialOperation(
     isSent: false,
     proposed: NONE,
     heldBytes: 0,
+    isCounted: false,
   };
 }
 

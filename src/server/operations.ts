@@ -81,9 +81,12 @@ export class Operations {
     return this.#options.replication()?.writes.isHeldUp(inflight, bytes) === true;
   }
 
-  /** Serial keys that this node drives a round for. */
-  get keysInRounds(): number {
-    return this.#options.replication()?.serial.coordinator.underWay.size ?? 0;
+  /** Serial operations that this node drives, or has passed on. Hot. */
+  get serialUnderWay(): number {
+    const replication = this.#options.replication();
+    return replication === undefined
+      ? 0
+      : replication.serial.coordinator.unanswered + replication.forwarder.serialUnderWay;
   }
 
   /** See `KeyWrites.takes`. */

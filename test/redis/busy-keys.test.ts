@@ -23,3 +23,38 @@ test('a command sees what earlier ones of its connection do, though they take se
     t.deepEqual((await Promise.all(replies)).at(-1), last, lines);
   }
 });
+
+test('a command that fails for one key is done with its others before later commands begin', async (t) => {
+  const redis = new Redis(await startNode(t));
+  t.teardown(() => redis.disconnect());
+  await redis.set('k', '1');
+  const [deleted] = await Promise.allSettled([redis.del('', 'k'), redis.set('k', '2')]);
+  t.is(deleted.status, 'rejected');
+  t.is(await redis.get('k'), '2');
+  const pairs = Array.from({ length: 1000 }, (_, at) => [`k${at}`, 'v']).flat();
+  const [stored, last] = await Promise.allSettled([redis.mset('', 'v', ...pairs), redis.get('k999')]);
+  t.is(stored.status, 'rejected');
+  t.like(last, { value: 'v' });
+});
+
+test('connections that send many serial commands for one key at once are slowed down, and none is refused', async (t) => {
+  const url = await startNode(t);
+  const clients = Array.from({ length: 5 }, () => new Redis(url));
+  t.teardown(() => clients.map((redis) => redis.disconnect()));
+  await Promise.all(clients.map((redis) => redis.incr('hot')));
+  for (const command of [
+    ['set', 'hot', '0'],
+    ['incr', 'hot'],
+  ]) {
+    await Promise.all(clients.map((redis) => redis.pipeline(Array(400).fill(command)).exec())).then((replies) => {
+      t.deepEqual(
+        replies
+          .flat()
+          .filter((reply) => reply?.[0] !== null)
+          .slice(0, 1),
+        [],
+      );
+    });
+  }
+  t.is(await clients[0].get('hot'), '2000');
+});

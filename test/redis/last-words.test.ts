@@ -48,3 +48,21 @@ test('a channel that is longer than any key is refused, and keeps nobody else fr
   t.regex(refusal, /^-ERR a prefix has at most/);
   t.regex((await client.send([['subscribe', '__keyspace@0__:x']]))[0], /^\*3\r\n\$9\r\nsubscribe/);
 });
+
+test('the request of a web page runs nothing, and long commands need the password first', async (t) => {
+  const port = Number(new URL(await startNode(t)).port);
+  const body = `AUTH ${PASSWORD}\r\nPING\r\n`;
+  t.is(await answerTo(port, `POST / HTTP/1.1\r\n\r\n${body}`), '');
+  t.notRegex(await answerTo(port, `PUT / HTTP/1.1\r\nHost: here\r\n\r\n${body}`), /OK|PONG/);
+  t.is(await answerTo(port, '*2\r\n$4\r\nAUTH\r\n$2000\r\n'), '-ERR Protocol error: invalid bulk length\r\n');
+});
+
+test('a client that reads only when it has written a long pipeline gets all replies', async (t) => {
+  const socket = connect(Number(new URL(await startNode(t)).port), '127.0.0.1');
+  const [count, text] = [400, 'x'.repeat(100_000)];
+  const echoes = `*2\r\n$4\r\nECHO\r\n$${text.length}\r\n${text}\r\n`.repeat(count);
+  await new Promise((resolve) => socket.write(`AUTH ${PASSWORD}\r\n${echoes}QUIT\r\n`, resolve));
+  let bytes = 0;
+  for await (const chunk of socket) bytes += chunk.length;
+  t.is(bytes, 2 * '+OK\r\n'.length + count * `$${text.length}\r\n${text}\r\n`.length);
+});

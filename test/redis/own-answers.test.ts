@@ -57,3 +57,12 @@ test('MGET and MSET have one reply each, in its place, also where one of their k
   t.is(refusedGet, refusedSet);
   t.is(found, '*4\r\n$1\r\n3\r\n$-1\r\n$1\r\n2\r\n$1\r\n4\r\n');
 });
+
+test('a value may live for longer than a plain write can say', async (t) => {
+  const client = await startNodeClient(t);
+  const [stored, left] = await client.send([
+    ['set', 'k', 'v', 'pxat', '9000000000000'],
+    ['pexpiretime', 'k'],
+  ]);
+  t.deepEqual([stored, left], ['+OK\r\n', ':9000000000000\r\n']);
+});

@@ -72,7 +72,14 @@ test('what is no request is refused before anything is kept for it', (t) => {
     ['*1\r\n$-1\r\n', 'invalid bulk length'],
     [`*9\r\n${`$999\r\n${'v'.repeat(999)}\r\n`.repeat(5)}$999\r\n`, 'the request is too long'],
     ['get "k\r\n', 'unbalanced quotes in request'],
+    ["get 'k\\'\r\n", 'unbalanced quotes in request'],
     ['x'.repeat(70_000), 'too big inline request'],
   ];
   for (const [text, message] of wrong) t.throws(() => new Heard().push(text), { message }, text.slice(0, 20));
+});
+
+test('a typed line has the quotes and escapes of redis-cli', (t) => {
+  const heard = new Heard();
+  heard.push(`${String.raw`set  "a\nb\xc3\q" "{\"a\":1}" 'it\'s \n' "" k="v w" a\n`}\r\n*1\r\n$4\r\nping\r\n`);
+  t.deepEqual(heard.commands, [['set', 'a\nb\xc3q', '{"a":1}', "it's \\n", '', 'k=v w', 'a\\n'], ['ping']]);
 });

@@ -1,3 +1,4 @@
+import { allDone } from './all-done.js';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError, textOf } from './arguments.js';
 import { type Command, onNoKey, type ServerCommand, type ServerContext, subcommandOf } from './command.js';
 import type { Database } from './database.js';
@@ -109,7 +110,7 @@ async function flush(given: Arguments, database: Database): Promise<Reply> {
   if (given.length > 1 || (given.length === 1 && !['SYNC', 'ASYNC'].includes(optionOf(given[0])))) syntaxError();
   for await (const keys of pagesOf(database, NO_BYTES)) {
     for (let at = 0; at < keys.length; at += FLUSHED_AT_ONCE) {
-      await Promise.all(keys.slice(at, at + FLUSHED_AT_ONCE).map((key) => database.delete(key)));
+      await allDone(keys.slice(at, at + FLUSHED_AT_ONCE).map((key) => database.delete(key)));
     }
   }
   return OK;
@@ -129,7 +130,6 @@ function infoText(given: Arguments, { facts }: ServerContext): string {
 /** What tools ask for before they begin. None of it can be changed here. */
 const SETTINGS: readonly (readonly [string, string])[] = [
   ['save', ''],
-  ['appendonly', 'yes'],
   ['databases', '16'],
   ['maxmemory', '0'],
   ['timeout', '0'],
@@ -138,10 +138,9 @@ const SETTINGS: readonly (readonly [string, string])[] = [
   ['notify-keyspace-events', 'AKE'],
 ];
 
-function config(given: Arguments): Reply {
-  const subcommand = subcommandOf('config', { GET: -3, SET: -4, RESETSTAT: 2 }, given);
+function config(given: Arguments, { facts }: ServerContext): Reply {
+  const subcommand = subcommandOf('config', { GET: -3, SET: -4 }, given);
   const [, ...patterns] = given;
-  if (subcommand === 'RESETSTAT') return OK;
   if (subcommand === 'SET') {
     // Programs ask for notifications before they subscribe, and those are on already.
     const [name, value] = patterns.map(textOf);
@@ -151,7 +150,8 @@ function config(given: Arguments): Reply {
   }
   const isAsked = (name: string): boolean =>
     patterns.some((pattern) => matchesGlob(Buffer.from(textOf(pattern).toLowerCase()), Buffer.from(name)));
-  return new Map(SETTINGS.filter(([name]) => isAsked(name)));
+  const hasLog = facts().get('Persistence')?.aof_enabled !== 0;
+  return new Map([...SETTINGS, ['appendonly', hasLog ? 'yes' : 'no'] as const].filter(([name]) => isAsked(name)));
 }
 
 function describeCommands(given: Arguments, commands: ReadonlyMap<string, Command>): Reply {

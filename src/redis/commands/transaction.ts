@@ -1,4 +1,5 @@
 import type { KeyContent } from '../../model/apply-change.js';
+import { allDone } from './all-done.js';
 import type { Database } from './database.js';
 import { write } from './execute.js';
 import { CROSS_SLOT, KeyView } from './key-view.js';
@@ -54,11 +55,11 @@ async function writeBlindly(
   keys: readonly Uint8Array[],
 ): Promise<readonly Reply[] | undefined> {
   const counts = keys.length > 1 && countsOnly(steps);
-  const contents = await Promise.all(keys.map((key) => (counts ? database.get(key) : undefined)));
+  const contents = counts ? await allDone(keys.map((key) => database.get(key))) : [];
   const views = new Map(keys.map((key, at) => [nameOf(key), new KeyView(contents[at])]));
   const replies = await runSteps(steps, (key) => views.get(nameOf(key)));
   if (replies.some((reply) => reply instanceof RedisError && reply.message === CROSS_SLOT)) return undefined;
-  await Promise.all(
+  await allDone(
     keys.map(async (key) => {
       const next = views.get(nameOf(key))?.next;
       if (next !== undefined) await write(database, key, next);

@@ -3,6 +3,7 @@ import type { Timers } from '../../ports/timers.js';
 import type { Address } from '../../ports/transport.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Operations } from '../../server/operations.js';
+import { allDone } from '../commands/all-done.js';
 import { type Arguments, textOf } from '../commands/arguments.js';
 import {
   type Command,
@@ -191,7 +192,7 @@ export class CommandRunner {
     const step = command.step(given, this.#serverContext());
     if (step.plans.length === 0) return step.join([]);
     if (this.#busy.blocks(step.plans)) return LATER;
-    const replies = Promise.all(step.plans.map((plan) => execute(this.#database, plan))).then(step.join);
+    const replies = allDone(step.plans.map((plan) => execute(this.#database, plan))).then(step.join);
     return this.#busy.hold(step.plans, replies);
   }
 

@@ -20,6 +20,7 @@ import {
   STAMP_BYTES,
   stampCounter,
   stampNode,
+  TTL_MS_MAX,
   type WatchReply,
   type WatchRequest,
 } from '@memdb/protocol';
@@ -66,10 +67,8 @@ interface Call {
 
 const NO_BYTES = new Uint8Array(0);
 const DEADLINE_BYTES = 8;
-/** Keys that a node drives rounds for before clients are slowed down. With thousands, rounds take until their deadlines. */
-const ROUNDS_MAX = 512;
-/** So many calls of each connection begin all the same, or some connections would never have their turn. */
-const OWN_CALLS = 8;
+/** Keys of one command that are worked on at a time. */
+export const KEYS_AT_ONCE = 256;
 /** A cursor is a partition and a position in it, in one number below 2^53. */
 const POSITIONS: number = 2 ** 32;
 
@@ -118,8 +117,13 @@ export class NodeDatabase implements Database, ReplyTarget {
     return this.#onKey(Opcode.contains, this.#owner.readLevel, key, NO_BYTES, 0);
   }
 
-  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
-    return this.#onKey(Opcode.set, Consistency.quorum, key, value, expiresAtMs);
+  async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
+    if (expiresAtMs - this.#options.turn.beginMs < TTL_MS_MAX) {
+      return this.#onKey(Opcode.set, Consistency.quorum, key, value, expiresAtMs);
+    }
+    // Programs write 2147483647 seconds for "never". No plain write carries such a time from node to node.
+    const expiry = { kind: 'at', ms: expiresAtMs, unlessSet: false } as const;
+    await this.change(key, { condition: { kind: 'none' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' });
   }
 
   delete(key: Uint8Array): Promise<void> {
@@ -128,12 +132,8 @@ export class NodeDatabase implements Database, ReplyTarget {
 
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
     const value = encodeKeyChange(change);
-    const { operations } = this.#options;
-    const isHeldUp = (): boolean =>
-      (operations.keysInRounds >= ROUNDS_MAX && this.inflight >= OWN_CALLS) ||
-      this.#lacksRoom(key.length + value.length);
-    return this.#callInTurn(Opcode.change, isHeldUp, (request) => {
-      operations.runSerially(request, {
+    return this.#callInTurn(Opcode.change, key.length + value.length, (request) => {
+      this.#options.operations.runSerially(request, {
         namespace: Namespace.key,
         key: this.#nameOf(key),
         ttlMs: 0,
@@ -201,8 +201,7 @@ export class NodeDatabase implements Database, ReplyTarget {
   ): Promise<Result> {
     const prefix = this.#prefix;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
-    const isHeldUp = (): boolean => isWrite && this.#lacksRoom(prefix.length + key.length + value.length);
-    return this.#callInTurn(opcode, isHeldUp, (request) => {
+    return this.#callInTurn(opcode, isWrite ? prefix.length + key.length + value.length : undefined, (request) => {
       const bytes = new Uint8Array(prefix.length + key.length + value.length);
       bytes.set(prefix);
       bytes.set(key, prefix.length);
@@ -221,12 +220,11 @@ export class NodeDatabase implements Database, ReplyTarget {
     });
   }
 
-  #lacksRoom(bytes: number): boolean {
-    return this.#options.operations.isHeldUp(this.inflight + 1, bytes);
-  }
-
-  /** Calls once nothing holds the call up, and behind all that waits. */
-  #callInTurn<Result>(opcode: number, isHeldUp: () => boolean, run: (request: Request) => void): Promise<Result> {
+  /** Calls once the node has room for what is `written`, and behind all that waits for room. */
+  #callInTurn<Result>(opcode: number, written: number | undefined, run: (request: Request) => void): Promise<Result> {
+    const { operations } = this.#options;
+    const isHeldUp = (): boolean =>
+      this.inflight >= KEYS_AT_ONCE || (written !== undefined && operations.isHeldUp(this.inflight + 1, written));
     if (this.#held.isEmpty && !isHeldUp()) return this.#call(opcode, run);
     return new Promise((resolve) => {
       this.#held.add({ isHeldUp, begin: () => resolve(this.#call(opcode, run)) });

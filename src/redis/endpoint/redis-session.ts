@@ -19,11 +19,13 @@ import type { LogLevel, Telemetry } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
-import type { Arguments } from '../commands/arguments.js';
+import { type Arguments, textOf } from '../commands/arguments.js';
 import { OK, type Pushes, RedisError, type Reply } from '../commands/reply.js';
+import { COMMANDS } from '../commands/table.js';
 import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
 import { errorText } from './error-text.js';
 import { GatheredReplies } from './gathered-replies.js';
+import { KEYS_AT_ONCE } from './node-database.js';
 import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
@@ -42,14 +44,22 @@ const LIMITS: RespLimits = { argumentsMax: MiB, argumentBytesMax: 64 * MiB, requ
 const FIRST_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, requestBytesMax: 4096 };
 /**
  * The commands of a connection that are under way have about so many bytes, each counted as `COMMAND_BYTES_MIN` at least: less than
- * what makes any owner refuse writes (`WriteLoad`), or serial operations on one key.
+ * what makes any owner refuse writes (`WriteLoad`).
  */
 const WINDOW_BYTES: number = 256 * 1024;
 const COMMAND_BYTES_MIN = 512;
+/**
+ * While the node has so many serial operations under way, a connection has `OWN_COMMANDS` at most. With thousands, rounds would take
+ * until their deadlines, and the owner of one key would refuse what all nodes send it (`SERIAL_WAITING_MAX`).
+ */
+const SERIAL_MAX = 128;
+const OWN_COMMANDS = 2;
 /** Replies that wait for their client. Nobody knows their length when commands begin, so this is a full window of 1 MiB each. */
 const OUTPUT_MAX_BYTES: number = 512 * MiB;
 /** While so much waits behind a command that cannot begin, no more is read. */
 const INPUT_PAUSE_BYTES: number = MiB;
+/** The same while the client takes no replies: redis-py writes a whole pipeline before it reads. */
+const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
 
 const OK_LINE = '+OK\r\n';
 
@@ -212,7 +222,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   #throttle(): void {
-    const receives = !this.#isPaused && !(this.#isWaiting && this.#reader.waiting > INPUT_PAUSE_BYTES);
+    const waitingMax = this.#isPaused && this.isAuthenticated ? PIPELINE_BYTES_MAX : INPUT_PAUSE_BYTES;
+    const receives = !(this.#isWaiting && this.#reader.waiting > waitingMax);
     if (this.closed || receives === this.#isReceiving) return;
     this.#isReceiving = receives;
     if (receives) this.#connection.resume();
@@ -243,14 +254,15 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const { count, starts, lengths } = request;
     const bytes = starts[count - 1] + lengths[count - 1] - starts[0];
     if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= WINDOW_BYTES) return false;
-    if (pending >= this.#context.inflightMax() || this.#isPaused) return false;
+    if (Math.max(pending, this.inflight) >= this.#context.inflightMax() || this.#isPaused) return false;
+    if (pending >= OWN_COMMANDS && this.#context.operations.serialUnderWay >= SERIAL_MAX) return false;
     if (this.out.end + this.#order.earlyBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     if (this.#runner.takesPlain && this.#tookShortWay(request, bytes)) return true;
     const [name, ...given] = Array.from({ length: count }, (_, index) => request.argument(index));
     return this.#run(name, given);
   }
 
-  /** False for other commands, and for writes that have to wait for room. Hot. */
+  /** False for other commands, and for those that have to wait for room. Hot. */
   #tookShortWay(request: RespRequest, bytes: number): boolean {
     const { operations } = this.#context;
     const ttlMs = plainTtlMs(request);
@@ -264,7 +276,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (each === NOT_PLAIN) return false;
     const isSet = each === 2;
     const keys = (request.count - 1) / each;
-    if (isSet && !operations.takes(keys, bytes)) return false;
+    if (keys > KEYS_AT_ONCE || (isSet && !operations.takes(keys, bytes))) return false;
     const first = this.#gathered.begin(this.#order.begin(), keys);
     for (let key = 0; key < keys; key++) this.#runPlain(request, 1 + key * each, isSet, 0, first + key);
     return true;
@@ -285,15 +297,16 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (running instanceof Promise) {
       running.then(
         (reply) => this.#reply(number, reply),
-        (error) => this.#reply(number, this.#refusal(error)),
+        (error) => this.#reply(number, this.#refusal(name, error)),
       );
     } else this.#reply(number, running);
     return true;
   }
 
-  #refusal(error: unknown): RedisError {
+  #refusal(name: Uint8Array, error: unknown): RedisError {
     if (error instanceof RedisError) return error;
-    if (error instanceof MemDbError) return new RedisError(errorText(error, true));
+    const isRead = COMMANDS.get(textOf(name).toLowerCase())?.flags.includes('readonly') === true;
+    if (error instanceof MemDbError) return new RedisError(errorText(error, !isRead));
     // A fault of this program: one client's command does not end the node.
     const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#context.telemetry.log('error', 'redis-command-failed', { message });

@@ -1,4 +1,5 @@
 import { viewOf } from '../../model/view-of.js';
+import { inlineWords } from './inline-command.js';
 
 /** What arrived is no request. Its text is the error that clients of Redis know; the connection cannot go on. */
 export class RespError extends Error {}
@@ -46,7 +47,7 @@ export interface RespReaderOptions {
   readonly onRequest: (request: RespRequest) => boolean;
 }
 
-const [ARRAY, BULK, CR, LF, MINUS, ZERO, SPACE, QUOTE, APOSTROPHE] = Buffer.from('*$\r\n-0 "\'');
+const [ARRAY, BULK, CR, LF, MINUS, ZERO, SPACE] = Buffer.from('*$\r\n-0 ');
 const INLINE_BYTES_MAX = 65_536;
 /** Digits of a length. */
 const DIGITS_MAX = 10;
@@ -126,12 +127,12 @@ export class RespReader {
   /** Hands over the requests in `bytes[start, end)`; returns where the first one begins that is not taken. */
   #read(bytes: Uint8Array, view: DataView, start: number, end: number): number {
     const request = this.#request;
-    request.bytes = bytes;
-    request.view = view;
     this.#isReading = true;
     let at = start;
     try {
       while (at < end && !this.#isStopped) {
+        request.bytes = bytes;
+        request.view = view;
         request.count = 0;
         this.#needed = 0;
         const next = bytes[at] === ARRAY ? this.#readArray(bytes, at, end) : this.#readLine(bytes, at, end);
@@ -174,25 +175,18 @@ export class RespReader {
   /** A line as a person types it: words, some of them in quotes. */
   #readLine(bytes: Uint8Array, start: number, end: number): number {
     const line = bytes.indexOf(LF, start);
-    if (line === -1 || line >= end) {
-      if (end - start > INLINE_BYTES_MAX) throw new RespError('too big inline request');
-      return INCOMPLETE;
-    }
-    const last = line > start && bytes[line - 1] === CR ? line - 1 : line;
-    let at = start;
-    while (at < last) {
-      if (bytes[at] <= SPACE) {
-        at++;
-        continue;
-      }
-      const quote = bytes[at] === QUOTE || bytes[at] === APOSTROPHE ? bytes[at++] : 0;
-      const from = at;
-      while (at < last && (quote === 0 ? bytes[at] > SPACE : bytes[at] !== quote)) at++;
-      this.#request.add(from, at - from);
-      if (quote === 0) continue;
-      // The quote has to end, and the word with it.
-      if (at === last || (at + 1 < last && bytes[at + 1] > SPACE)) throw new RespError('unbalanced quotes in request');
-      at++;
+    const isWhole = line !== -1 && line < end;
+    if ((isWhole ? line : end) - start > INLINE_BYTES_MAX) throw new RespError('too big inline request');
+    if (!isWhole) return INCOMPLETE;
+    const words = inlineWords(Buffer.from(bytes.subarray(start, line)).toString('latin1'));
+    if (words === undefined) throw new RespError('unbalanced quotes in request');
+    const request = this.#request;
+    request.bytes = Buffer.from(words.join(''), 'latin1');
+    request.view = viewOf(request.bytes);
+    let at = 0;
+    for (const { length } of words) {
+      request.add(at, length);
+      at += length;
     }
     return line + 1;
   }

@@ -1,0 +1,26 @@
+const SPACE = /[^!-\xff]*/y;
+/** A word may end in quotes, and nothing follows those but a space. */
+const WORD = /([^\0- "']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?=[\0- ]|$)/sy;
+const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|(.))/gs;
+const CONTROLS: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
+
+/**
+ * The words of a command as a person types it, one character for each byte; undefined where quotes do not pair up. Between double
+ * quotes a backslash escapes as in C, between single ones only a single quote.
+ */
+export function inlineWords(line: string): string[] | undefined {
+  const words: string[] = [];
+  for (let at = 0; ; at = WORD.lastIndex) {
+    SPACE.lastIndex = at;
+    SPACE.exec(line);
+    if (SPACE.lastIndex === line.length) return words;
+    WORD.lastIndex = SPACE.lastIndex;
+    const [, bare, double = '', single = ''] = WORD.exec(line) ?? [];
+    if (bare === undefined) return undefined;
+    words.push(bare + double.replace(ESCAPE, unescaped) + single.replaceAll("\\'", "'"));
+  }
+}
+
+function unescaped(_escape: string, hex: string | undefined, character: string): string {
+  return hex === undefined ? (CONTROLS[character] ?? character) : String.fromCharCode(Number.parseInt(hex, 16));
+}
