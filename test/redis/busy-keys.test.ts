@@ -27,9 +27,9 @@ test('a command sees what earlier ones of its connection do, though they take se
 test('a command that fails for one key is done with its others before later commands begin', async (t) => {
   const redis = new Redis(await startNode(t));
   t.teardown(() => redis.disconnect());
-  await redis.set('k', '1');
-  const [deleted] = await Promise.allSettled([redis.del('', 'k'), redis.set('k', '2')]);
-  t.is(deleted.status, 'rejected');
+  // The read of DEL waits for the disk, and the refusal of the empty key does not.
+  const replies = await redis.pipeline().set('k', '1').del('', 'k').set('k', '2').exec();
+  t.regex(`${replies?.[1][0]}`, /key/);
   t.is(await redis.get('k'), '2');
   const pairs = Array.from({ length: 1000 }, (_, at) => [`k${at}`, 'v']).flat();
   const [stored, last] = await Promise.allSettled([redis.mset('', 'v', ...pairs), redis.get('k999')]);
