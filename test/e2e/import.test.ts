@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@memdb/client';
 import test from 'ava';
+import { prefixOfDatabase } from '../../src/redis/endpoint/node-database.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb } from './memdb-process.js';
 import { hasRedis, startRedis } from './redis-process.js';
@@ -89,7 +90,7 @@ test('the strings of a running Redis are imported with their expiry, and other t
   const node = await prepare(t);
   await start(t, node);
   const port = await freePorts(1);
-  const redis = await startRedis(t, port, [], 's p@ss');
+  const redis = await startRedis(t, port, ['--databases', '2'], 's p@ss');
   await redis.mset(Object.fromEntries(Array.from({ length: 2500 }, (_, index) => [`n:${index}`, `${index}`])));
   await redis.set('session', 'x', 'PX', 3_600_000);
   await redis.set(Buffer.from([0, 255]), Buffer.from([254]));
@@ -116,6 +117,16 @@ test('the strings of a running Redis are imported with their expiry, and other t
   const refused = await runMemDb(t, from, { ...options, environment: { MEMDB_URL: node.url } });
   t.regex(refused.stderr, /NOAUTH.*REDISCLI_AUTH/s);
 
-  const other = ['import', '--from', `redis://127.0.0.1:${port}/99`];
-  t.regex((await runMemDb(t, other, options)).stderr, /DB index is out of range/);
+  const fromDatabase = (number: number) =>
+    runMemDb(t, ['import', '--from', `redis://127.0.0.1:${port}/${number}`], options);
+  t.regex((await fromDatabase(2)).stderr, /DB index is out of range/);
+  t.regex((await fromDatabase(16)).stderr, /MemDB has the databases 0 to 15/);
+
+  await redis.select(1);
+  await redis.set('n:1', 'of database 1');
+  t.is(`${(await fromDatabase(1)).stdout}`, '1 key stored\n');
+  const db = await connect(node.url);
+  t.teardown(() => db.close());
+  t.is(await db.get('n:1'), '1');
+  t.is(await db.get(Buffer.concat([prefixOfDatabase(1n), Buffer.from('n:1')])), 'of database 1');
 });

@@ -1,4 +1,5 @@
 import { Redis } from 'ioredis';
+import { prefixOfDatabase } from '../../redis/endpoint/node-database.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import { visibleText } from '../context/report.js';
 import type { Imported } from './entry.js';
@@ -35,13 +36,35 @@ const VALUE_BYTES_MAX: number = 64 * 1024 * 1024;
 const SLOTS = 16_384;
 const SLOTS_FIELD = 8;
 
-/**
- * The strings of a running Redis or Valkey with their expiry. Of a Redis Cluster all masters are read; one that has slots
- * without a master, or that moves slots meanwhile, is refused, since keys would be missing without a word.
- */
+/** The strings of a running Redis or Valkey with their expiry. Keys of database N are named as in database N of MemDB. */
 export async function* readRedis(options: RedisSourceOptions): AsyncGenerator<Imported, void, undefined> {
   const { password } = options;
   const first = { ...(password === undefined ? {} : { password }), ...parseRedisUrl(options.url) };
+  const prefix = prefixOf(first.db);
+  for await (const line of readServers(first, options)) {
+    if ('entry' in line && line.entry.kind === 'key') {
+      yield { place: line.place, entry: { ...line.entry, key: Buffer.concat([prefix, line.entry.key]) } };
+    } else yield line;
+  }
+}
+
+function prefixOf(db: number): Uint8Array {
+  try {
+    return prefixOfDatabase(BigInt(db));
+  } catch (error) {
+    const message = `MemDB has the databases 0 to 15, so the keys of database ${db} have no place: move them to one of these in Redis first`;
+    throw new CliError('usage', ExitCode.usage, message, error);
+  }
+}
+
+/**
+ * Of a Redis Cluster all masters are read; one that has slots without a master, or that moves slots meanwhile, is refused, since
+ * keys would be missing without a word.
+ */
+async function* readServers(
+  first: RedisAddress,
+  options: RedisSourceOptions,
+): AsyncGenerator<Imported, void, undefined> {
   const redis = await connectRedis(first);
   try {
     const info = await redis.info();
