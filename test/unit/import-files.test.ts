@@ -79,8 +79,29 @@ test('a table that would be misread is refused as a whole', async (t) => {
   await t.throwsAsync(read(t, 'csv', Buffer.from('key,value\na,\xe4\n', 'latin1')), {
     message: /not UTF-8.*--encoding/,
   });
-  await t.throwsAsync(read(t, 'csv', 'key,value\na,"b\n'), { message: /not sound CSV/ });
   await t.throwsAsync(read(t, 'csv', 'key,value\n', 'latin'), { message: /no encoding "latin"/ });
+});
+
+test('a quote that is not closed takes no rows with it', async (t) => {
+  await t.throwsAsync(read(t, 'csv', 'key,value\nq1,"open\nq2,two\nq3,"three"\nq4,four\n'), {
+    message: /the row in line 2 opens a quote/,
+  });
+  await t.throwsAsync(read(t, 'csv', 'title\r\nkey,value\r\na,"1\r\n2"\r\n\r\nb,"open\r\nc,3\r\n'), {
+    message: /the row in line 6 opens a quote/,
+  });
+  t.deepEqual(await read(t, 'csv', 'key,value\na,"so" he said\n"b""ä",""\nc"",""""\n"d","5"" ""x"'), [
+    'line 2: it has text behind a closing q',
+    'b"ä=',
+    'c""="',
+    'd=5" "x',
+  ]);
+});
+
+test('a row is named by the line where it begins, whatever ends the lines', async (t) => {
+  for (const end of ['\n', '\r\n', '\r']) {
+    const table = ['title', 'key,value', 'a,"1', '2"', '', ',"3', '4"', 'b,5', ''].join(end);
+    t.deepEqual(await read(t, 'csv', table), [`a=1${end}2`, 'line 6: it needs one of key, keyBase64', 'b=5']);
+  }
 });
 
 test('lines of JSON keep values that are no strings as they are written', async (t) => {

@@ -1,4 +1,4 @@
-import { CsvError, type Info, parse } from 'csv-parse';
+import { CsvError, type Options, parse } from 'csv-parse';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import { entryOf, FIELDS_ADVICE, fieldName, type Imported, isFieldName } from './entry.js';
 import { peek } from './read-text.js';
@@ -8,6 +8,8 @@ const HEADER_WITHIN = 16 * 1024;
 /** The longest value, 64 MiB, as base64. */
 const ROW_LENGTH_MAX: number = 100 * 1024 * 1024;
 const SEPARATORS: readonly string[] = [',', ';', '\t', '|'];
+const LINE_END = /\r\n?|\n/g;
+const QUOTES_ADVICE = 'a cell that begins with a quote ends with one, and a quote within it is written twice';
 
 interface Header {
   readonly separator: string;
@@ -15,6 +17,22 @@ interface Header {
   readonly above: number;
   /** Where its line begins. */
   readonly start: number;
+  /** Its line ends in CR alone, as older spreadsheets of the Mac save it. */
+  readonly endsInCr: boolean;
+}
+
+/** What the parser makes of a row: its cells, and its text as the file has it. */
+interface ParsedRow {
+  readonly record: readonly string[];
+  readonly raw: string;
+}
+
+interface Row {
+  readonly cells: readonly string[];
+  /** Where it begins. */
+  readonly line: number;
+  /** Its quotes are in order. */
+  readonly isSound: boolean;
 }
 
 /** The entries of a table with a header, as spreadsheets save it. */
@@ -29,38 +47,68 @@ export async function* readCsv(
     const message = `${file} has no header, a row with the names key and value: ${FIELDS_ADVICE}`;
     throw new CliError('no-header', ExitCode.failed, message);
   }
-  const parser = parse({
+  /** Where the next row begins. The parser's own count takes CRLF within a cell for two lines. */
+  let nextLine = header.above + 1;
+  const options: Options<Row, ParsedRow> = {
     delimiter: header.separator,
-    // A table that was put together of two has both.
-    record_delimiter: ['\r\n', '\n'],
-    info: true,
+    // A table that was put together of two has both CRLF and LF.
+    record_delimiter: header.endsInCr ? ['\r\n', '\n', '\r'] : ['\r\n', '\n'],
+    raw: true,
     relax_column_count: true,
     // A quote within a cell that has none around it stands for itself.
     relax_quotes: true,
-    skip_empty_lines: true,
     max_record_size: ROW_LENGTH_MAX,
-  });
+    // Lines are counted here, since an error of the parser drops the rows that were not taken yet.
+    on_record: ({ record, raw }) => {
+      const line = nextLine;
+      const lineEnds = record.reduce((sum, cell) => sum + (cell.match(LINE_END)?.length ?? 0), 0);
+      const isSound = hasSoundQuotes(record, raw);
+      // Nobody can tell where such a row ends and the next one begins.
+      if (!isSound && lineEnds > 0) throw openQuote(file, line);
+      nextLine += lineEnds + 1;
+      return { cells: record, line, isSound };
+    },
+  };
+  // The types of `parse` know only rows that are lists of cells.
+  const parser = parse(options as unknown as Options);
   const fed = feed(parser, whole, header.start);
   let names: string[] | undefined;
-  let lastLine = header.above;
   try {
-    for await (const { record, info } of parser as AsyncIterable<{ record: string[]; info: Info }>) {
-      lastLine = header.above + info.lines;
-      if (record.every((cell) => cell.trim() === '')) continue;
+    for await (const { cells, line, isSound } of parser as AsyncIterable<Row>) {
+      if (cells.every((cell) => cell.trim() === '')) continue;
       if (names === undefined) {
-        names = namesOf(record, file);
+        names = namesOf(cells, file);
         continue;
       }
-      const place = `line ${lastLine}`;
-      const entry = rowOf(names, record, header.separator, nowMs());
+      const place = `line ${line}`;
+      const entry = isSound
+        ? rowOf(names, cells, header.separator, nowMs())
+        : `it has text behind a closing quote: ${QUOTES_ADVICE}`;
       yield typeof entry === 'string' ? { place, reason: entry } : { place, entry };
     }
     await fed;
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
-    const message = `${file} is not sound CSV, somewhere behind line ${lastLine}: ${error.message}. Is a quote missing there?`;
+    if (error.code === 'CSV_QUOTE_NOT_CLOSED') throw openQuote(file, nextLine);
+    const message = `${file} is not sound CSV in the row of line ${nextLine}: ${error.message}. Is a quote missing there?`;
     throw new CliError('bad-csv', ExitCode.failed, message, error);
   }
+}
+
+function openQuote(file: string, line: number): CliError {
+  const message = `${file} is not sound CSV: the row in line ${line} opens a quote and does not close it at the end of a cell. Mend it and import again: ${QUOTES_ADVICE}`;
+  return new CliError('bad-csv', ExitCode.failed, message);
+}
+
+/** Whether each cell that begins with a quote also ends with one, and has only doubled quotes between them. */
+function hasSoundQuotes(cells: readonly string[], raw: string): boolean {
+  let at = 0;
+  for (const cell of cells) {
+    const written = raw[at] === '"' ? `"${cell.replaceAll('"', '""')}"` : cell;
+    if (!raw.startsWith(written, at)) return false;
+    at += written.length + 1;
+  }
+  return true;
 }
 
 /** Hands the text from `skipped` on to the parser, as fast as it takes it. */
@@ -82,15 +130,15 @@ async function feed(parser: ReturnType<typeof parse>, text: AsyncIterable<string
 /** The first line that names a key and a value; a title and "sep=;" may stand above it. */
 function headerOf(text: string): Header | undefined {
   let start = 0;
-  for (const [above, line] of text.split('\n').entries()) {
+  for (const [above, line] of text.split(/(?<=\n|\r(?!\n))/).entries()) {
     for (const separator of SEPARATORS) {
       const names = line.split(separator).map((cell) => fieldName(cell.replaceAll('"', '')));
       const has = (...wanted: readonly string[]): boolean => wanted.some((name) => names.includes(name));
       if (has('key', 'keybase64', 'counter', 'counterbase64') && has('value', 'valuebase64')) {
-        return { separator, above, start };
+        return { separator, above, start, endsInCr: line.endsWith('\r') };
       }
     }
-    start += line.length + 1;
+    start += line.length;
   }
   return undefined;
 }
