@@ -3,6 +3,8 @@ import { ATTEMPTS } from './attempt.js';
 
 interface Item {
   readonly key: Uint8Array;
+  /** The key as a string that a map can hold. */
+  readonly name: string;
   readonly value: Uint8Array;
   /** Milliseconds that are left; undefined for a value that does not expire. */
   readonly ttlMs: number | undefined;
@@ -29,15 +31,16 @@ const ITEM_ERRORS: ReadonlySet<string> = new Set(['bad-request', 'key-empty', 'k
 
 /**
  * Writes many keys, a few batches at once. A write of unknown outcome is repeated: it writes the same value again, which is
- * safe as long as no other program writes these keys meanwhile. Of several values for one key the last one given stays.
+ * safe as long as no other program writes these keys meanwhile. Of several values for one key the last one given stays;
+ * where existing keys stay, the first one.
  */
 export class BulkWriter {
   readonly #options: BulkWriterOptions;
   #batch: Item[] = [];
   #batchBytes = 0;
   readonly #underWay: Set<Promise<void>> = new Set();
-  /** Keys in the batch and under way: a second value for one of them has to wait for the first. */
-  readonly #keys: Set<string> = new Set();
+  /** The latest batch under way that has each key: a later batch with that key waits for it. */
+  readonly #batchOfKey: Map<string, Promise<void>> = new Map();
   #failure: unknown;
   written = 0;
   kept = 0;
@@ -48,10 +51,7 @@ export class BulkWriter {
 
   /** Takes copies. Waits while too much is under way; rejects when a write has failed for good. */
   async add(key: Uint8Array, value: Uint8Array, ttlMs: number | undefined, place = ''): Promise<void> {
-    const name = nameOf(key);
-    if (this.#keys.has(name)) await this.finish();
-    this.#keys.add(name);
-    this.#batch.push({ key: Uint8Array.from(key), value: Uint8Array.from(value), ttlMs, place });
+    this.#batch.push({ key: Uint8Array.from(key), name: nameOf(key), value: Uint8Array.from(value), ttlMs, place });
     this.#batchBytes += key.length + value.length;
     if (this.#batch.length < BATCH_ITEMS && this.#batchBytes < BATCH_BYTES) return;
     this.#send();
@@ -71,18 +71,37 @@ export class BulkWriter {
     this.#batch = [];
     this.#batchBytes = 0;
     if (batch.length === 0) return;
-    const work = this.#write(batch)
+    const earlier = new Set(batch.map(({ name }) => this.#batchOfKey.get(name)));
+    const work = Promise.all(earlier)
+      .then(() => (this.#failure === undefined ? this.#write(batch) : undefined))
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
       .finally(() => {
         this.#underWay.delete(work);
-        for (const { key } of batch) this.#keys.delete(nameOf(key));
+        for (const { name } of batch) if (this.#batchOfKey.get(name) === work) this.#batchOfKey.delete(name);
       });
     this.#underWay.add(work);
+    for (const { name } of batch) this.#batchOfKey.set(name, work);
   }
 
+  /** Sends only the value that stays for each key. Where the cluster refuses it, the next one in line takes its place. */
   async #write(batch: readonly Item[]): Promise<void> {
+    const { keepsExisting } = this.#options;
+    let left = keepsExisting ? [...batch].reverse() : batch;
+    while (left.length > 0) {
+      const staying = new Map(left.map((item) => [item.name, item]));
+      const others = left.filter((item) => staying.get(item.name) !== item);
+      const refused = await this.#store([...staying.values()]);
+      left = others.filter(({ name }) => refused.has(name));
+      if (keepsExisting) this.kept += others.length - left.length;
+      else this.written += others.length - left.length;
+    }
+  }
+
+  /** Writes items whose keys all differ. Returns the names of those that were refused. */
+  async #store(batch: readonly Item[]): Promise<ReadonlySet<string>> {
+    const refused = new Set<string>();
     let left = this.#options.keepsExisting ? await this.#missing(batch) : batch;
     for (let attempt = 1; left.length > 0; attempt++) {
       const failed = await this.#attempt(left);
@@ -91,10 +110,14 @@ export class BulkWriter {
       for (const { item, error } of failed) {
         if (error.retryable && attempt < ATTEMPTS) again.push(item);
         else if (this.#options.onRefused === undefined || !ITEM_ERRORS.has(error.code)) throw error;
-        else this.#options.onRefused(item.place, error.message);
+        else {
+          refused.add(item.name);
+          this.#options.onRefused(item.place, error.message);
+        }
       }
       left = again;
     }
+    return refused;
   }
 
   async #missing(batch: readonly Item[]): Promise<readonly Item[]> {
@@ -142,7 +165,6 @@ export class BulkWriter {
   }
 }
 
-/** The bytes as a string that a set can hold. */
 function nameOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }
