@@ -53,6 +53,7 @@ test('the Debian package is installed, upgraded with data, removed and purged', 
     t.pass();
     return;
   }
+  if (!isInstalled('systemd-analyze')) t.log('skipped: the check of the units, since systemd-analyze is not installed');
   const packages = temporaryDirectory(t);
   const made = spawnSync(process.execPath, ['dist/scripts/release.js', packages], {
     cwd: repository,

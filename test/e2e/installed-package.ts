@@ -37,7 +37,7 @@ if (values.join() !== values.map((_, index) => \`\${index}\`).join()) throw new 
 
 /**
  * Uses the package that is installed in a directory as a person would who has nothing else: a cluster by `memdb dev`, a program
- * that imports the client and loses a node, `npx memdb`, the dashboard, and a call of gRPC.
+ * that imports the client and loses a node, `require` of the client, `npx memdb`, the dashboard, and a call of gRPC.
  */
 export async function usePackage(t: ExecutionContext, directory: string): Promise<void> {
   writeFileSync(join(directory, 'program.ts'), program);
@@ -45,6 +45,8 @@ export async function usePackage(t: ExecutionContext, directory: string): Promis
   const types = ['--strict', '--target', 'es2022', '--types', '', 'program.ts'];
   run(t, directory, tsc, '--module', 'esnext', '--moduleResolution', 'bundler', '--noEmit', ...types);
   run(t, directory, tsc, '--module', 'nodenext', ...types);
+  const required = ['--input-type', 'commonjs', '--print', "typeof require('@memdb/client').connect"];
+  t.is(run(t, directory, process.execPath, ...required), 'function\n');
 
   const port = await freePorts(3);
   const words = ['dev', '--port', `${port}`, '--manager-port', `${port + 300}`];
