@@ -3,11 +3,14 @@ import { startDev, stopDev } from './dev-process.js';
 import { isAlive, runMemDb, temporaryDirectory } from './memdb-process.js';
 
 test.serial(
-  'memdb kill ends the real process at once, --graceful lets it finish, and a client key may do neither',
+  'memdb kill ends the real process at once, --graceful lets it finish, a client key may do neither, and data stays',
   async (t) => {
     const directory = temporaryDirectory(t);
     const dev = await startDev(t, directory);
     const { clientUrl, nodes } = dev.cluster();
+    const db = await dev.connect();
+    await db.set('greeting', 'hello');
+    await db.close();
     const refused = await runMemDb(t, ['kill', '3', '--yes', '--url', clientUrl], { directory });
     t.not(refused.code, 0);
     t.regex(refused.stderr, /key/);
@@ -23,5 +26,9 @@ test.serial(
     t.is(stopped.code, 0, stopped.stderr);
     await dev.program.printed(/died \(exit code 0\)/);
     t.is(await stopDev(dev), 0);
+
+    const again = await startDev(t, directory, { port: dev.port });
+    t.is(`${(await runMemDb(t, ['get', 'greeting', '--timeout', '60s'], { directory })).stdout}`, 'hello');
+    t.is(await stopDev(again), 0);
   },
 );

@@ -20,6 +20,7 @@ type FakeClient = Partial<
     | 'topology'
     | 'getVersion'
     | 'set'
+    | 'setMany'
     | 'delete'
     | 'contains'
     | 'quorumGet'
@@ -47,6 +48,7 @@ interface RunOptions {
   readonly keyRole?: 'client' | 'admin' | 'node';
   readonly input?: Uint8Array;
   readonly onConnect?: () => void;
+  readonly nowMs?: () => number;
   /** Of standard input. */
   readonly lines?: readonly string[];
   readonly files?: Readonly<Record<string, Uint8Array>>;
@@ -71,7 +73,7 @@ async function run(words: readonly string[], options: RunOptions = {}): Promise<
       yield* options.lines ?? [];
     },
     writeOutput: (data) => void output.push(typeof data === 'string' ? Buffer.from(data) : data),
-    nowMs: () => 1_800_000_000_000,
+    nowMs: options.nowMs ?? (() => 1_800_000_000_000),
     pause: async () => {},
     isDirectory: () => false,
     openDirectory: () => {
@@ -641,7 +643,7 @@ test('the shell runs line by line over one connection, goes on after a failure, 
     '  # a comment',
     'get greeting',
     'get nothing',
-    `set two\\ words "it's \\"so\\""`,
+    `SET two\\ words "it's \\"so\\""`,
     "get 'two words'",
     'kill 3',
     'set k -',
@@ -663,6 +665,21 @@ test('the shell runs line by line over one connection, goes on after a failure, 
     .split('\n')
     .map((line) => JSON.parse(line));
   t.deepEqual([documents[0].value, documents[1].error.code, json.code], ['hello', 'usage', 2]);
+});
+
+test('a long import says on standard error how far it has come, unless JSON is asked for', async (t) => {
+  let nowMs = 0;
+  const setMany = async (pairs: readonly unknown[]) => {
+    nowMs += 3000;
+    return pairs.map(() => ({}));
+  };
+  const input = Buffer.from(Array.from({ length: 1000 }, (_, index) => `{"key":"k${index}","value":"v"}\n`).join(''));
+  const options = { client: { setMany }, input, nowMs: () => nowMs };
+  const { text, errors } = await run(['import', '-'], options);
+  t.is(text, '1000 keys stored\n');
+  t.regex(errors, /^(memdb: \d+ so far\n){2,4}$/);
+  t.regex(errors, /memdb: [1-9]/);
+  t.is((await run(['import', '-', '--json'], options)).errors, '');
 });
 
 test('redis-url prints the URL of the development cluster, or says why clients of Redis cannot connect', async (t) => {
