@@ -5,6 +5,7 @@ export type {
   LogFields,
   ManagerOptions,
   ManagerTelemetry,
+  ReplyBound,
   SharedKey,
 } from './options.js';
 export { type Manager, startManager } from './start-manager.js';

@@ -25,6 +25,8 @@ export const LONG_BYTES_MIN: number = 16 * 1024;
 export const ROOM_BYTES_MAX: number = 256 * 1024 * 1024;
 /** A request that holds some of that room for longer makes way for others that need it. */
 export const ROOM_HELD_MS_MAX = 10_000;
+/** Once the values in the replies to a batch or to commands have so much, further ones are left out. JSON may take 6 times that. */
+export const REPLIES_BYTES_MAX: number = 16 * 1024 * 1024;
 /** A list of keys has so many, unless there are fewer or the search takes longer than this. */
 export const LIST_KEYS_MIN = 1000;
 export const LIST_MS_MAX = 1000;

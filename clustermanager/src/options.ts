@@ -34,12 +34,19 @@ export type CommandReply =
 /** A command and its arguments. */
 export type CommandWords = readonly Uint8Array[];
 
+/** Is told the bytes of each reply as it comes. It throws MemDbError for one that is not to be kept: that is the reply then. */
+export interface ReplyBound {
+  admitRead(bytes: number): void;
+  /** Of a command that may have written. */
+  admitWrite(bytes: number): void;
+}
+
 /** Runs commands of Redis on the data of a cluster. */
 export interface CommandRunner {
   /** A reply for each. Commands on the same key run one after the other, all others side by side. */
-  run(commands: readonly CommandWords[]): Promise<readonly CommandReply[]>;
-  /** The same in one step, as MULTI and EXEC do; an `Error` where none of them was run. */
-  transact(commands: readonly CommandWords[]): Promise<readonly CommandReply[] | Error>;
+  run(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[]>;
+  /** The same in one step, as MULTI and EXEC do; an `Error` where they fail as a whole. */
+  transact(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[] | Error>;
 }
 
 export interface ManagerOptions {

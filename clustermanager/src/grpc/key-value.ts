@@ -56,7 +56,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     change: async (request, call) => {
       const db = await openData(context);
       const { applied, beforeBytes, stamp } = await db.change(request.key, changeOf(request), limitOf(call));
-      context.room.hold(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
+      context.room.owe(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
       return { applied, stamp: stampOf(stamp), ...(beforeBytes === undefined ? {} : { before: beforeBytes }) };
     },
     getMany: async ({ keys, consistency }, call) => {

@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import type { CommandReply, CommandRunner, CommandWords } from '@memdb/clustermanager';
+import type { CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { MemDbError } from '@memdb/protocol';
 import { type Arguments, textOf } from '../../redis/commands/arguments.js';
 import { type Command, checkArity, type ServerContext, unknownCommand } from '../../redis/commands/command.js';
@@ -34,18 +34,22 @@ export class HttpCommands implements CommandRunner {
     this.#allDatabases = () => new ClientDatabase(client, { nowMs, hasAll: true });
   }
 
-  run(commands: readonly CommandWords[]): Promise<readonly CommandReply[]> {
+  run(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[]> {
     const context = this.#context();
     const order = new KeyOrder();
-    return Promise.all(commands.map(async (words) => plainReply(await settled(() => run(words, context, order)))));
+    return Promise.all(
+      commands.map(async (words) => plainReply(await settled(() => run(words, context, order, bound)))),
+    );
   }
 
-  async transact(commands: readonly CommandWords[]): Promise<readonly CommandReply[] | Error> {
+  async transact(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[] | Error> {
     const queue = new TransactionQueue(this.#database);
     queue.open();
-    const reply = await settled(() => {
-      for (const words of commands) queue.add(...commandOf(words));
-      return queue.run(queue.steps(this.#context()));
+    const reply = await settled(async () => {
+      const queued = commands.map(commandOf);
+      for (const [command, given] of queued) queue.add(command, given);
+      const replies = (await queue.run(queue.steps(this.#context()))) as readonly Reply[];
+      return Promise.all(queued.map(([command], at) => settled(() => admitted(replies[at], command, bound))));
     });
     return reply instanceof Error ? reply : (reply as readonly Reply[]).map(plainReply);
   }
@@ -86,22 +90,46 @@ function commandOf([name, ...given]: CommandWords): [Command, Arguments] {
   return [command, given];
 }
 
-function run(words: CommandWords, context: ServerContext, order: KeyOrder): Reply | Promise<Reply> {
+function run(words: CommandWords, context: ServerContext, order: KeyOrder, bound: ReplyBound): Promise<Reply> {
   const [command, given] = commandOf(words);
+  const admit = (reply: Reply): Reply => admitted(reply, command, bound);
   switch (command.kind) {
     case 'keys':
     case 'script': {
       const { plans, join } = command.step(given, context);
       const keys = plans.map(({ key }) => nameOf(key));
-      return order.after(keys, async () =>
-        join(await Promise.all(plans.map((plan) => execute(context.database, plan)))),
-      );
+      return order.after(keys, async () => {
+        const parts = plans.map((plan) => execute(context.database, plan));
+        if (parts.length <= 1) return admit(await join(await Promise.all(parts)));
+        // The values of many keys are counted as they come.
+        return join(await Promise.all(parts.map((part) => part.then(admit))));
+      });
     }
-    case 'server':
-      return command.isAboutAllKeys ? order.afterAll(() => command.run(given, context)) : command.run(given, context);
+    case 'server': {
+      const answer = async (): Promise<Reply> => admit(await command.run(given, context));
+      return command.isAboutAllKeys ? order.afterAll(answer) : answer();
+    }
     case 'session':
       throw new RedisError(`ERR '${command.name}' is about a connection, and requests over HTTP have none`);
   }
+}
+
+function mayWrite({ kind, flags }: Command): boolean {
+  return kind === 'script' || flags.includes('write');
+}
+
+/** Throws MemDbError for a reply that the bound does not admit. */
+function admitted(reply: Reply, command: Command, bound: ReplyBound): Reply {
+  if (mayWrite(command)) bound.admitWrite(bytesIn(reply));
+  else bound.admitRead(bytesIn(reply));
+  return reply;
+}
+
+/** About how long the values in a reply are. */
+function bytesIn(reply: Reply): number {
+  if (typeof reply === 'string' || reply instanceof Uint8Array) return reply.length;
+  if (!Array.isArray(reply) && !(reply instanceof Map)) return 0;
+  return [...reply.values()].reduce((sum: number, item: Reply) => sum + bytesIn(item), 0);
 }
 
 /** What a command answers; a refusal is an answer. */

@@ -1,13 +1,13 @@
 import { createRoute, type z } from '@hono/zod-openapi';
 import type { ReadOptions } from '@memdb/client';
-import { LONG_BYTES_MIN } from '../../limits.js';
 import type { Api } from '../environment.js';
 import { dataProblemOf } from '../problem.js';
 import { bearer, noQuery, responses } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, openData } from './data-context.js';
 import { type BatchOperation, batchResultsSchema, batchSchema, lifetimeOf } from './data-schemas.js';
-import { deleteKey, noSuchKey, PRIVATE } from './values.js';
+import { ReplyRoom } from './reply-room.js';
+import { deleteKey, noSuchKey } from './values.js';
 import { etagOf } from './versions.js';
 
 type BatchResult = z.infer<typeof batchResultsSchema>['results'][0];
@@ -25,34 +25,26 @@ const batch = {
 export function registerBatch(api: Api, context: DataContext): void {
   api.openapi(createRoute({ ...batch, middleware: limitJson(context) }), async (request) => {
     const { operations, consistency = 'quorum' } = request.req.valid('json');
-    // Values that are short each may be long together.
-    let bytes = 0;
-    const take = (more: number): void => {
-      bytes += more;
-      if (bytes < LONG_BYTES_MIN) return;
-      context.room.take(request.env?.outgoing, bytes);
-      bytes = 0;
-    };
+    const room = new ReplyRoom(context.room, request.env?.outgoing);
     const results = await Promise.all(
       operations.map(async (operation): Promise<BatchResult> => {
         try {
-          return await run(operation, { consistency }, context, take);
+          return await run(operation, { consistency }, context, room);
         } catch (error) {
           const { status, code, outcome, detail } = dataProblemOf(error).problem;
           return { status, code, outcome, detail };
         }
       }),
     );
-    return request.json({ results }, 200, PRIVATE);
+    return room.answer({ results }) as never;
   });
 }
 
-/** `take` is told of the bytes of each value that is read, and throws where there is no room. */
 async function run(
   operation: BatchOperation,
   options: ReadOptions,
   context: DataContext,
-  take: (bytes: number) => void,
+  room: ReplyRoom,
 ): Promise<BatchResult> {
   const { key: text, keyBase64 = '' } = operation;
   const key = text ?? new Uint8Array(Buffer.from(keyBase64, 'base64'));
@@ -60,7 +52,7 @@ async function run(
     case 'get': {
       const { bytes, stamp } = await (await openData(context)).getVersion(key, options);
       if (bytes === undefined) throw noSuchKey();
-      take(bytes.length);
+      room.admitRead(bytes.length);
       return { status: 200, ...inJson(bytes), etag: etagOf(stamp) };
     }
     case 'set': {

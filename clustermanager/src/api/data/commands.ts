@@ -8,7 +8,8 @@ import { ApiError, dataProblemOf } from '../problem.js';
 import { bearer, noQuery, responses } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
-import { PRIVATE, textOf } from './values.js';
+import { ReplyRoom } from './reply-room.js';
+import { textOf } from './values.js';
 
 const commandSchema = z
   .array(z.unknown())
@@ -62,15 +63,17 @@ export function registerCommands(api: Api, context: DataContext): void {
   };
 
   api.openapi(createRoute({ ...one, middleware: limit }), async (request) => {
-    const [reply = null] = await (await commands()).run([wordsOf(request.req.valid('json'))]);
+    const room = new ReplyRoom(context.room, request.env?.outgoing);
+    const [reply = null] = await (await commands()).run([wordsOf(request.req.valid('json'))], room);
     if (reply instanceof Error) return refuse(request, reply) as never;
-    return answer(request, context, { result: inJson(reply, isEncoded(request)) }) as never;
+    return room.answer({ result: inJson(reply, isEncoded(request)) }) as never;
   });
 
   const pipeline = { path: '/pipeline', operationId: 'runCommands', summary: 'Runs many commands of Redis' } as const;
   api.openapi(createRoute({ ...many, ...pipeline, middleware: limit }), async (request) => {
-    const replies = await (await commands()).run(request.req.valid('json').map(wordsOf));
-    return answer(request, context, resultsOf(replies, isEncoded(request))) as never;
+    const room = new ReplyRoom(context.room, request.env?.outgoing);
+    const replies = await (await commands()).run(request.req.valid('json').map(wordsOf), room);
+    return room.answer(resultsOf(replies, isEncoded(request))) as never;
   });
 
   const transaction = {
@@ -79,9 +82,10 @@ export function registerCommands(api: Api, context: DataContext): void {
     summary: 'Runs commands of Redis in one step, on one key; commands that only write may have several',
   } as const;
   api.openapi(createRoute({ ...many, ...transaction, middleware: limit }), async (request) => {
-    const replies = await (await commands()).transact(request.req.valid('json').map(wordsOf));
+    const room = new ReplyRoom(context.room, request.env?.outgoing);
+    const replies = await (await commands()).transact(request.req.valid('json').map(wordsOf), room);
     if (replies instanceof Error) return refuse(request, replies) as never;
-    return answer(request, context, resultsOf(replies, isEncoded(request))) as never;
+    return room.answer(resultsOf(replies, isEncoded(request))) as never;
   });
 }
 
@@ -110,12 +114,6 @@ function inJson(reply: CommandReply, isBase64: boolean): unknown {
   // Clients know this one word as it is.
   if ('status' in reply) return reply.status === 'OK' ? 'OK' : encoded(reply.status);
   return reply.map((item) => inJson(item, isBase64));
-}
-
-function answer(request: DataRequest, { room }: DataContext, body: object): Response {
-  const bytes = Buffer.from(JSON.stringify(body));
-  room.take(request.env?.outgoing, bytes.length);
-  return new Response(bytes, { headers: { ...PRIVATE, 'Content-Type': 'application/json' } });
 }
 
 function refuse(request: DataRequest, refusal: Error): Response {

@@ -30,7 +30,18 @@ export class Room {
   /** The same where a connection has many requests at once, so that short ones count too. */
   hold(exchange: Exchange | undefined, bytes: number): void {
     if (exchange === undefined) return;
+    this.makeWay(exchange, bytes);
+    this.owe(exchange, bytes);
+  }
+
+  /** Frees so much, and holds none of it. Throws ApiError `overloaded`: with 0 bytes, while more is owed than there is. */
+  makeWay(exchange: Exchange | undefined, bytes: number): void {
     while (this.#bytes + bytes > ROOM_BYTES_MAX) this.#endOldest(exchange);
+  }
+
+  /** Holds room whether there is any or not, for the reply to a write that is done. */
+  owe(exchange: Exchange | undefined, bytes: number): void {
+    if (exchange === undefined) return;
     this.#bytes += bytes;
     const held = this.#holders.get(exchange);
     if (held !== undefined) {
@@ -41,7 +52,7 @@ export class Room {
     exchange.once('close', () => this.#release(exchange));
   }
 
-  #endOldest(newcomer: Exchange): void {
+  #endOldest(newcomer: Exchange | undefined): void {
     const [oldest] = this.#holders;
     if (oldest === undefined || oldest[0] === newcomer || this.#nowMs() - oldest[1].sinceMs < ROOM_HELD_MS_MAX) {
       const advice = 'Too many long values are on their way through this manager; try again in a moment.';
