@@ -190,7 +190,6 @@ test('whatever asks to become a feed and is none is refused, and its connection 
     [upgradeRequest({ path: '//' }), 400],
     [upgradeRequest({ path: '/live?after=%' }), 101],
     [upgradeRequest().replace('Version: 13', 'Version: 7'), 400],
-    [upgradeRequest().replace('Upgrade: websocket', 'Upgrade: h2c'), 400],
   ] as const) {
     const socket = await server.open();
     const ended = untilEnded(socket);

@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
@@ -14,7 +14,7 @@ import {
 import type { ManagerOptions } from '../options.js';
 import { ArrivalWatch } from './arrival-watch.js';
 
-/** An HTTP request that wants to become something else, and its connection. */
+/** An HTTP request that wants to become a WebSocket, and its connection. */
 export type UpgradeRequest = IncomingMessage;
 export type UpgradeSocket = Duplex;
 
@@ -24,6 +24,24 @@ export interface HttpListenerOptions {
   readonly onUpgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 }
 
+/**
+ * A request that is an upgrade only if it asks for a WebSocket. Java and `curl --http2` offer `h2c` with ordinary requests.
+ * Node.js decides by `upgrade` where a request goes; version 20 has no option for that.
+ */
+class Incoming extends IncomingMessage {
+  /** Declared only: the constructor of Node.js sets `upgrade` before this class has its fields. */
+  declare private offersUpgrade: boolean | null;
+
+  get upgrade(): boolean {
+    if (this.offersUpgrade !== true) return false;
+    return this.method === 'CONNECT' || this.headers.upgrade?.toLowerCase() === 'websocket';
+  }
+
+  set upgrade(isOffered: boolean | null) {
+    this.offersUpgrade = isOffered;
+  }
+}
+
 /** HTTP/1.1, with or without TLS, with a bound on everything that a peer can make large or slow. */
 export class HttpListener {
   readonly #server: Server | TlsServer;
@@ -31,6 +49,7 @@ export class HttpListener {
 
   constructor({ tls, answer, onUpgrade }: HttpListenerOptions) {
     const limits = {
+      IncomingMessage: Incoming,
       maxHeaderSize: HEADER_BYTES_MAX,
       // A long value may take its time: bodies have a watch of their own.
       requestTimeout: 0,
