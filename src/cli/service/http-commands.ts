@@ -48,7 +48,10 @@ export class HttpCommands implements CommandRunner {
     const reply = await settled(async () => {
       const queued = commands.map(commandOf);
       for (const [command, given] of queued) queue.add(command, given);
-      const replies = (await queue.run(queue.steps(this.#context()))) as readonly Reply[];
+      const steps = queue.steps(this.#context());
+      const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => nameOf(key))));
+      const writesSeveral = keys.size > 1 && queued.some(([command]) => mayWrite(command));
+      const replies = (await inParts(queue.run(steps), writesSeveral)) as readonly Reply[];
       return Promise.all(queued.map(([command], at) => settled(() => admitted(replies[at], command, bound))));
     });
     return reply instanceof Error ? reply : (reply as readonly Reply[]).map(plainReply);
@@ -102,11 +105,11 @@ function run(words: CommandWords, context: ServerContext, order: KeyOrder, bound
         const parts = plans.map((plan) => execute(context.database, plan));
         if (parts.length <= 1) return admit(await join(await Promise.all(parts)));
         // The values of many keys are counted as they come.
-        return join(await Promise.all(parts.map((part) => part.then(admit))));
+        return join(await inParts(allEnded(parts.map((part) => part.then(admit))), mayWrite(command)));
       });
     }
     case 'server': {
-      const answer = async (): Promise<Reply> => admit(await command.run(given, context));
+      const answer = async (): Promise<Reply> => admit(await inParts(command.run(given, context), mayWrite(command)));
       return command.isAboutAllKeys ? order.afterAll(answer) : answer();
     }
     case 'session':
@@ -116,6 +119,23 @@ function run(words: CommandWords, context: ServerContext, order: KeyOrder, bound
 
 function mayWrite({ kind, flags }: Command): boolean {
   return kind === 'script' || flags.includes('write');
+}
+
+/** As `Promise.all`, but a failure waits for the rest: later commands on those keys must not overtake. */
+async function allEnded(parts: readonly Promise<Reply>[]): Promise<Reply[]> {
+  await Promise.allSettled(parts);
+  return Promise.all(parts);
+}
+
+/** Where several keys are written, the failure of one says nothing of the others. */
+async function inParts<Result>(work: Result | Promise<Result>, writesSeveral: boolean): Promise<Result> {
+  try {
+    return await work;
+  } catch (error) {
+    if (!writesSeveral || !(error instanceof MemDbError)) throw error;
+    const message = `Some of the keys may have been written. One failed: ${error.message}`;
+    throw new MemDbError(error.code, message, { outcome: 'unknown', retryable: error.retryable, cause: error });
+  }
 }
 
 /** Throws MemDbError for a reply that the bound does not admit. */
