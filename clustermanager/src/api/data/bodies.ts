@@ -1,9 +1,8 @@
 import type { MiddlewareHandler } from 'hono';
-import { BODY_BYTES_MAX } from '../../limits.js';
+import { BODY_BYTES_MAX, LONG_BYTES_MIN } from '../../limits.js';
 import type { ApiEnvironment } from '../environment.js';
-import { limitBody } from '../guards.js';
 import { ApiError } from '../problem.js';
-import type { DataContext } from './data-context.js';
+import type { DataContext, DataRequest } from './data-context.js';
 
 /** For routes that take a value as it is. */
 export function limitValue({ room, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
@@ -16,13 +15,13 @@ export function limitValue({ room, options }: DataContext): MiddlewareHandler<Ap
  */
 export function limitJson({ room, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
   const limit = bounded(room, 2 * options.valueBytesMax + BODY_BYTES_MAX);
-  return (request, next) => {
-    const { headers } = request.req.raw;
-    if (hasBody(headers) && !/^application\/json/i.test(headers.get('Content-Type') ?? '')) {
-      headers.set('Content-Type', 'application/json');
-    }
-    return limit(request, next);
-  };
+  return (request, next) =>
+    limit(request, () => {
+      const { headers } = request.req.raw;
+      if (hasBody(headers)) headers.set('Content-Type', 'application/json');
+      else headers.delete('Content-Type');
+      return next();
+    });
 }
 
 function hasBody(headers: Headers): boolean {
@@ -30,16 +29,51 @@ function hasBody(headers: Headers): boolean {
 }
 
 function bounded(room: DataContext['room'], bytesMax: number): MiddlewareHandler<ApiEnvironment> {
-  const withoutLength = limitBody(bytesMax);
   return (request, next) => {
     const { headers } = request.req.raw;
     if (!hasBody(headers)) return next();
     const length = headers.get('Content-Length');
-    const bytes = length === null ? bytesMax : Number(length);
-    if (bytes > bytesMax) {
-      throw new ApiError(413, 'body-too-large', `This request has at most ${bytesMax} bytes (limits.max_value).`);
-    }
-    room.take(request.env?.outgoing, bytes);
-    return length === null ? withoutLength(request, next) : next();
+    if (length === null) return gather(request, room, bytesMax).then(next);
+    checkLength(Number(length), bytesMax);
+    room.take(request.env?.outgoing, Number(length));
+    return next();
   };
+}
+
+/** Reads a body without a length, taking room as it comes. The request has it in one piece then. */
+async function gather({ req, env }: DataRequest, room: DataContext['room'], bytesMax: number): Promise<void> {
+  const { url, method, headers, body } = req.raw;
+  const reader = body?.getReader();
+  let buffer = Buffer.alloc(0);
+  let bytes = 0;
+  let heldBytes = 0;
+  for (;;) {
+    const piece: Uint8Array | undefined = (await reader?.read().catch(endedEarly))?.value;
+    if (piece === undefined) break;
+    const needed = bytes + piece.length;
+    checkLength(needed, bytesMax);
+    if (needed > buffer.length) {
+      const size = Math.min(bytesMax, Math.max(needed, 2 * buffer.length));
+      if (size >= LONG_BYTES_MIN) {
+        room.hold(env?.outgoing, size - heldBytes);
+        heldBytes = size;
+      }
+      buffer = Buffer.concat([buffer], size);
+    }
+    buffer.set(piece, bytes);
+    bytes = needed;
+  }
+  req.raw = new Request(url, { method, headers, body: bytes === 0 ? null : buffer.subarray(0, bytes) });
+  req.raw.headers.delete('Transfer-Encoding');
+  req.raw.headers.set('Content-Length', `${bytes}`);
+}
+
+function checkLength(bytes: number, bytesMax: number): void {
+  if (bytes <= bytesMax) return;
+  throw new ApiError(413, 'body-too-large', `This request has at most ${bytesMax} bytes (limits.max_value).`);
+}
+
+/** What a body that cannot be read to its end is answered with. */
+export function endedEarly(): never {
+  throw new ApiError(400, 'bad-request', 'The connection ended before the body was there.');
 }

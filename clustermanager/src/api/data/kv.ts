@@ -5,7 +5,7 @@ import { misfit } from '../new-api.js';
 import { ApiError } from '../problem.js';
 import { bearer, emptyResponse, failures, rawBody, rawResponse } from '../route-parts.js';
 import { keyParameter } from '../schemas.js';
-import { limitValue } from './bodies.js';
+import { endedEarly, limitValue } from './bodies.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
 import { lifetimeOf, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
 import { answerValue, deleteKey, done } from './values.js';
@@ -57,7 +57,7 @@ export function registerKv(api: Api, context: DataContext): void {
   api.put(path, limitValue(context), async (request) => {
     const { key, ttl, consistency } = asked(writeQuery, request);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
-    const value = await bodyOf(request);
+    const value = new Uint8Array(await request.req.arrayBuffer().catch(endedEarly));
     const lifetime = lifetimeOf(ttl);
     const db = await openData(context);
     if (condition === undefined) {
@@ -98,14 +98,6 @@ function checked<Result>(schema: z.ZodType, given: unknown): Result {
   const result = schema.safeParse(given);
   if (result.success) return result.data as Result;
   throw misfit(result.error);
-}
-
-async function bodyOf({ req }: DataRequest): Promise<Uint8Array> {
-  try {
-    return new Uint8Array(await req.arrayBuffer());
-  } catch {
-    throw new ApiError(400, 'bad-request', 'The connection ended before the body was there.');
-  }
 }
 
 function conditionFailed(): ApiError {
