@@ -89,3 +89,17 @@ test('@upstash/redis works unchanged: values, expiry, counts, pipelines and tran
   t.is(await redis.exists('x'), 0, 'nothing of a transaction that was refused');
   await t.throwsAsync(new Redis({ url, token: 'wrong' }).get('a'), { message: /Bearer TOKEN/ });
 });
+
+test('a cursor that no page came with is refused, and an empty one is the first page', async (t) => {
+  const { url, token } = await startHttp(t);
+  const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' };
+  const post = async (path: string, body: object): Promise<number> =>
+    (await fetch(`${url}${path}`, { method: 'POST', headers, body: JSON.stringify(body) })).status;
+  for (const cursor of ['70000.0.', '9999999999.9999999999.', '0.4294967296.', '60000.0.']) {
+    t.is((await fetch(`${url}/v1/kv?cursor=${cursor}`, { headers })).status, 400, cursor);
+    t.is(await post('/memdb.v1.KeyValue/Scan', { cursor }), 400, cursor);
+  }
+  t.is(await post('/memdb.v1.KeyValue/Scan', { cursor: `0.0.${'A'.repeat(100_000)}` }), 400);
+  t.is(await post('/', ['SCAN', '999999999999999']), 400);
+  t.is((await fetch(`${url}/v1/kv?cursor=`, { headers })).status, 200);
+});

@@ -82,7 +82,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     add: (request, call) => add(context, request, call),
     watch: (request, call) => watchCall(context, request, call),
     scan: async ({ prefix, cursor }) => {
-      const page = await listKeys(context, prefix, cursor === '' ? undefined : cursor);
+      const page = await listKeys(context, prefix, cursor);
       return { keys: [...page.keys], cursor: page.cursor ?? '' };
     },
   };

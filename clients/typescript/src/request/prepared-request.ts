@@ -3,12 +3,15 @@ import {
   decodeSerialAnswer,
   encodeScanRequest,
   encodeSerialRead,
+  MemDbError,
   Namespace,
   Opcode,
+  PARTITIONS_MAX,
   ProtocolError,
   type ScanPlace,
   type SerialName,
   type SerialState,
+  STORED_KEY_BYTES_MAX,
 } from '@memdb/protocol';
 
 /** Which nodes can answer a request. */
@@ -48,11 +51,19 @@ export function nodeRequest(
 
 /**
  * Asks for the page of a scan, of keys or of counters by its opcode, that begins at `place`. An owner of that partition holds
- * one replica of the page itself.
+ * one replica of the page itself. Throws MemDbError for a place that no frame can carry: a node would close the connection.
  */
 export function scanRequest(opcode: Opcode, place: ScanPlace, prefix: Uint8Array): PreparedRequest {
-  const target = { kind: 'partition', partition: place.partition } as const;
+  const { partition, position, after } = place;
+  if (!isBelow(partition, PARTITIONS_MAX) || !isBelow(position, 2 ** 32) || after.length > STORED_KEY_BYTES_MAX) {
+    throw new MemDbError('bad-request', 'The scan cannot go on from there: no page came with this cursor.');
+  }
+  const target = { kind: 'partition', partition } as const;
   return { opcode, body: encodeScanRequest(place, prefix), target, read: decodeScanReply };
+}
+
+function isBelow(number: number, end: number): boolean {
+  return Number.isInteger(number) && number >= 0 && number < end;
 }
 
 /** Asks one node for its acceptor state of a key. Changes nothing. */

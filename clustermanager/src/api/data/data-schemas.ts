@@ -40,7 +40,7 @@ export const writeHeaders = z.object({
 
 export const listQuery = exact({
   prefix: z.string().max(16_384).optional().describe('only keys that begin so'),
-  cursor: z.string().max(8192).optional().describe('of the page before'),
+  cursor: z.string().max(8192).optional().describe('of the page before; absent or empty for the first'),
 });
 
 export const listSchema = z

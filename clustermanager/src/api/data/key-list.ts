@@ -20,7 +20,7 @@ const list = createRoute({
 
 export function registerKeyList(api: Api, context: DataContext): void {
   api.openapi(list, async (request) => {
-    const { prefix = '', cursor } = request.req.valid('query');
+    const { prefix = '', cursor = '' } = request.req.valid('query');
     const page = await listKeys(context, prefix, cursor);
     const keys: string[] = [];
     const keysBase64url: string[] = [];
@@ -33,14 +33,14 @@ export function registerKeyList(api: Api, context: DataContext): void {
   });
 }
 
-/** A page of keys, from the cursor of the page before; without a cursor it was the last. */
+/** A page of keys, from the cursor of the page before, or the first for an empty one. The last page comes without a cursor. */
 export async function listKeys(
   context: DataContext,
   prefix: Uint8Array | string,
-  cursor: string | undefined,
+  cursor: string,
 ): Promise<{ readonly keys: readonly Uint8Array[]; readonly cursor: string | undefined }> {
   const { world } = context;
-  let place = cursor === undefined ? undefined : placeOf(cursor);
+  let place = cursor === '' ? undefined : placeOf(cursor);
   const keys: Uint8Array[] = [];
   // A page of the cluster may hold no such key.
   const endMs = world.monotonicMs() + LIST_MS_MAX;
@@ -52,7 +52,8 @@ export async function listKeys(
   return { keys, cursor: place && cursorOf(place) };
 }
 
-const CURSOR = /^(\d{1,10})\.(\d{1,10})\.([\w-]*)$/;
+/** Its last part is a key of up to 16 KiB, so that the request fits the shortest frame that a node takes. */
+const CURSOR = /^(\d{1,10})\.(\d{1,10})\.([\w-]{0,21846})$/;
 
 function cursorOf({ partition, position, after }: ScanPlace): string {
   return `${partition}.${position}.${Buffer.from(after).toString('base64url')}`;
