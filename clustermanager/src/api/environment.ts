@@ -3,6 +3,9 @@ import type { Actor } from '../audit-log.js';
 
 /** The response to a request, as Node.js has it. */
 export interface Exchange {
+  /** Whether it is over, in HTTP/1.1; in HTTP/2 its stream tells. */
+  readonly destroyed?: boolean;
+  readonly stream?: { readonly destroyed: boolean };
   once(event: 'close', callback: () => void): unknown;
   destroy(): unknown;
 }

@@ -41,7 +41,8 @@ export class Room {
 
   /** Holds room whether there is any or not, for the reply to a write that is done. */
   owe(exchange: Exchange | undefined, bytes: number): void {
-    if (exchange === undefined) return;
+    // No `close` comes any more for a client that has left.
+    if (exchange === undefined || exchange.destroyed === true || exchange.stream?.destroyed === true) return;
     this.#bytes += bytes;
     const held = this.#holders.get(exchange);
     if (held !== undefined) {
