@@ -10,7 +10,7 @@ import type { DataContext } from '../api/data/data-context.js';
 import type { Exchange } from '../api/environment.js';
 import { principalOf } from '../api/guards.js';
 import { ApiError, problemOf } from '../api/problem.js';
-import { BODY_BYTES_MAX } from '../limits.js';
+import { BODY_BYTES_MAX, LONG_BYTES_MIN } from '../limits.js';
 import { type Caller, callerKey } from './caller.js';
 import { callError } from './failures.js';
 import { Health } from './generated/grpc/health/v1/health_pb.js';
@@ -44,6 +44,7 @@ export function createCalls(
 /** Lets nobody in without a token for data, and bounds what is read of a request. */
 function guarded(handler: UniversalHandler, context: DataContext): Call {
   const bytesMax = 2 * context.options.valueBytesMax + BODY_BYTES_MAX;
+  const isLasting = handler.method.methodKind === 'server_streaming';
   return (request, exchange) => {
     const caller: Caller = { name: '', expiresAtMs: undefined, exchange };
     // The error of a body is answered in the terms of each protocol.
@@ -63,6 +64,8 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
           context.room.hold(exchange, next.value.length);
           yield next.value;
         }
+        // A watch lasts: with the few bytes of its request it would be the oldest holder, and the first to be cut off.
+        if (isLasting && bytes < LONG_BYTES_MIN && exchange !== undefined) context.room.release(exchange);
       } catch (error) {
         throw callError(error);
       }

@@ -50,7 +50,7 @@ export class Room {
       return;
     }
     this.#holders.set(exchange, { bytes, sinceMs: this.#nowMs() });
-    exchange.once('close', () => this.#release(exchange));
+    exchange.once('close', () => this.release(exchange));
   }
 
   #endOldest(newcomer: Exchange | undefined): void {
@@ -59,11 +59,12 @@ export class Room {
       const advice = 'Too many long values are on their way through this manager; try again in a moment.';
       throw new ApiError(503, 'overloaded', advice);
     }
-    this.#release(oldest[0]);
+    this.release(oldest[0]);
     oldest[0].destroy();
   }
 
-  #release(exchange: Exchange): void {
+  /** Gives back all that a request holds. */
+  release(exchange: Exchange): void {
     this.#bytes -= this.#holders.get(exchange)?.bytes ?? 0;
     this.#holders.delete(exchange);
   }
