@@ -31,8 +31,15 @@ export function createCalls(
   context: DataContext,
   options: Pick<ConnectRouterOptions, 'grpc' | 'shutdownSignal'>,
 ): ReadonlyMap<string, Call> {
+  // A condition with a misspelt name must not become a write without one.
+  const jsonOptions = { ignoreUnknownFields: false };
   // Compressing would hold up everything else, and a short request could become a long one.
-  const router = createConnectRouter({ ...options, acceptCompression: [], interceptors: [explainFailures(context)] });
+  const router = createConnectRouter({
+    ...options,
+    jsonOptions,
+    acceptCompression: [],
+    interceptors: [explainFailures(context)],
+  });
   router.service(KeyValue, keyValueService(context));
   const calls = new Map(router.handlers.map((handler) => [handler.requestPath, guarded(handler, context)]));
   const open = createConnectRouter({ ...options, acceptCompression: [], readMaxBytes: BODY_BYTES_MAX });

@@ -9,6 +9,7 @@ import type { DataContext } from './data-context.js';
 import { registerKeyList } from './key-list.js';
 import { registerKv } from './kv.js';
 import { registerPlain } from './plain.js';
+import { refuseConditions } from './versions.js';
 import { registerWatch, WATCH_PATH } from './watch.js';
 
 /**
@@ -32,6 +33,7 @@ export function addData(app: Api, context: DataContext, before: readonly Middlew
       request.set('kind', kind);
       authenticate(request, context, ['client', 'admin']);
       checkPath(request.req.url);
+      if (request.req.method === 'POST' || request.req.path === '/delete') refuseConditions(request.req.raw.headers);
       return next();
     };
     const places = new Map(routes.routes.map(({ method, path }) => [`${method} ${path}`, { method, path }]));

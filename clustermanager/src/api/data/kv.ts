@@ -13,6 +13,7 @@ import { conditionOf, etagOf } from './versions.js';
 
 /** A key may have slashes: proxies turn `%2F` into one. */
 const PATH = '/v1/kv/{key{.+}}';
+const SHORT_PATH = '/key/{key{.+}}';
 
 const read = createRoute({
   method: 'get',
@@ -44,12 +45,16 @@ const put = createRoute({
   responses: { 204: emptyResponse, ...failures },
 });
 
+const shortRead = createRoute({ ...read, path: SHORT_PATH, operationId: 'getKey' });
+const shortRemove = createRoute({ ...remove, path: SHORT_PATH, operationId: 'removeKey' });
+
 /** Values by their keys, in the terms of HTTP. Programs ask for nothing more often. */
 export function registerKv(api: Api, context: DataContext): void {
-  for (const route of [read, put, remove]) api.openAPIRegistry.registerPath(route);
+  for (const route of [read, put, remove, shortRead, shortRemove]) api.openAPIRegistry.registerPath(route);
   const path = read.getRoutingPath();
+  const paths = [path, shortRead.getRoutingPath()];
 
-  api.get(path, (request) => {
+  api.on('GET', paths, (request) => {
     const { key, consistency = 'quorum' } = asked(readQuery, request);
     return answerValue(request, context, key, { consistency });
   });
@@ -71,7 +76,7 @@ export function registerKv(api: Api, context: DataContext): void {
     return done({ ETag: etagOf(stamp) });
   });
 
-  api.delete(path, async (request) => {
+  api.on('DELETE', paths, async (request) => {
     const { key, consistency } = asked(readQuery, request);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
     if (condition === undefined) {

@@ -1,9 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { Api } from '../environment.js';
-import { keyOf } from '../key-parameter.js';
 import { ApiError } from '../problem.js';
 import { bearer, emptyResponse, failures, noQuery, rawResponse } from '../route-parts.js';
-import { keyParameter, keyQuery } from '../schemas.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, openData } from './data-context.js';
 import { createSchema, lifetimeOf, namedKeySchema, pairSchema } from './data-schemas.js';
@@ -11,7 +9,6 @@ import { answerValue, deleteKey, done, textOf } from './values.js';
 
 /** A 201 without a body has to say so. */
 const EMPTY = { 'Content-Length': '0' };
-const KEY_PATH = '/key/{key{.+}}';
 
 const set = {
   method: 'post',
@@ -51,26 +48,6 @@ const create = {
   responses: { 201: { description: 'it is stored' }, ...failures },
 } as const;
 
-const getKey = createRoute({
-  method: 'get',
-  path: KEY_PATH,
-  operationId: 'getKey',
-  summary: 'The value of a key, as it is',
-  security: bearer,
-  request: { params: keyParameter, query: keyQuery },
-  responses: { 200: rawResponse, ...failures },
-});
-
-const removeKey = createRoute({
-  method: 'delete',
-  path: KEY_PATH,
-  operationId: 'removeKey',
-  summary: 'Deletes a key',
-  security: bearer,
-  request: { params: keyParameter, query: keyQuery },
-  responses: { 204: emptyResponse, ...failures },
-});
-
 /** The short forms that people type first. */
 export function registerPlain(api: Api, context: DataContext): void {
   const limit = limitJson(context);
@@ -103,16 +80,6 @@ export function registerPlain(api: Api, context: DataContext): void {
       status: 201,
       headers: { ...EMPTY, Location: `key/${encodeURIComponent(key)}` },
     }) as never;
-  });
-
-  api.openapi(getKey, async (request) => {
-    const key = keyOf(request.req.valid('param'), request.req.valid('query'));
-    return (await answerValue(request, context, key, {})) as never;
-  });
-
-  api.openapi(removeKey, async (request) => {
-    await deleteKey(context, keyOf(request.req.valid('param'), request.req.valid('query')), {});
-    return done() as never;
   });
 }
 

@@ -25,6 +25,12 @@ export function conditionOf(ifMatch: string | undefined, ifNoneMatch: string | u
   throw new ApiError(400, 'bad-request', 'If-Match is *, or one ETag that GET has answered with.');
 }
 
+/** For the routes that write and know no conditions. Throws ApiError where a request has one. */
+export function refuseConditions(headers: Headers): void {
+  if (!headers.has('If-Match') && !headers.has('If-None-Match')) return;
+  throw new ApiError(400, 'bad-request', 'If-Match and If-None-Match are for PUT and DELETE of /v1/kv/{key}.');
+}
+
 /** Whether a client that names these versions in `If-None-Match` has this one. */
 export function hasVersion(ifNoneMatch: string | undefined, etag: string): boolean {
   if (ifNoneMatch === undefined) return false;
