@@ -131,7 +131,10 @@ export function describeOpenApi(app: Api, version: string): void {
     servers: [{ url: '/', description: 'the manager that serves this document' }],
   });
   // The routes have a pattern there, since keys may have slashes.
-  const paths = Object.entries(document.paths ?? {}).map(([path, item]) => [path.replace('{key{.+}}', '{key}'), item]);
+  const paths = Object.entries(document.paths ?? {}).map(([path, item]) => [
+    path.replace('{key{[^]+}}', '{key}'),
+    item,
+  ]);
   app.get('/openapi.json', (request) => request.json({ ...document, paths: Object.fromEntries(paths) }));
 }
 
@@ -154,7 +157,7 @@ function isHandler({ method, path }: Api['routes'][number]): boolean {
   return method !== 'ALL' && path !== '/*';
 }
 
-/** The paths that a route like `/nodes/:id` or `/kv/:key{.+}` answers. */
+/** The paths that a route like `/nodes/:id` or `/kv/:key{[^]+}` answers. */
 function pattern(route: string): RegExp {
   return new RegExp(`^${route.replace(/:\w+(?:\{(.+?)\})?/g, (_all, given = '[^/]+') => given)}$`);
 }

@@ -14,7 +14,7 @@ import { amountSchema } from './data-schemas.js';
 
 const add = {
   method: 'post',
-  path: '/v1/kv/{key{.+}}/add',
+  path: '/v1/kv/{key{[^]+}}/add',
   operationId: 'addToValue',
   summary: 'Adds to a value that is a whole number, exactly once with an Idempotency-Key; an absent one counts as 0',
   security: bearer,

@@ -11,9 +11,9 @@ import { lifetimeOf, readHeaders, readQuery, writeHeaders, writeQuery } from './
 import { answerValue, deleteKey, done } from './values.js';
 import { conditionOf, etagOf } from './versions.js';
 
-/** A key may have slashes: proxies turn `%2F` into one. */
-const PATH = '/v1/kv/{key{.+}}';
-const SHORT_PATH = '/key/{key{.+}}';
+/** A key may have slashes: proxies turn `%2F` into one. It may have line breaks, which `.` does not match. */
+const PATH = '/v1/kv/{key{[^]+}}';
+const SHORT_PATH = '/key/{key{[^]+}}';
 
 const read = createRoute({
   method: 'get',
