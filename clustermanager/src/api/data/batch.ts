@@ -16,7 +16,7 @@ const batch = {
   method: 'post',
   path: '/v1/batch',
   operationId: 'runBatch',
-  summary: 'Many operations at once, side by side; each has a result of its own, and some may fail',
+  summary: 'Many operations at once, in their order on each key; each has a result of its own, and some may fail',
   security: bearer,
   request: { query: noQuery, body: { content: { 'application/json': { schema: batchSchema } }, required: true } },
   responses: responses(batchResultsSchema, 'a result for each operation, in their order'),
@@ -26,14 +26,21 @@ export function registerBatch(api: Api, context: DataContext): void {
   api.openapi(createRoute({ ...batch, middleware: limitJson(context) }), async (request) => {
     const { operations, consistency = 'quorum' } = request.req.valid('json');
     const room = new ReplyRoom(context.room, request.env?.outgoing);
+    const resultOf = (operation: BatchOperation, key: Uint8Array): Promise<BatchResult> =>
+      run(operation, key, { consistency }, context, room).catch((error: unknown) => {
+        const { status, code, outcome, detail } = dataProblemOf(error).problem;
+        return { status, code, outcome, detail };
+      });
+    const lastOnKey = new Map<string, Promise<BatchResult>>();
     const results = await Promise.all(
-      operations.map(async (operation): Promise<BatchResult> => {
-        try {
-          return await run(operation, { consistency }, context, room);
-        } catch (error) {
-          const { status, code, outcome, detail } = dataProblemOf(error).problem;
-          return { status, code, outcome, detail };
-        }
+      operations.map((operation) => {
+        const { key: text, keyBase64 = '' } = operation;
+        const key = text === undefined ? Buffer.from(keyBase64, 'base64') : Buffer.from(text);
+        const name = key.toString('latin1');
+        const begin = (): Promise<BatchResult> => resultOf(operation, key);
+        const result = lastOnKey.get(name)?.then(begin) ?? begin();
+        lastOnKey.set(name, result);
+        return result;
       }),
     );
     return room.answer({ results }) as never;
@@ -42,12 +49,11 @@ export function registerBatch(api: Api, context: DataContext): void {
 
 async function run(
   operation: BatchOperation,
+  key: Uint8Array,
   options: ReadOptions,
   context: DataContext,
   room: ReplyRoom,
 ): Promise<BatchResult> {
-  const { key: text, keyBase64 = '' } = operation;
-  const key = text ?? new Uint8Array(Buffer.from(keyBase64, 'base64'));
   switch (operation.do) {
     case 'get': {
       const { bytes, stamp } = await (await openData(context)).getVersion(key, options);
