@@ -64,17 +64,23 @@ export const valueSchema = z
   .refine((value) => value !== undefined && value !== null, 'it is missing; text, a number or any other JSON will do')
   .openapi({ description: 'text as it is; a number, an object and so on as JSON' });
 
-export const pairSchema = exact({ key: z.string().min(1), value: valueSchema, ttl: ttlSchema.optional() });
+/** UTF-8 has no half of a surrogate pair: such a key would be stored as another one. */
+const isWhole = (text: string): boolean => !/\p{Surrogate}/u.test(text);
+const HALF_A_PAIR = 'a key cannot have half of a surrogate pair';
+const textKey = z.string().min(1).refine(isWhole, HALF_A_PAIR);
+
+export const pairSchema = exact({ key: textKey, value: valueSchema, ttl: ttlSchema.optional() });
 
 export const createSchema = z
   .record(z.string().min(1), valueSchema)
   .refine((pairs) => Object.keys(pairs).length === 1, 'it has one key with its value, such as {"user:1":"Ada"}')
+  .refine((pairs) => Object.keys(pairs).every(isWhole), HALF_A_PAIR)
   .openapi({ example: { 'user:1': 'Ada' } });
 
-export const namedKeySchema = exact({ key: z.string().min(1).optional() });
+export const namedKeySchema = exact({ key: textKey.optional() });
 
 const batchKey = {
-  key: z.string().min(1).optional(),
+  key: textKey.optional(),
   keyBase64: z.base64().min(1).optional().describe('for keys that are no text'),
 };
 const ONE_KEY = { message: 'give key or keyBase64, one of them' };

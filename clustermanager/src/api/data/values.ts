@@ -46,7 +46,7 @@ export function done(headers: Record<string, string> = {}): Response {
 export function textOf(value: unknown): string {
   if (typeof value === 'string') return value;
   return JSON.stringify(value, (_name, part: unknown) => {
-    if (typeof part !== 'number' || !Number.isInteger(part) || Number.isSafeInteger(part)) return part;
+    if (typeof part !== 'number' || Math.abs(part) <= Number.MAX_SAFE_INTEGER) return part;
     throw new ApiError(400, 'bad-request', 'A number beyond 2^53 loses digits in JSON: send it as text, in quotes.');
   });
 }
