@@ -12,7 +12,6 @@
  */
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { text as textOf } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { connect, MemDbError } from '@memdb/client';
 import { explainFailures, RunningCluster } from './running-cluster.js';
@@ -23,8 +22,17 @@ const { values: options } = parseArgs({
 });
 const db = await connect(new RunningCluster('words-server', options.data).clientUrl);
 
-/** What the client did wrong. */
-class BadRequest extends Error {}
+const BODY_BYTES_MAX = 1024 * 1024;
+
+/** A request that is answered with this status. */
+class Failure extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
 
 /** Lower case, split at spaces and punctuation. */
 function wordsOf(text: string): string[] {
@@ -32,14 +40,31 @@ function wordsOf(text: string): string[] {
 }
 
 async function register(request: IncomingMessage): Promise<object> {
-  const words = wordsOf(readText(await textOf(request)));
+  const words = wordsOf(readText(await bodyOf(request)));
   const counts = new Map<string, bigint>();
   for (const word of words) counts.set(word, (counts.get(word) ?? 0n) + 1n);
   // At quorum, so that the next request for these words counts them.
-  await Promise.all(
+  const adds = await Promise.allSettled(
     [...counts].map(([word, count]) => db.counter(`words:${word}`).add(count, { consistency: 'quorum' })),
   );
-  return { words: words.length };
+  const errors = adds.flatMap((add) => (add.status === 'rejected' ? [add.reason as MemDbError] : []));
+  const [error] = errors;
+  if (error === undefined) return { words: words.length };
+  if (errors.length === adds.length && errors.every(({ outcome }) => outcome === 'not-applied')) throw error;
+  // The text must not be sent again just like that.
+  throw new Failure(504, `some of the words may count already: ${error.message}`);
+}
+
+/** What is too long is read and dropped, so that the client gets its answer. */
+async function bodyOf(request: IncomingMessage): Promise<string> {
+  const pieces: Buffer[] = [];
+  let bytes = 0;
+  for await (const piece of request as AsyncIterable<Buffer>) {
+    bytes += piece.length;
+    if (bytes <= BODY_BYTES_MAX) pieces.push(piece);
+  }
+  if (bytes > BODY_BYTES_MAX) throw new Failure(413, `send at most ${BODY_BYTES_MAX} bytes at once`);
+  return Buffer.concat(pieces).toString();
 }
 
 function readText(body: string): string {
@@ -49,12 +74,12 @@ function readText(body: string): string {
   } catch {
     // It is no JSON.
   }
-  throw new BadRequest('send JSON with the text, such as {"text":"To be, or not to be"}');
+  throw new Failure(400, 'send JSON with the text, such as {"text":"To be, or not to be"}');
 }
 
 async function occurrences({ searchParams }: URL): Promise<object> {
   const terms = (searchParams.get('terms') ?? '').split(',').filter((term) => term !== '');
-  if (terms.length === 0) throw new BadRequest('name the words: ?terms=be,or');
+  if (terms.length === 0) throw new Failure(400, 'name the words: ?terms=be,or');
   const count = async (term: string): Promise<[string, number]> => {
     const value = await db.counter(`words:${term.trim().toLowerCase()}`).get();
     return [term, Number(value)];
@@ -63,17 +88,18 @@ async function occurrences({ searchParams }: URL): Promise<object> {
 }
 
 async function answer(request: IncomingMessage): Promise<{ status: number; body: object }> {
-  const url = new URL(request.url ?? '/', 'http://words');
   try {
+    const url = new URL(request.url ?? '/', 'http://words');
     const route = `${request.method} ${url.pathname}`;
     if (route === 'POST /words/register') return { status: 200, body: await register(request) };
     if (route === 'GET /words/occurences') return { status: 200, body: await occurrences(url) };
     return { status: 404, body: { error: 'there are POST /words/register and GET /words/occurences?terms=' } };
   } catch (error) {
-    if (error instanceof BadRequest) return { status: 400, body: { error: error.message } };
-    if (!(error instanceof MemDbError)) throw error;
-    // 504: some of the words may count already, so the text must not be sent again just like that.
-    return { status: error.outcome === 'unknown' ? 504 : 503, body: { error: error.message } };
+    if (error instanceof Failure) return { status: error.status, body: { error: error.message } };
+    // Nothing was counted.
+    if (error instanceof MemDbError) return { status: error.retryable ? 503 : 400, body: { error: error.message } };
+    // An upload that broke off, for one. No request ends the server.
+    return { status: 500, body: { error: String(error) } };
   }
 }
 

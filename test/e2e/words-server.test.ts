@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { request } from 'node:http';
 import { join } from 'node:path';
 import test from 'ava';
 import { startDev } from './dev-process.js';
@@ -21,6 +23,19 @@ test('two servers count the words of texts together, and tell how often each occ
   t.deepEqual(await ask('?terms=to,be,Not,question'), { to: 3, be: 2, Not: 2, question: 0 });
   t.like(await ask(''), { error: 'name the words: ?terms=be,or' });
   t.regex(JSON.stringify(await register(urls[0] ?? '', 'To be')), /send JSON with the text/);
+
+  const address = `${urls[0]}/words/register`;
+  // The server has begun to read when it says to continue.
+  const aborted = request(address, { method: 'POST', headers: { 'Content-Length': 100, Expect: '100-continue' } });
+  await once(aborted, 'continue');
+  await once(aborted.destroy(), 'error');
+  const statusOf = async (text: string): Promise<number> =>
+    (await fetch(address, { method: 'POST', body: JSON.stringify({ text }) })).status;
+  t.is(await statusOf(' '.repeat(2 ** 20)), 413);
+  const tooLong = 'x'.repeat(5000);
+  t.is(await statusOf(tooLong), 400);
+  t.is(await statusOf(`question ${tooLong}`), 504);
+  t.deepEqual(await ask('?terms=question'), { question: 1 });
   for (const server of servers) {
     server.signal('SIGINT');
     t.is((await server.ended).code, 0);
