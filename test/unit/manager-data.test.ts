@@ -181,3 +181,117 @@ test('values are no pages: they go out as bytes, with their version and their en
     t.is((await app.ask('GET', path, undefined, { 'If-None-Match': '"1-1", "7-2"' })).status, 304);
   }
 });
+
+test('a failure among writes of several keys does not say that nothing was done', async (t) => {
+  const refuse = async (key: Uint8Array): Promise<void> => {
+    if (`${Buffer.from(key)}` === 'bad') throw new MemDbError('key-too-large', 'too long');
+  };
+  const keysPage = async (): Promise<object> => ({ keys: [Buffer.from('a'), Buffer.from('bad')] });
+  const app = managerApp({ set: refuse, delete: refuse, getVersion: refuse, contains: async () => true, keysPage });
+  for (const [path, body, outcome] of [
+    ['/', '["MSET","a","1","bad","2"]', 'unknown'],
+    ['/', '["DEL","a","bad"]', 'unknown'],
+    ['/', '["FLUSHDB"]', 'unknown'],
+    ['/multi-exec', '[["SET","a","1"],["SET","bad","2"]]', 'unknown'],
+    ['/', '["SET","bad","2"]', 'not-applied'],
+    ['/', '["MGET","bad","bad"]', 'not-applied'],
+    ['/multi-exec', '[["SET","bad","1"],["SET","bad","2"]]', 'not-applied'],
+  ] as const) {
+    const status = outcome === 'unknown' ? 504 : 413;
+    t.like(await (await app.ask('POST', path, body)).json(), { status, outcome, code: 'key-too-large' }, body);
+  }
+});
+
+test('a command does not overtake one that has failed on another of its keys', async (t) => {
+  const stored: string[] = [];
+  const set = async (key: Uint8Array, value: Uint8Array): Promise<void> => {
+    if (key.length === 0) throw new MemDbError('key-empty', 'empty');
+    if (`${Buffer.from(value)}` === 'slow') await new Promise(setImmediate);
+    stored.push(`${Buffer.from(value)}`);
+  };
+  await managerApp({ set }).ask('POST', '/pipeline', '[["MSET","a","slow","","x"],["SET","a","last"]]');
+  t.deepEqual(stored, ['slow', 'last']);
+});
+
+test('no condition is ignored: it holds, or the request is refused', async (t) => {
+  const levels: unknown[] = [];
+  const app = managerApp({
+    change: async () => ({ applied: false, stamp }),
+    contains: async () => true,
+    delete: async (_key: unknown, options: object) => void levels.push(options),
+    set: async () => t.fail('it was written'),
+  });
+  t.is((await app.ask('DELETE', '/key/a', undefined, { 'If-Match': '"1-1"' })).status, 412);
+  t.is((await app.ask('DELETE', '/key/a?consistency=all')).status, 204);
+  for (const [method, path, body] of [
+    ['POST', '/set', '{"key":"a","value":"1"}'],
+    ['DELETE', '/delete?key=a', undefined],
+    ['POST', '/v1/kv/a/add', undefined],
+    ['POST', '/', '["SET","a","1"]'],
+  ] as const) {
+    for (const name of ['If-Match', 'If-None-Match']) {
+      t.is((await app.ask(method, path, body, { [name]: '*' })).status, 400, `${path} ${name}`);
+    }
+  }
+  t.deepEqual(levels, [{ consistency: 'all' }]);
+  const change = (body: string): Promise<Response> =>
+    app.ask('POST', '/memdb.v1.KeyValue/Change', body, { 'Content-Type': 'application/json' });
+  t.is((await change('{"key":"YQ==","set":"YQ==","ifPresent":false}')).status, 200);
+  t.is((await change('{"key":"YQ==","set":"YQ==","ifPresnt":false}')).status, 400);
+});
+
+test('a key in a path may have line breaks', async (t) => {
+  const keys: string[] = [];
+  const note = async (key: Uint8Array): Promise<object> => {
+    keys.push(`${Buffer.from(key)}`);
+    return { bytes: key, stamp, sum: 1n };
+  };
+  const app = managerApp({ set: note, getVersion: note, change: note });
+  for (const key of ['a\nb', 'a\r', '\u2028', 'a/\n/b']) {
+    const name = key.split('/').map(encodeURIComponent).join('/');
+    await app.ask('PUT', `/v1/kv/${name}`, 'v');
+    await app.ask('GET', `/v1/kv/${name}`);
+    await app.ask('GET', `/key/${name}`);
+    await app.ask('POST', `/v1/kv/${name}/add`);
+    t.deepEqual(keys.splice(0), [key, key, key, key]);
+    t.is((await app.send(new Request(`http://manager/v1/kv/${name}`))).status, 401);
+  }
+});
+
+test('operations of a batch on one key keep their order', async (t) => {
+  const done: string[] = [];
+  const app = managerApp({
+    contains: async () => false,
+    delete: async () => void done.push('delete'),
+    set: async () => void done.push('set'),
+  });
+  const operations = [
+    { do: 'delete', key: 'o' },
+    { do: 'set', keyBase64: 'bw==', value: '3' },
+  ];
+  const response = await app.ask('POST', '/v1/batch', JSON.stringify({ operations }));
+  t.like(await response.json(), { results: [{ status: 404 }, { status: 204 }] });
+  t.deepEqual(done, ['delete', 'set']);
+});
+
+test('a request without a body may call it JSON', async (t) => {
+  const app = managerApp({ change: async () => ({ sum: 1n }), contains: async () => true, delete: async () => {} });
+  const json = { 'Content-Type': 'application/json' };
+  t.is((await app.ask('POST', '/v1/kv/a/add', undefined, json)).status, 200);
+  t.is((await app.ask('DELETE', '/delete?key=a', undefined, json)).status, 204);
+  t.is((await app.ask('POST', '/set', undefined, json)).status, 400);
+});
+
+test('JSON that would be stored as something else is refused', async (t) => {
+  const write = async (): Promise<void> => t.fail('it was written');
+  const app = managerApp({ set: write, change: write });
+  for (const [path, body, expected] of [
+    ['/set', '{"key":"k","value":1e400}', /in quotes/],
+    ['/set', '{"key":"\\ud800","value":1}', /surrogate/],
+    ['/key', '{"\\ud800":1}', /surrogate/],
+  ] as const) {
+    const response = await app.ask('POST', path, body);
+    t.is(response.status, 400, body);
+    t.regex(await response.text(), expected);
+  }
+});
