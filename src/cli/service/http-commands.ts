@@ -1,6 +1,7 @@
 import type { Client } from '@memdb/client';
 import type { CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { MemDbError } from '@memdb/protocol';
+import { allDone } from '../../redis/commands/all-done.js';
 import { type Arguments, textOf } from '../../redis/commands/arguments.js';
 import { type Command, checkArity, type ServerContext, unknownCommand } from '../../redis/commands/command.js';
 import { execute } from '../../redis/commands/execute.js';
@@ -105,7 +106,7 @@ function run(words: CommandWords, context: ServerContext, order: KeyOrder, bound
         const parts = plans.map((plan) => execute(context.database, plan));
         if (parts.length <= 1) return admit(await join(await Promise.all(parts)));
         // The values of many keys are counted as they come.
-        return join(await inParts(allEnded(parts.map((part) => part.then(admit))), mayWrite(command)));
+        return join(await inParts(allDone(parts.map((part) => part.then(admit))), mayWrite(command)));
       });
     }
     case 'server': {
@@ -119,12 +120,6 @@ function run(words: CommandWords, context: ServerContext, order: KeyOrder, bound
 
 function mayWrite({ kind, flags }: Command): boolean {
   return kind === 'script' || flags.includes('write');
-}
-
-/** As `Promise.all`, but a failure waits for the rest: later commands on those keys must not overtake. */
-async function allEnded(parts: readonly Promise<Reply>[]): Promise<Reply[]> {
-  await Promise.allSettled(parts);
-  return Promise.all(parts);
 }
 
 /** Where several keys are written, the failure of one says nothing of the others. */
