@@ -1,4 +1,4 @@
-import { createPublicKey, diffieHellman, generateKeyPairSync, randomFillSync } from 'node:crypto';
+import { createPublicKey, diffieHellman, generateKeyPairSync, type KeyObject, randomFillSync } from 'node:crypto';
 import type { Random } from '../../ports/random.js';
 
 /** Words drawn from the system at a time: one call into it costs as much as thousands of words. */
@@ -24,6 +24,12 @@ export class SystemRandom implements Random {
 
 const KEY_BYTES = 32;
 
+/** The types of Node.js lack the form that encodes the public key alone. */
+const generatePair = generateKeyPairSync as unknown as (
+  type: 'x25519',
+  options: { readonly publicKeyEncoding: { readonly format: 'jwk' } },
+) => { readonly publicKey: { readonly x: string }; readonly privateKey: KeyObject };
+
 /** One side's part of an agreement, for one handshake. */
 export interface SystemKeyPair {
   readonly publicKey: Uint8Array;
@@ -36,10 +42,11 @@ export interface SystemKeyPair {
  */
 export class SystemKeyAgreement {
   newPair(): SystemKeyPair {
-    const own = generateKeyPairSync('x25519');
-    const { x } = own.publicKey.export({ format: 'jwk' });
+    // Not `export` afterwards: where the job that made the key is collected during that call, Node.js waits for its own lock for ever.
+    const own = generatePair('x25519', { publicKeyEncoding: { format: 'jwk' } });
+    const { x } = own.publicKey;
     return {
-      publicKey: new Uint8Array(Buffer.from(x as string, 'base64url')),
+      publicKey: new Uint8Array(Buffer.from(x, 'base64url')),
       agree: (otherPublicKey) => {
         const other = Buffer.from(otherPublicKey).toString('base64url');
         const publicKey = createPublicKey({ key: { kty: 'OKP', crv: 'X25519', x: other }, format: 'jwk' });
