@@ -4,7 +4,7 @@ groups:
   - name: memdb
     rules:
       - alert: MemDbNodeDown
-        expr: up{job="memdb"} == 0 or memdb_ready == 0
+        expr: up{job="memdb"} == 0 or memdb_ready == 0 or memdb_process_up == 0
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} does not serve" }

@@ -60,6 +60,7 @@ export * from './serial-add.js';
 export * from './serial-messages.js';
 export * from './serial-request.js';
 export * from './serial-state.js';
+export * from './servers.js';
 export * from './stamp.js';
 export * from './tls-failure.js';
 export { decodeTopology, encodeTopology, type WireTopology } from './topology.js';

@@ -118,12 +118,14 @@ export const Feature = {
   counterScan: 2048,
   /** Operations `watch` and `logNames`. */
   watch: 4096,
+  /** Nodes that share a server hold one copy and have one vote. */
+  servers: 8192,
 } as const;
 /** Programs of the first release refuse requests of peers that do not announce these nine; everything newer has them. */
 const FIRST_RELEASE = 511;
 /** What this version announces. */
 export const FEATURES_KNOWN: number =
-  FIRST_RELEASE | Feature.deadline | Feature.change | Feature.counterScan | Feature.watch;
+  FIRST_RELEASE | Feature.deadline | Feature.change | Feature.counterScan | Feature.watch | Feature.servers;
 
 /** The feature that a request of this kind belongs to as a whole; 0 where the first release has the operation. Hot. */
 export function featureOf(opcode: number): number {

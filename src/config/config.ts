@@ -20,6 +20,8 @@ export interface MemDbConfig {
     /** Failure domain: a partition never has two replicas on one host while other hosts are available. */
     readonly host: string;
     readonly weight: number;
+    /** Nodes that `memdb server` runs; "auto" is resolved. */
+    readonly processes: number;
   };
   readonly cluster: {
     readonly name: string;

@@ -1,5 +1,6 @@
 import { formatAddress, isWildcard } from './address.js';
 import type { MemDbConfig } from './config.js';
+import { memoryOfAProcess, PARTITIONS_OF_A_PROCESS, SEGMENTS_TO_EVICT_IN } from './processes.js';
 import type { MachineFacts } from './schema.js';
 import { formatBytes } from './units.js';
 
@@ -9,8 +10,7 @@ import { formatBytes } from './units.js';
  */
 const segmentOverheadBytesMax = 128 * 1024;
 
-/** One segment is written, one is copied into, one waits to be used again, and one holds data at the least. */
-const SEGMENTS_TO_EVICT_IN = 4;
+const PORT_MAX = 65_535;
 
 /** A rule that involves more than one setting and is broken. */
 export interface BrokenRule {
@@ -20,12 +20,21 @@ export interface BrokenRule {
 
 /** What is valid and will hurt one day: a sentence for each. */
 export function warningsAbout({ node, cluster }: MemDbConfig): string[] {
+  const warnings: string[] = [];
   const [first, ...others] = cluster.seeds.map(formatAddress);
-  if (cluster.founders > 1 || others.length === 0 || first !== formatAddress(node.advertise)) return [];
-  return [
-    `cluster.founders = 1: should this node ever start with an empty directory while it cannot reach ${others.join(', ')}, ` +
-      'it founds a second cluster; set cluster.founders to 2 or more on all nodes before the cluster is founded',
-  ];
+  if (cluster.founders === 1 && others.length > 0 && first === formatAddress(node.advertise)) {
+    warnings.push(
+      `cluster.founders = 1: should this node ever start with an empty directory while it cannot reach ${others.join(', ')}, ` +
+        'it founds a second cluster; set cluster.founders to 2 or more on all nodes before the cluster is founded',
+    );
+  }
+  if (node.processes > 1 && cluster.partitions < PARTITIONS_OF_A_PROCESS * node.processes) {
+    warnings.push(
+      `${node.processes} processes cannot share ${cluster.partitions} partitions evenly: lower node.processes, or raise ` +
+        'cluster.partitions before the cluster is founded',
+    );
+  }
+  return warnings;
 }
 
 /** Checks what no single setting can know. */
@@ -110,5 +119,27 @@ export function crossCheck(config: MemDbConfig, machine: MachineFacts): BrokenRu
       message: 'manager.cert_file is set, but not manager.key_file: HTTPS needs both',
     });
   }
-  return broken;
+  return broken.length === 0 && node.processes > 1 ? brokenByProcesses(config) : broken;
+}
+
+/** What suits one process may not suit several. */
+function brokenByProcesses({ node, storage, redis }: MemDbConfig): BrokenRule[] {
+  const { processes, listen, advertise } = node;
+  const messages: string[] = [];
+  const lastPort = listen.port + processes - 1;
+  if (Math.max(listen.port, advertise.port) + processes - 1 > PORT_MAX) {
+    messages.push(`needs ports beyond ${PORT_MAX}: choose a lower one for node.listen and node.advertise`);
+  }
+  for (const [key, address] of Object.entries({ 'node.http': node.http, 'redis.listen': redis.listen })) {
+    if (address === undefined || address.port < listen.port || address.port > lastPort) continue;
+    if (address.host !== listen.host && !isWildcard(address.host) && !isWildcard(listen.host)) continue;
+    messages.push(`takes the ports ${listen.port} to ${lastPort}, and ${key} has ${address.port}: give it another one`);
+  }
+  const bytesMin = processes * memoryOfAProcess(storage);
+  if (storage.memoryBytesMax !== 0 && storage.memoryBytesMax < bytesMin) {
+    messages.push(
+      `needs a storage.max_memory of "${formatBytes(bytesMin)}" or more, since the processes share it: raise it, or run fewer`,
+    );
+  }
+  return messages.map((message) => ({ key: 'node.processes', message: `node.processes = ${processes} ${message}` }));
 }

@@ -56,8 +56,9 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   for (const { flag, key, value } of sources.flags ?? []) merge.add(flag, key, unwrapText(value));
 
   if (merge.problems.length > 0) throw new ConfigError(merge.problems);
-  merge.lowerToHonoured();
-  const config = assemble((setting) => merge.read(setting), sources.machine);
+  const assembled = (): MemDbConfig => assemble((setting) => merge.read(setting), sources.machine);
+  merge.lowerToHonoured(assembled().node.processes);
+  const config = assembled();
   const broken = crossCheck(config, sources.machine);
   if (broken.length > 0) {
     throw new ConfigError(
@@ -94,10 +95,12 @@ class Merge {
   }
 
   /** What older nodes took, and no node can do, starts a node all the same. */
-  lowerToHonoured(): void {
+  lowerToHonoured(processes: number): void {
     for (const [name, value] of this.values) {
-      const { honoured, format } = settingByName.get(name)?.kind ?? {};
-      if (format === undefined || typeof honoured !== 'number' || (value as number) <= honoured) continue;
+      const { honoured: ofOne, format } = settingByName.get(name)?.kind ?? {};
+      if (format === undefined || typeof ofOne !== 'number') continue;
+      const honoured = name === 'storage.max_memory' ? ofOne * processes : ofOne;
+      if ((value as number) <= honoured) continue;
       this.values.set(name, honoured);
       this.warnings.push(`${name} = ${format(value)} is more than a node can do: ${format(honoured)} is in force`);
     }

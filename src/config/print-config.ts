@@ -44,6 +44,7 @@ function flatten(config: MemDbConfig): Map<string, unknown> {
     ['node.zone', node.zone],
     ['node.host', node.host],
     ['node.weight', node.weight],
+    ['node.processes', node.processes],
     ['cluster.name', cluster.name],
     ['cluster.seeds', cluster.seeds],
     ['cluster.founders', cluster.founders],

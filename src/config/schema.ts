@@ -10,6 +10,7 @@ import type {
   MemDbConfig,
   PlainConnections,
 } from './config.js';
+import { autoProcesses, MEMORY_BYTES_MAX, MEMORY_BYTES_MIN, PROCESSES_MAX } from './processes.js';
 import type { SettingKind } from './setting-kind.js';
 import * as kind from './setting-kind.js';
 
@@ -30,8 +31,6 @@ export interface Setting<T> {
 /** The same with its type forgotten, for code that treats all settings alike. */
 export type AnySetting = Setting<unknown>;
 
-/** The log of a node has 2^32 words of 4 bytes. */
-const memoryBytesHardMax = 16 * GiB;
 /** A value travels in one frame and stays in one record (28 bits of length); above this, latency suffers for all. */
 const valueBytesHardMax = 64 * MiB;
 
@@ -40,6 +39,8 @@ export interface MachineFacts {
   readonly hostName: string;
   /** The package that compresses; none by default. Asked only where it matters: it has to be loaded. */
   readonly codec?: () => string | undefined;
+  /** Cores that a server may use; one by default. */
+  readonly cores?: () => number;
 }
 
 /** Looks up the value of a setting: configured, or its fallback. */
@@ -96,6 +97,12 @@ const schema = {
     1,
     'share of the data relative to others when it joins; then `memdb weigh`',
   ),
+  processes: node<number | 'auto'>(
+    'processes',
+    kind.integerOrAuto(1, PROCESSES_MAX),
+    1,
+    'nodes that `memdb server` runs as one, on ports from `listen` up; auto: one for each core',
+  ),
 
   clusterName: cluster(
     'name',
@@ -135,7 +142,7 @@ const schema = {
   ),
   memoryBytesMax: storage(
     'max_memory',
-    kind.bytes(64 * MiB, memoryBytesHardMax, 'no bound', 1024 * GiB),
+    kind.bytes(MEMORY_BYTES_MIN, MEMORY_BYTES_MAX, 'no bound', 2048 * GiB),
     0,
     'most memory for data: segments and index',
   ),
@@ -236,6 +243,16 @@ export const settings: readonly AnySetting[] = Object.values(schema) as readonly
 /** The typed configuration out of single values. */
 export function assemble(read: ReadSetting, machine: MachineFacts): MemDbConfig {
   const listen = read(schema.listen);
+  const processes = read(schema.processes);
+  const storageConfig = {
+    durability: read(schema.durability),
+    syncIntervalMs: read(schema.syncIntervalMs),
+    segmentBytes: read(schema.segmentBytes),
+    memoryBytesMax: read(schema.memoryBytesMax),
+    entriesMax: read(schema.entriesMax),
+    eviction: read(schema.eviction),
+    compression: read(schema.compression),
+  };
   return {
     node: {
       dataDir: read(schema.dataDir),
@@ -245,6 +262,10 @@ export function assemble(read: ReadSetting, machine: MachineFacts): MemDbConfig 
       zone: read(schema.zone),
       host: read(schema.host) || machine.hostName,
       weight: read(schema.weight),
+      processes:
+        processes === 'auto'
+          ? autoProcesses(machine.cores?.() ?? 1, read(schema.partitions), storageConfig)
+          : processes,
     },
     cluster: {
       name: read(schema.clusterName),
@@ -254,15 +275,7 @@ export function assemble(read: ReadSetting, machine: MachineFacts): MemDbConfig 
       partitions: read(schema.partitions),
     },
     auth: { keysFile: read(schema.keysFile) },
-    storage: {
-      durability: read(schema.durability),
-      syncIntervalMs: read(schema.syncIntervalMs),
-      segmentBytes: read(schema.segmentBytes),
-      memoryBytesMax: read(schema.memoryBytesMax),
-      entriesMax: read(schema.entriesMax),
-      eviction: read(schema.eviction),
-      compression: read(schema.compression),
-    },
+    storage: storageConfig,
     limits: {
       keyBytesMax: read(schema.keyBytesMax),
       valueBytesMax: read(schema.valueBytesMax),

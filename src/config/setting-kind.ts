@@ -37,6 +37,16 @@ export function integer(minimum: number, maximum: number): SettingKind<number> {
   };
 }
 
+/** A whole number that the program may be left to choose. */
+export function integerOrAuto(minimum: number, maximum: number): SettingKind<number | 'auto'> {
+  const number = integer(minimum, maximum);
+  return {
+    allowed: `${number.allowed}, or "auto"`,
+    parse: (raw) => (plainWord(raw) === 'auto' ? 'auto' : number.parse(raw)),
+    format: (value) => JSON.stringify(value),
+  };
+}
+
 export function powerOfTwo(minimum: number, maximum: number): SettingKind<number> {
   return {
     allowed: `a power of two from ${minimum} to ${maximum}`,

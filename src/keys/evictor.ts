@@ -71,6 +71,8 @@ export class Evictor {
   readonly #options: EvictorOptions;
   readonly #evictions: Counter;
   #ceiling: number;
+  /** The bound on memory that the ceiling belongs to. */
+  #memoryBytesMax: number;
   /** Part of this node's keys that it evicts itself: the other owners see the same excess and do their part. */
   #share = 0;
   /** Keys that may be evicted by now. */
@@ -85,6 +87,7 @@ export class Evictor {
   constructor(options: EvictorOptions) {
     this.#options = options;
     const { telemetry, limits } = options;
+    this.#memoryBytesMax = limits.memoryBytesMax;
     this.#ceiling = limits.memoryBytesMax * EVICTION_CEILING_START_PART;
     this.#evictions = telemetry.counter('evictions_total', 'Keys that this node let go for want of memory.');
     this.onLiveness();
@@ -115,6 +118,8 @@ export class Evictor {
   tick(): void {
     const { limits, store } = this.#options;
     const max = limits.memoryBytesMax;
+    if (max !== this.#memoryBytesMax) this.#ceiling *= max / this.#memoryBytesMax;
+    this.#memoryBytesMax = max;
     const tooMuch = store.accountedBytes - max * EVICTION_PRESSED_PART;
     if (tooMuch > 0) {
       this.#ceiling = Math.max(max * EVICTION_CEILING_MIN_PART, this.#ceiling - tooMuch * LOWERED_PART);

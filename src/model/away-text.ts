@@ -1,9 +1,9 @@
-import type { WireNode } from '@memdb/protocol';
+import { serversOf, type WireNode } from '@memdb/protocol';
 
 /** More of them are counted, not named. */
 const NAMED_MAX = 5;
 
-type AwayNode = Pick<WireNode, 'number' | 'address' | 'standing'>;
+type AwayNode = Pick<WireNode, 'number' | 'uuid' | 'address' | 'standing'>;
 
 /** What is known of the nodes when a change of the cluster waits. */
 export interface Awaited {
@@ -34,7 +34,7 @@ export function hindranceText({ nodes, isAway, isAwaited, isPending }: Awaited):
  * majority is there.
  */
 export function lostMajorityText(nodes: readonly AwayNode[], isAway: (node: number) => boolean): string | undefined {
-  const voters = nodes.filter(({ standing }) => standing === 'member');
+  const voters = serversOf(nodes.filter(({ standing }) => standing === 'member')).map(([first]) => first);
   const away = voters.filter(({ number }) => isAway(number));
   const lacking = Math.floor(voters.length / 2) + 1 - (voters.length - away.length);
   if (lacking <= 0) return undefined;

@@ -48,6 +48,8 @@ export interface ClusterOptions {
   readonly topology: WireTopology;
   /** Number of this node in the topology. */
   readonly number: number;
+  /** This node is to leave the cluster. */
+  readonly leaves: boolean;
   /** The epoch this node is in. */
   readonly epoch: () => number;
   /** What this node tells of itself, its epoch and its log excepted. */
@@ -138,7 +140,7 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
     telemetry,
     clock: ports.clock,
     operationLog: rooms.operationLog,
-    eviction: config.storage.eviction === 'lru' ? config.storage : undefined,
+    eviction: config.storage.eviction === 'lru' ? store.bounds : undefined,
     random: ports.random,
     durability: config.storage.durability,
     generation: identity.generation,
@@ -209,6 +211,7 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
     random: ports.random,
     telemetry,
     progress: () => transfers.progress(),
+    leaves: options.leaves,
     forgets: config.storage.durability === 'none',
     isReleased: (entry) => transfers.isReleased(entry),
     settingRefusal: clusterSettingRefusal,

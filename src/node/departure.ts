@@ -5,6 +5,8 @@ import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 export interface Departure {
   /** It left: it handed over all it had, and ends as it should. Otherwise it was removed. */
   readonly isOrderly: boolean;
+  /** It holds no data. */
+  readonly isEmpty: boolean;
   readonly message: string;
 }
 
@@ -15,17 +17,18 @@ export interface Departure {
 export function departureOf(number: number, last: WireTopology | undefined, isEmpty: boolean): Departure {
   const standing = last === undefined ? undefined : nodeOf(last, number)?.standing;
   if (standing === 'departing' && isEmpty) {
-    return { isOrderly: true, message: 'the node has left the cluster and handed over all it had' };
+    return { isOrderly: true, isEmpty, message: 'the node has left the cluster and handed over all it had' };
   }
   if (standing === 'joining') {
     return {
       isOrderly: false,
+      isEmpty,
       message: `the change that was to admit this node was aborted; ${START_OVER}`,
     };
   }
   const why = number === 0 ? ', or has left it, or the change that was to admit it was aborted' : '';
   const advice = isEmpty ? `it holds no data; ${START_OVER}` : `${KEEP}, then ${START_OVER}`;
-  return { isOrderly: false, message: `this node was removed from the cluster${why}; ${advice}` };
+  return { isOrderly: false, isEmpty, message: `this node was removed from the cluster${why}; ${advice}` };
 }
 
 const START_OVER = 'empty its data directory to join as a new node';

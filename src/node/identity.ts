@@ -1,4 +1,4 @@
-import { formatUuid } from '@memdb/protocol';
+import { newNodeUuid, type ServerPart } from '@memdb/protocol';
 import type { Disk } from '../ports/disk.js';
 import type { Random } from '../ports/random.js';
 import { IDENTITY_FILE, readIdentity } from '../storage/recovery/identity-file.js';
@@ -16,16 +16,14 @@ export interface Identity {
  * Reads the identity of a data directory, or makes it, and counts the start; durable on return. Without a disk every
  * start is a new node. Throws when the file is damaged: a guess could impersonate another start of this node.
  */
-export function takeIdentity(disk: Disk | undefined, random: Random): Identity {
+export function takeIdentity(disk: Disk | undefined, random: Random, part?: ServerPart): Identity {
   const bootNonce = new Uint8Array(8);
   random.fill(bootNonce);
   const fresh = new Uint8Array(16);
   random.fill(fresh);
-  // RFC 9562, version 4: random.
-  fresh[6] = (fresh[6] & 0x0f) | 0x40;
-  fresh[8] = (fresh[8] & 0x3f) | 0x80;
-  if (disk === undefined) return { uuid: formatUuid(fresh), generation: 1, bootNonce };
-  const known = readIdentity(disk) ?? { uuid: formatUuid(fresh), generation: 0 };
+  const uuid = newNodeUuid(fresh, part);
+  if (disk === undefined) return { uuid, generation: 1, bootNonce };
+  const known = readIdentity(disk) ?? { uuid, generation: 0 };
   const identity = { uuid: known.uuid, generation: known.generation + 1, bootNonce };
   const text = `${JSON.stringify({ uuid: identity.uuid, generation: identity.generation })}\n`;
   disk.replace(IDENTITY_FILE, new TextEncoder().encode(text));

@@ -1,4 +1,4 @@
-import type { KeyAgreement } from '@memdb/protocol';
+import type { KeyAgreement, ServerPart } from '@memdb/protocol';
 import type { ClusterSettings } from '../config/cluster-settings.js';
 import type { WatchLimits } from '../model/limits.js';
 import type { Clock } from '../ports/clock.js';
@@ -83,6 +83,8 @@ export interface RedisOptions {
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
   /** What runs their scripts. */
   readonly startScripts: StartThread<ScriptRequest, ScriptResult>;
+  /** Resolves when the other processes of the server know a script that a client has loaded. */
+  readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
 }
 
 export interface NodeOptions extends NodePorts {
@@ -105,6 +107,11 @@ export interface NodeOptions extends NodePorts {
   readonly features?: number;
   /** Undefined: no client of Redis can connect. */
   readonly redis?: RedisOptions | undefined;
+  /**
+   * Which of the processes of a server the node is; undefined: it is alone. The bounds on memory, entries and connections are
+   * those of the server then, and a process beyond the last one leaves the cluster.
+   */
+  readonly part?: ServerPart | undefined;
   /** The process, where the node has one of its own: only there can it be killed on request. */
   readonly process?: HostProcess;
 }

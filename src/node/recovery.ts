@@ -43,8 +43,7 @@ export function recoverRooms(options: NodeOptions, turn: Turn, wiring: RecoveryW
   const { storage, cluster } = options.config;
   const unsure = disk?.lock();
   if (unsure !== undefined) telemetry.log('warn', 'lock-unsure', { message: unsure });
-  registerBounds(options);
-  const identity = takeIdentity(disk, random);
+  const identity = takeIdentity(disk, random, options.part);
   const store = Store.open({
     disk,
     timers,
@@ -65,6 +64,7 @@ export function recoverRooms(options: NodeOptions, turn: Turn, wiring: RecoveryW
     onRoom: () => turn.wake(),
     onFatal,
   });
+  registerBounds(options, store);
   const lamport = new LamportClock({
     start: Math.max(leaseMark(store), store.highestCounter()),
     // Synced at the end of the turn: in mode `interval` a sync announces what it wrote at once, and a stamp may be
@@ -80,13 +80,13 @@ export function recoverRooms(options: NodeOptions, turn: Turn, wiring: RecoveryW
 }
 
 /** Gauges of what a node may still use: alerts compare them with what it holds. */
-function registerBounds({ disk, telemetry, config }: NodeOptions): void {
-  const { memoryBytesMax } = config.storage;
+function registerBounds({ disk, telemetry }: NodeOptions, { bounds }: Store): void {
   if (disk !== undefined) {
     const help = 'Bytes that the file system of the data directory has left.';
     telemetry.gauge('disk_free_bytes', help, () => freeBytesOf(disk));
   }
-  if (memoryBytesMax > 0) telemetry.gauge('memory_max_bytes', 'storage.max_memory.', () => memoryBytesMax);
+  if (bounds.memoryBytesMax > 0)
+    telemetry.gauge('memory_max_bytes', 'storage.max_memory.', () => bounds.memoryBytesMax);
 }
 
 function freeBytesOf(disk: Disk): number | undefined {

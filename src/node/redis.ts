@@ -20,16 +20,17 @@ export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServ
   const { ports, redis, turn, rooms, operations, limits } = wiring;
   const { timers, telemetry } = ports;
   const { store, lamport } = rooms;
-  /** Every key has as many copies as there are owners, and the nodes share them evenly. */
+  /** Keys are spread evenly over the partitions. */
   const keyCount = (): number => {
-    const { topology } = node;
-    const copies = topology?.replicas ?? 1;
-    return Math.round((store.stats().keys * (topology?.nodes.length ?? 1)) / copies);
+    const { topology, number } = node;
+    const owned = topology?.owners.filter((owner) => owner === number).length ?? 0;
+    return owned === 0 ? 0 : Math.round((store.stats().keys * (topology?.partitions ?? 1)) / owned);
   };
   const server: RedisServer = new RedisServer({
     transport: redis.transport,
     clientKeys: redis.clientKeys,
     startScripts: redis.startScripts,
+    shareScript: redis.shareScript,
     timers,
     telemetry,
     turn,

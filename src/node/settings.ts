@@ -6,13 +6,17 @@ type Limits = NodeConfig['limits'];
 
 /** What the cluster agreed on, over what the configuration of one node says. */
 export class NodeSettings {
+  readonly #processes: number;
   #configured: Limits;
   #agreed: ClusterSettings = clusterSettings([]);
   #limits: Limits;
 
-  constructor(configured: Limits) {
+  /** `processes`: of the server, which share its connections. */
+  constructor(configured: Limits, processes: number) {
+    this.#processes = processes;
     this.#configured = configured;
     this.#limits = configured;
+    this.#combine();
   }
 
   /** Of this node, as they are in force. Hot: one object until something changes. */
@@ -43,7 +47,7 @@ export class NodeSettings {
       ...configured,
       requestTimeoutMs: requestTimeoutMs ?? configured.requestTimeoutMs,
       inflightMax: inflightMax ?? configured.inflightMax,
-      connectionsMax: connectionsMax ?? configured.connectionsMax,
+      connectionsMax: Math.ceil((connectionsMax ?? configured.connectionsMax) / this.#processes),
     };
   }
 }

@@ -1,7 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { isNodeReport, type NodeReport } from './process/parent-channel.js';
+import type { Line } from './process/remote-calls.js';
 
 /** The program, as users start it: from the folder of the bundle as from that of the compiled files. */
 const program = fileURLToPath(new URL('../../../bin/memdb.js', import.meta.url));
@@ -59,4 +61,32 @@ export function startChildNode(options: ChildNodeOptions): ChildNode {
       if (running) child.kill(name);
     },
   };
+}
+
+/** One of the processes of a server. */
+export interface ChildServer {
+  readonly line: Line;
+  /** Resolves when it is gone and its log is read: with how it ended, for people. */
+  readonly ended: Promise<string>;
+  readonly signal: (name: 'SIGTERM' | 'SIGKILL') => void;
+}
+
+/** Starts a process for a supervisor, in a process group of its own too. `onLine` gets its log line by line. */
+export function startChildServer(
+  environment: Readonly<Record<string, string | undefined>>,
+  onLine: (line: string) => void,
+): ChildServer {
+  const child = spawn(process.execPath, [...process.execArgv, program, 'server', '--supervised'], {
+    // The supervisor alone tells systemd that the service is ready.
+    env: { ...environment, NOTIFY_SOCKET: undefined },
+    stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
+    serialization: 'advanced',
+    detached: true,
+  });
+  if (child.stderr) createInterface({ input: child.stderr }).on('line', onLine);
+  const ended = new Promise<string>((resolve) => {
+    child.on('error', (error) => resolve(error.message));
+    child.once('close', (code, signal) => resolve(signal ?? `exit code ${code}`));
+  });
+  return { line: child, ended, signal: (name) => void child.kill(name) };
 }

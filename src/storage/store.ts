@@ -31,7 +31,7 @@ import { ActiveLog, type LogFiles } from './log/active-log.js';
 import { BufferPool } from './log/buffer-pool.js';
 import { LogCursor } from './log/log-cursor.js';
 import { type LogSnapshot, takeSnapshot } from './log/log-snapshot.js';
-import type { Appended, Durability, Room, StoreOptions, StoreStats } from './log/options.js';
+import type { Appended, Durability, Room, StorageBounds, StoreOptions, StoreStats } from './log/options.js';
 import { SegmentSizes } from './log/segment-sizes.js';
 import { closeLogFiles, makeLogFiles } from './recovery/make-log-files.js';
 import { openLog } from './recovery/open-log.js';
@@ -85,6 +85,8 @@ export class Store {
   get lagging(): LaggingKeys {
     return this.#serialIntake.lagging;
   }
+  /** As the options give them at first. Their owner may change them, but not from or to 0. */
+  readonly bounds: StorageBounds;
   /** What there is to evict. */
   readonly candidates: EvictionCandidates;
   /** Entries of counters. */
@@ -107,11 +109,12 @@ export class Store {
 
   private constructor(options: StoreOptions, recovered: RecoveredLog, pool: BufferPool) {
     this.#options = options;
+    this.bounds = { memoryBytesMax: options.memoryBytesMax, entriesMax: options.entriesMax };
     this.#directory = recovered.directory;
     this.audit = new VersionAudit(recovered.directory, this);
     this.expired = new ExpiredKeys(recovered.directory);
     this.serialWalk = new SerialWalk(recovered.directory);
-    this.candidates = new EvictionCandidates(recovered.directory, options);
+    this.candidates = new EvictionCandidates(recovered.directory, this.bounds, options.eviction);
     if (options.eviction === 'lru') recovered.directory.index.trackUse();
     this.#pool = pool;
     this.#announcedLsn = recovered.lastLsn;
@@ -145,6 +148,7 @@ export class Store {
       files: this.#files?.sealed,
       pool,
       sizes,
+      bounds: this.bounds,
       accountedBytes: () => this.accountedBytes,
       onFreed: () => this.#announceRoom(),
     });
@@ -241,7 +245,7 @@ export class Store {
   /** Whether a record of `bytes` (header, key, deadline and value) can be appended now. Tombstones pass the memory bound. Hot. */
   room(bytes: number, kind: number): Room {
     const size = paddedRecordBytes(bytes);
-    const max = this.#options.memoryBytesMax;
+    const max = this.bounds.memoryBytesMax;
     let room: Room = this.#closed ? 'busy' : this.#log.room(size);
     if (room === 'ok' && kind !== RecordKind.tombstone) {
       // The last segment that may be begun is for deletions: only they make room then.
@@ -263,7 +267,7 @@ export class Store {
 
   /** Whether the memory bound is near: evictions keep a node there. */
   get isShortOfMemory(): boolean {
-    const max = this.#options.memoryBytesMax;
+    const max = this.bounds.memoryBytesMax;
     return max > 0 && this.accountedBytes > max * EVICTION_CEILING_START_PART;
   }
 

@@ -31,7 +31,7 @@ export const EPOCH_MUTANTS: readonly Mutant[] = [
     why: 'Nodes that are joining vote: when they die, not even an abort is possible.',
     workload: 'contest',
     file: 'dist/src/cluster/epochs/epoch-roles.js',
-    find: "standing === 'member').map",
-    replace: "standing !== 'departing').map",
+    find: "standing === 'member');",
+    replace: "standing !== 'departing');",
   },
 ];

@@ -206,8 +206,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A node that keeps nothing on disk is the same node after a restart, and may promise what it had ruled out.',
     workload: 'memory',
     file: 'dist/src/node/recovery.js',
-    find: 'const identity = takeIdentity(disk, random);',
-    replace: `const identity = takeIdentity(disk, random);
+    find: 'const identity = takeIdentity(disk, random, options.part);',
+    replace: `const identity = takeIdentity(disk, random, options.part);
     if (disk === undefined) {
       const digit = options.config.node.listen.host.slice(-1);
       Object.assign(identity, { uuid: '00000000-0000-4000-8000-00000000000' + digit });

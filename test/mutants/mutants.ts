@@ -7,6 +7,7 @@ import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
 import { READ_MUTANTS } from './mutants-reads.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
+import { SERVER_MUTANTS } from './mutants-servers.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
 import { UPKEEP_MUTANTS } from './mutants-upkeep.js';
 import { WATCH_MUTANTS } from './mutants-watch.js';
@@ -48,6 +49,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBERSHIP_MUTANTS,
   ...SERIAL_MUTANTS,
   ...WISH_MUTANTS,
+  ...SERVER_MUTANTS,
   ...WATCH_MUTANTS,
 ];
 

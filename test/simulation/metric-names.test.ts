@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { registerTlsMetrics } from '../../src/cli/service/node-tls.js';
+import { joinMetrics } from '../../src/platform/telemetry/join-metrics.js';
 import { JsonTelemetry } from '../../src/platform/telemetry/json-telemetry.js';
 import { RedisServer, type RedisServerOptions } from '../../src/redis/endpoint/redis-server.js';
 import { SimCluster } from '../simulator/world/sim-cluster.js';
@@ -35,7 +36,7 @@ function exported(): Set<string> {
   new RedisServer({ telemetry } as unknown as RedisServerOptions);
   const { counters, gauges, histograms } = telemetry.reading();
   const process = [counters, gauges, histograms].flatMap(Object.keys).map((name) => name.replace(/\{.*/, ''));
-  return new Set([...cluster.ports('n1').telemetry.names, ...process]);
+  return new Set([...cluster.ports('n1').telemetry.names, ...process, ...namesIn(joinMetrics([]))]);
 }
 
 test('dashboards and alert rules speak of metrics that there are, and every metric is explained', (t) => {

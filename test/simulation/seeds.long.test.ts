@@ -11,11 +11,13 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   counters: [1563891590, 1563891305, 1563891331],
   // What a node never sent a new owner; what came for a change that was aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],
+  'process-moves': [1, 2],
   serial: [735970727, 1279034154, 1279034161, 1279034164, 445024020, 445024118, 421, 1],
   'serial-epochs': [1, 2],
   'serial-expiry': [1, 4],
   'serial-forgetting': [1, 2],
   'serial-moves': [253085646],
+  servers: [1],
   watch: [1, 2, 15],
   'watch-cuts': [1],
   'watch-moves': [1],

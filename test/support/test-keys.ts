@@ -11,3 +11,8 @@ export const TEST_NODE_KEYS: NodeKeys = {
   secret: (role, id) => (TEST_KEYS[role].id === id ? TEST_KEYS[role].secret : undefined),
   preferred: (role) => TEST_KEYS[role],
 };
+
+/** The UUID of a node that is a server of its own, another one for each number. */
+export function testUuid(server: number): string {
+  return `00000000-0000-4000-8000-${String(server).padStart(12, '0')}`;
+}

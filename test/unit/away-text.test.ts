@@ -1,8 +1,13 @@
 import test from 'ava';
 import { hindranceText, lostMajorityText } from '../../src/model/away-text.js';
 
-const nodes = (count: number): { number: number; address: string; standing: 'member' }[] =>
-  Array.from({ length: count }, (_, index) => ({ number: index + 1, address: `h${index + 1}:1`, standing: 'member' }));
+const nodes = (count: number): { number: number; uuid: string; address: string; standing: 'member' }[] =>
+  Array.from({ length: count }, (_, index) => ({
+    number: index + 1,
+    uuid: `00000000-0000-4000-8000-${String(index).padStart(12, '0')}`,
+    address: `h${index + 1}:1`,
+    standing: 'member',
+  }));
 
 const hindrance = (count: number, away: readonly number[], awaited: readonly number[] = away): string =>
   hindranceText({

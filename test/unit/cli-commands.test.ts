@@ -10,6 +10,7 @@ import { runCli } from '../../src/cli/program.js';
 import { parseKeys } from '../../src/config/key-ring.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
 import { SETTLED } from '../support/settled.js';
+import { testUuid } from '../support/test-keys.js';
 
 const url = `memdb://app:${'A'.repeat(43)}@127.0.0.1:10000`;
 
@@ -513,7 +514,7 @@ test('kill asks by the name of the node, does nothing without a yes, and needs -
 test('a node that does not answer is not told to leave, which would never end', async (t) => {
   const nodes = [1, 2, 3].map((number) => {
     const address = `10.0.0.${number}:10000`;
-    return { number, id: `a${number}`, address, zone: '', host: 'h', standing: 'member' };
+    return { number, id: `a${number}`, uuid: testUuid(number), address, zone: '', host: 'h', standing: 'member' };
   });
   const asked: object[] = [];
   const change = async (request: object): Promise<void> => void asked.push(request);
@@ -536,7 +537,7 @@ test('a node that does not answer is not told to leave, which would never end', 
 test('a change that waits for nodes that are away names them, and says what to do', async (t) => {
   const nodes = (weight: number): object[] =>
     [1, 2, 3, 4, 5].map((number) => {
-      const place = { uuid: `${number}`, address: `10.0.0.${number}:10000`, standing: 'member' };
+      const place = { uuid: testUuid(number), address: `10.0.0.${number}:10000`, standing: 'member' };
       return { number, weight: number === 1 ? weight : 1, ...place };
     });
   const settled = { ...SETTLED, epoch: 1, owners: new Uint16Array([1, 2, 3, 4]), nodes: nodes(1) };
@@ -564,7 +565,7 @@ test('a change that waits for nodes that are away names them, and says what to d
 
 test('every line of nodes has the same columns, also for one that is dead or has no zone', async (t) => {
   const nodes = [1, 2, 3].map((number) => ({
-    ...{ number, uuid: `${number}1234567-0000`, address: `10.0.0.${number}:10000`, http: '', host: 'h', weight: 1 },
+    ...{ number, uuid: testUuid(number), address: `10.0.0.${number}:10000`, http: '', host: 'h', weight: 1 },
     ...{ zone: number === 1 ? 'a' : '', standing: number === 3 ? 'leaving' : 'member' },
   }));
   const topology = async (): Promise<object> => ({ ...SETTLED, epoch: 1, owners: new Uint16Array([1, 2, 3]), nodes });

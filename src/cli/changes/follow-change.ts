@@ -1,9 +1,9 @@
 import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
-import { isTakenUp, MemDbError, unwrapText } from '@memdb/protocol';
+import { isTakenUp, MemDbError, serversOf, unwrapText } from '@memdb/protocol';
 import { type Command, Option } from 'commander';
 import { hindranceText } from '../../model/away-text.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
-import { askNodes, awayNodes, type NodeReport } from '../cluster/nodes.js';
+import { askNodes, awayNodes, type NodeReport, serverWith } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import { roundBytes } from '../context/text-table.js';
@@ -128,7 +128,11 @@ class ChangeFollower {
     const letsGo = request.kind === 'remove' || (pending === undefined && /^(leave|replace)$/.test(request.kind));
     const reports = await askNodes(this.#client, topology);
     const going = waitingChanges(reports).flatMap((other) => (other.kind === 'remove' ? [other.node] : []));
-    if (letsGo && 'node' in request) going.push(request.node);
+    if (letsGo && 'node' in request) {
+      const server = serverWith(topology, request.node);
+      const isAway = server.every((node) => reports.get(node) === undefined);
+      going.push(...(isAway ? server : [request.node]));
+    }
     const awaited = (pending?.owners ?? owners).filter((owner) => !going.includes(owner));
     if (this.#sayAway(topology, reports, awaited)) return;
     if (pending !== undefined) this.#say('another change is pending; waiting');
@@ -215,10 +219,13 @@ const NAMED_MAX = 5;
  * @example newUrlText('memdb://app:0Jm…@h1:1,h2:1/?tls=true', topology, 'h2:1')
  */
 export function newUrlText(url: string, { nodes }: ClusterTopology, gone: string): string | undefined {
-  const members = nodes.filter(({ standing }) => standing === 'member').map(({ address }) => address);
+  const members = nodes.filter(({ standing }) => standing === 'member');
   const match = /^(memdb:\/\/[^:@]*):[^@]*@[^/?]*(.*)$/is.exec(unwrapText(url));
-  if (members.includes(gone) || match === null) return undefined;
-  const addresses = members.slice(0, NAMED_MAX).join(',');
+  if (members.some(({ address }) => address === gone) || match === null) return undefined;
+  const addresses = serversOf(members)
+    .slice(0, NAMED_MAX)
+    .map(([first]) => first.address)
+    .join(',');
   const [, key, parameters] = match;
   return `No node is at ${gone} any more. Where a URL or cluster.seeds names it, write the nodes that there are:\n  ${key}:SECRET@${addresses}${parameters}`;
 }

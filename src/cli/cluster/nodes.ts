@@ -1,4 +1,5 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
+import { siblingsOf } from '@memdb/protocol';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
 /** A node that says nothing for so long is shown as unreachable. */
@@ -102,6 +103,11 @@ export function findNode(name: string, topology: TopologyDescription | undefined
   const known = nodes.map((other) => `${other.number} (${other.address})`).join(', ');
   const problem = found.length === 0 ? `there is no node "${name}"` : `"${name}" names more than one node`;
   throw new CliError('no-such-node', ExitCode.usage, `${problem}; the cluster has ${known}`);
+}
+
+/** The numbers of all nodes of the server that has this one, in the order of its processes. */
+export function serverWith({ nodes }: ClusterTopology, node: number): number[] {
+  return siblingsOf(nodes, nodes.find(({ number }) => number === node)?.uuid ?? '').map(({ number }) => number);
 }
 
 /** The owners of each partition, who is asked first in front. */

@@ -2,7 +2,7 @@ import type { ClusterTopology } from '@memdb/client';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
 import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
-import { askNodes, findNode } from '../cluster/nodes.js';
+import { askNodes, findNode, serverWith } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
@@ -24,10 +24,13 @@ export function registerLeave(program: Command, context: CliContext): void {
         const message = `node ${number} (${address}) does not answer, and cannot hand over what it has; ${advice}`;
         throw new CliError('node-away', ExitCode.failed, message);
       }
+      const server = serverWith(topology, number);
+      const going = server[0] === number ? server : [number];
+      const others = going.length > 1 ? `, with all ${going.length} processes of its server` : '';
       return {
         request: { kind: 'leave', node: number },
-        question: `Let node ${number} (${address}) hand over what it has, and exit?`,
-        isDone: (topology) => isGone(topology, number),
+        question: `Let node ${number} (${address}) hand over what it has, and exit${others}?`,
+        isDone: (topology) => going.every((node) => isGone(topology, node)),
         leaves: address,
         done: `node ${number} (${address}) has left`,
         begun: `node ${number} (${address}) hands over what it has; it exits when that is done`,

@@ -1,22 +1,31 @@
 import type { ClusterTopology } from '@memdb/client';
+import { processOf, serversOf, type WireNode } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { askNodes, type NodeReport } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { roundBytes, textTable } from '../context/text-table.js';
 
+type Reports = ReadonlyMap<number, NodeReport | undefined>;
+
 /** `memdb nodes`: the nodes of the cluster and how they are. */
 export function registerNodes(program: Command, context: CliContext): void {
-  const command = program.command('nodes').description('the nodes of the cluster, and how they are');
-  addDataOptions(command, false).action((options: DataOptions) =>
+  const command = program
+    .command('nodes')
+    .description('the nodes of the cluster, and how they are')
+    .option('--processes', 'a line for each process of a server that runs several');
+  addDataOptions(command, false).action((options: DataOptions & { readonly processes?: boolean }) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
       const reports = await askNodes(client, topology);
+      const servers = serversOf(topology.nodes);
       const nodes = topology.nodes.map((node) => {
         const report = reports.get(node.number);
         return {
           number: node.number,
           id: node.uuid,
+          server: servers.find((server) => server.includes(node))?.[0].number ?? node.number,
+          process: processOf(node.uuid),
           address: node.address,
           http: node.http,
           zone: node.zone,
@@ -33,21 +42,38 @@ export function registerNodes(program: Command, context: CliContext): void {
         };
       });
       const head = ['node', 'address', 'zone', 'host', 'weight', 'is', 'partitions', 'keys', 'memory', 'id'];
-      const rows = nodes.map((node) => [
-        String(node.number),
-        node.address,
-        node.zone || '-',
-        node.host,
-        String(node.weight),
-        stateText(node.standing, reports.get(node.number)),
-        String(node.partitions),
-        node.keys === null ? '?' : String(node.keys),
-        node.accountedBytes === null ? '?' : roundBytes(node.accountedBytes),
-        node.id.slice(0, 8),
-      ]);
+      const lines = options.processes === true ? servers.flat().map((node) => [node]) : servers;
+      const rows = lines.map((line) => rowOf(line, topology, reports));
       context.report.result({ epoch: topology.epoch, nodes }, textTable([head, ...rows]));
     }),
   );
+}
+
+/** One line for nodes of one server, under the number of the first. */
+function rowOf(nodes: readonly WireNode[], topology: ClusterTopology, reports: Reports): string[] {
+  const [first] = nodes;
+  const told = nodes.flatMap(({ number }) => reports.get(number) ?? []);
+  const sumText = (of: (report: NodeReport) => number, show: (sum: number) => string): string =>
+    told.length < nodes.length ? '?' : show(told.reduce((sum, report) => sum + of(report), 0));
+  const lastPort = nodes.length === 1 ? '' : `-${nodes[nodes.length - 1].address.split(':').at(-1)}`;
+  return [
+    String(first.number),
+    first.address + lastPort,
+    first.zone || '-',
+    first.host,
+    String(first.weight),
+    statesText(nodes.map(({ number, standing }) => stateText(standing, reports.get(number)))),
+    String(nodes.reduce((sum, { number }) => sum + ownedBy(topology, number), 0)),
+    sumText(({ keys }) => keys, String),
+    sumText(({ accountedBytes }) => accountedBytes, roundBytes),
+    first.uuid.slice(0, 8),
+  ];
+}
+
+/** @example statesText(['up', 'down', 'up']) // '2 up, 1 down' */
+function statesText(states: readonly string[]): string {
+  if (states.length === 1) return states[0];
+  return [...new Set(states)].map((state) => `${states.filter((each) => each === state).length} ${state}`).join(', ');
 }
 
 function stateText(standing: string, report: NodeReport | undefined): string {

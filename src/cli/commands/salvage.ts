@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { furtherParts, partOf } from '../../platform/disk/data-parts.js';
 import { isLocked, isReadOnly, type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
 import { missingText } from '../backup/salvaged-text.js';
 import type { CliContext } from '../context/cli-context.js';
@@ -26,7 +27,8 @@ export function registerSalvage(program: Command, context: CliContext): void {
       const disk = io.openDirectory(to);
       disk.lock();
       try {
-        for (const directory of new Set(from)) sources.push(opened(directory, context));
+        const parts = from.flatMap((each) => [1, ...furtherParts(each)].map((process) => partOf(each, process)));
+        for (const directory of new Set(parts)) sources.push(opened(directory, context));
         const onProgress = (bytes: number): void => notes.show(`${showBytes(bytes)} saved`);
         const result = salvageLogs({ sources, disk, directory: to, nowMs: io.nowMs(), onProgress });
         for (const place of result.damage) report.note(`memdb: damaged: ${place}`);

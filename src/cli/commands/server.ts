@@ -21,6 +21,7 @@ interface ServerOptions {
   readonly checkConfig?: boolean;
   readonly printConfig?: boolean;
   readonly parentChannel?: boolean;
+  readonly supervised?: boolean;
 }
 
 /** Flags with a name of their own, and the setting each stands for. */
@@ -44,7 +45,9 @@ function registerServer(
 ): void {
   program
     .command('server')
-    .description('run one node; SIGTERM drains and ends it, SIGHUP reloads configuration and keys')
+    .description(
+      'run one node, or node.processes as one; SIGTERM drains and ends it, SIGHUP reloads configuration and keys',
+    )
     .option('--config <file>', `configuration file (default: ${defaultConfigFile}, if it exists)`)
     .option('--data <dir>', 'node.data_dir')
     .option('--listen <host:port>', 'node.listen')
@@ -55,13 +58,17 @@ function registerServer(
     .option('--check-config', 'say what is wrong with configuration and keys, then end')
     .option('--print-config', 'print the configuration in force and where each value comes from, then end')
     .addOption(new Option('--parent-channel').hideHelp())
+    .addOption(new Option('--supervised').hideHelp())
     .action(async (options: ServerOptions) => {
       const load = (): LoadedConfig => loadConfig(sourcesOf(options, context.io));
       if (options.printConfig === true) {
         const loaded = load();
         context.report.result(loaded.config as unknown as JsonValue, printConfig(loaded));
       } else if (options.checkConfig === true) checkConfig(load(), context);
-      else context.exitCode = await run({ load, withParent: options.parentChannel === true, context });
+      else {
+        const { parentChannel: withParent = false, supervised: isSupervised = false } = options;
+        context.exitCode = await run({ load, withParent, isSupervised, context });
+      }
     });
 }
 

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import type { ConfigSources } from '../../config/load-config.js';
 import { loadBlockCodec } from '../../platform/disk/block-codec.js';
+import { usableCores } from '../../platform/process/usable-cores.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
 import { asText } from '../context/value-text.js';
@@ -31,7 +32,7 @@ export function configSources(
     ...readConfigFile(configFile, io),
     environment: io.environment,
     flags,
-    machine: { hostName: hostname(), codec: () => loadBlockCodec()?.name },
+    machine: { hostName: hostname(), codec: () => loadBlockCodec()?.name, cores: usableCores },
   };
 }
 

@@ -1,5 +1,6 @@
 import { tlsWantedFrame } from '@memdb/protocol';
 import { formatAddress } from '../../config/address.js';
+import type { ListenTcp } from '../../platform/network/tcp-listener.js';
 import { TcpTransport } from '../../platform/network/tcp-transport.js';
 import { TlsTransport } from '../../platform/network/tls-transport.js';
 import type { Telemetry } from '../../ports/telemetry.js';
@@ -15,22 +16,31 @@ export interface NodeTransports {
   readonly redis: Transport;
 }
 
-/** Both speak TLS where the node has a certificate. */
-export function makeTransports(tls: NodeTls | undefined, telemetry: Telemetry, nowMs: () => number): NodeTransports {
+/** Both speak TLS where the node has a certificate. `listenRedis`: where clients of Redis come from, unless it listens itself. */
+export function makeTransports(
+  tls: NodeTls | undefined,
+  telemetry: Telemetry,
+  nowMs: () => number,
+  listenRedis?: ListenTcp,
+): NodeTransports {
   const acceptFailed = (error: Error): void => telemetry.log('warn', 'accept-failed', { message: error.message });
   if (tls === undefined)
-    return { nodes: new TcpTransport({ acceptFailed }), redis: new TcpTransport({ acceptFailed }) };
+    return {
+      nodes: new TcpTransport({ acceptFailed }),
+      redis: new TcpTransport({ acceptFailed, listen: listenRedis }),
+    };
   const { credentials, acceptsPlain } = tls;
   const { failures } = registerTlsMetrics(telemetry, credentials, nowMs);
-  const make = (plainAnswer: Uint8Array): Transport =>
+  const make = (plainAnswer: Uint8Array, listen?: ListenTcp): Transport =>
     new TlsTransport({
       credentials,
       plainAnswer: acceptsPlain ? undefined : plainAnswer,
       acceptFailed,
+      listen,
       handshakeFailed: (remote, reason) => {
         failures.value++;
         telemetry.log('warn', 'tls-failed', { remote: formatAddress(remote), reason });
       },
     });
-  return { nodes: make(tlsWantedFrame()), redis: make(Buffer.from(REDIS_TLS_WANTED)) };
+  return { nodes: make(tlsWantedFrame()), redis: make(Buffer.from(REDIS_TLS_WANTED), listenRedis) };
 }

@@ -1,5 +1,6 @@
 import type { MemDbConfig } from '../../config/config.js';
 import { changedKeys } from '../../config/print-config.js';
+import type { Telemetry } from '../../ports/telemetry.js';
 
 /** What a reload changes: the configuration in force afterwards, and the settings that wait for a restart. */
 export interface ReloadPlan {
@@ -23,4 +24,15 @@ export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPla
     applied: changed.filter((name) => reloadable.test(name)),
     needRestart: changed.filter((name) => !reloadable.test(name)),
   };
+}
+
+export function logNeedsRestart(telemetry: Telemetry, names: readonly string[]): void {
+  if (names.length === 0) return;
+  const message = `changed, but only a restart applies it: ${names.join(', ')}`;
+  telemetry.log('warn', 'reload-needs-restart', { message, settings: names.join(', ') });
+}
+
+export function logReloadFailure(telemetry: Telemetry, cause: string, error: unknown): void {
+  const message = error instanceof Error ? error.message : String(error);
+  telemetry.log('error', 'reload-failed', { cause, message: `nothing was changed: ${message}` });
 }

@@ -4,6 +4,8 @@ import { openParentChannel } from '../../platform/process/parent-channel.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { ExitCode } from '../context/cli-error.js';
 import { describeFailure } from '../context/failure.js';
+import { runProcess } from './processes/run-process.js';
+import { needsSupervisor, Supervisor } from './processes/supervisor.js';
 import { ServerProcess } from './server-process.js';
 
 export interface RunServerOptions {
@@ -11,14 +13,20 @@ export interface RunServerOptions {
   readonly load: () => LoadedConfig;
   /** Started by `memdb dev`: report to it, and end when it ends. */
   readonly withParent: boolean;
+  /** Started by the supervisor of a server, which says what the node is to be. */
+  readonly isSupervised: boolean;
   readonly context: CliContext;
 }
 
-/** Runs one node until it is asked to end. Throws what kept it from starting, as a sentence for a person. */
+/** Runs a server until it is asked to end. Throws what kept it from starting, as a sentence for a person. */
 export async function runServer(options: RunServerOptions): Promise<ExitCode> {
+  if (options.isSupervised) return await runProcess(options.context);
   const parent = options.withParent ? openParentChannel() : undefined;
   try {
+    const loaded = options.load();
+    if (needsSupervisor(loaded.config)) return await new Supervisor(loaded, options.load, options.context.io).run();
     const server = new ServerProcess({
+      loaded,
       load: options.load,
       io: options.context.io,
       parent,

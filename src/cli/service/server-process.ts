@@ -1,4 +1,4 @@
-import { MemDbError } from '@memdb/protocol';
+import { MemDbError, type ServerPart } from '@memdb/protocol';
 import { formatAddress } from '../../config/address.js';
 import type { ConfiguredLogLevel, MemDbConfig } from '../../config/config.js';
 import type { KeyRing, SharedKey } from '../../config/key-ring.js';
@@ -6,10 +6,12 @@ import type { LoadedConfig } from '../../config/load-config.js';
 import type { Departure } from '../../node/departure.js';
 import { ListenFailure } from '../../node/listen-failure.js';
 import { createNode, type Node } from '../../node/node.js';
+import { partOf } from '../../platform/disk/data-parts.js';
 import { FileDisk } from '../../platform/disk/file-disk.js';
 import { watchForChange } from '../../platform/disk/file-watch.js';
 import { clientsPossible, descriptorsMax } from '../../platform/network/descriptor-limit.js';
 import { HttpHealth } from '../../platform/network/http-health.js';
+import type { ListenTcp } from '../../platform/network/tcp-listener.js';
 import { isFirstProcess, OwnProcess, onSignals } from '../../platform/process/own-process.js';
 import type { ParentChannel } from '../../platform/process/parent-channel.js';
 import { sourceStack } from '../../platform/process/source-stack.js';
@@ -27,7 +29,8 @@ import { loadKeys } from './load-keys.js';
 import { loadNodeTls, type NodeTls } from './node-tls.js';
 import { makeTransports } from './node-transports.js';
 import { warningAboutOpen } from './open-addresses.js';
-import { planReload } from './reload.js';
+import type { ProcessHealth } from './processes/assignment.js';
+import { logNeedsRestart, logReloadFailure, planReload } from './reload.js';
 import { damageError, listenError } from './start-error.js';
 import { followTls } from './tls-files.js';
 
@@ -40,12 +43,21 @@ const reserveDelayMs = 5000;
 const drainGraceMs = 10_000;
 
 export interface ServerProcessOptions {
-  /** Reads the configuration; called again for each reload. Throws `ConfigError`. */
-  readonly load: () => LoadedConfig;
+  readonly loaded: Pick<LoadedConfig, 'config' | 'warnings'>;
+  /** Reads the configuration again, for a reload. Throws `ConfigError`. */
+  readonly load: () => Pick<LoadedConfig, 'config'>;
   readonly io: CliIo;
   readonly parent: ParentChannel | undefined;
   /** Of the program. */
   readonly version: string;
+  /** For one of several processes of a server, whose supervisor has the http and Redis ports. */
+  readonly supervised?: {
+    readonly part: ServerPart;
+    readonly listenRedis: ListenTcp;
+    readonly shareScript: (source: Uint8Array) => Promise<void>;
+    /** Has the whole server drained. */
+    readonly drain: () => void;
+  };
 }
 
 /** One node as a process: the real ports, signals, reload, and the ways it ends. */
@@ -74,7 +86,7 @@ export class ServerProcess {
   /** What the cluster agreed on, if it did. */
   #agreedLevel: ConfiguredLogLevel | undefined;
 
-  /** Reads configuration and keys and assembles the node. Throws `ConfigError`. */
+  /** Reads the keys and assembles the node. Throws `ConfigError`. */
   constructor(options: ServerProcessOptions) {
     this.#options = options;
     onSignals(['SIGHUP'], () => this.reload('SIGHUP'));
@@ -83,25 +95,26 @@ export class ServerProcess {
     this.ended = new Promise((resolve) => {
       this.#resolveEnded = resolve;
     });
-    const loaded = options.load();
+    const { loaded, supervised } = options;
     this.#config = withinDescriptors(loaded.config);
     const { storage, node, auth, log, redis } = loaded.config;
     const keys = loadKeys(auth.keysFile, options.io);
     this.#keys = keys.ring;
     const tls = loadNodeTls(loaded.config, options.io);
     this.#tls = tls;
-    const telemetry = new JsonTelemetry({ level: log.level, format: log.format });
+    const telemetry = new JsonTelemetry({ ...log, ...(supervised && { base: { process: supervised.part.process } }) });
     this.#telemetry = telemetry;
     const warnings = [...loaded.warnings, ...keys.warnings, ...(tls?.warnings ?? [])];
     const { connectionsMax } = loaded.config.limits;
-    if (connectionsMax > clientsPossible) {
+    if (connectionsMax > this.#config.limits.connectionsMax) {
       warnings.push(
-        `limits.max_connections is ${connectionsMax}, and ${clientsPossible} is in force: this process may open ${descriptorsMax} files and connections; raise that (LimitNOFILE of systemd, ulimit -n)`,
+        `limits.max_connections is ${connectionsMax}, and ${this.#config.limits.connectionsMax} is in force: this process may open ${descriptorsMax} files and connections; raise that (LimitNOFILE of systemd, ulimit -n)`,
       );
     }
-    for (const message of warnings) telemetry.log('warn', 'config-warning', { message });
-    this.#disk = storage.durability === 'none' ? undefined : new FileDisk(node.dataDir);
-    const transports = makeTransports(tls, telemetry, () => this.#clock.wallMs());
+    for (const message of warnings) this.#warn('config-warning', message);
+    this.#disk =
+      storage.durability === 'none' ? undefined : new FileDisk(partOf(node.dataDir, supervised?.part.process ?? 1));
+    const transports = makeTransports(tls, telemetry, () => this.#clock.wallMs(), supervised?.listenRedis);
     const clientKeys = (): readonly SharedKey[] => this.#keys.all('client');
     this.#node = createNode({
       clock: this.#clock,
@@ -124,8 +137,14 @@ export class ServerProcess {
         transport: transports.redis,
         clientKeys,
         startScripts: startScriptThread,
+        shareScript: supervised?.shareScript,
       },
-      process: new OwnProcess(options.version, telemetry, () => this.stop('an administrator asked')),
+      part: supervised?.part,
+      process: new OwnProcess(
+        options.version,
+        telemetry,
+        supervised?.drain ?? (() => this.stop('an administrator asked')),
+      ),
     });
     const health = {
       live: () => undefined,
@@ -135,12 +154,26 @@ export class ServerProcess {
     this.#http = new HttpHealth(health, tls?.acceptsPlain === false ? tls.credentials : undefined);
   }
 
+  get health(): ProcessHealth {
+    const { topology, uuid } = this.#node;
+    const standing = topology?.nodes.find((node) => node.uuid === uuid)?.standing ?? 'joining';
+    return { reason: this.#node.ready(), isJoining: standing === 'joining' };
+  }
+
+  metricsText(): Promise<string> {
+    return this.#telemetry.metricsText();
+  }
+
+  addScript(source: Uint8Array): void {
+    this.#node.redis?.addScript(source);
+  }
+
   /** Resolves once connections are accepted; the cluster may form later. Rejects with what a person can do. */
   async start(): Promise<void> {
     process.on('uncaughtException', (error) => this.#fatal(error));
     this.#options.parent?.onGone(() => this.stop('the parent process ended'));
     const warning = warningAboutOpen(this.#config, this.#tls);
-    if (warning !== undefined) this.#telemetry.log('warn', 'not-encrypted', { message: warning });
+    if (warning !== undefined) this.#warn('not-encrypted', warning);
     await this.#listenHttp();
     try {
       await new Promise<void>((resolve, reject) => {
@@ -208,16 +241,17 @@ export class ServerProcess {
       this.#telemetry.setLevel(this.#agreedLevel ?? config.log.level);
       this.#node.reload(config);
       this.#watchKeys();
-      for (const message of keys.warnings) this.#telemetry.log('warn', 'config-warning', { message });
+      for (const message of keys.warnings) this.#warn('config-warning', message);
       this.#telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: keys.ring.describe() });
-      if (needRestart.length > 0) {
-        const message = `changed, but only a restart applies it: ${needRestart.join(', ')}`;
-        this.#telemetry.log('warn', 'reload-needs-restart', { message, settings: needRestart.join(', ') });
-      }
+      logNeedsRestart(this.#telemetry, needRestart);
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
-      this.#telemetry.log('error', 'reload-failed', { cause, message: `nothing was changed: ${message}` });
+      logReloadFailure(this.#telemetry, cause, error);
     }
+  }
+
+  /** About the configuration, which all processes of a server share: the first one says it. */
+  #warn(event: string, message: string): void {
+    if ((this.#options.supervised?.part.process ?? 1) === 1) this.#telemetry.log('warn', event, { message });
   }
 
   #listenToStops(): void {
@@ -230,7 +264,7 @@ export class ServerProcess {
 
   async #listenHttp(): Promise<void> {
     const { http } = this.#config.node;
-    if (http === undefined) return;
+    if (http === undefined || this.#options.supervised !== undefined) return;
     try {
       await this.#http.listen(http);
     } catch (error) {
@@ -240,7 +274,8 @@ export class ServerProcess {
 
   /** What a person would use to choose another address: `memdb dev` chooses for its nodes. */
   #flag(own: string): string {
-    return this.#options.parent === undefined ? own : 'memdb dev --port';
+    const { parent, supervised } = this.#options;
+    return parent === undefined || supervised !== undefined ? own : 'memdb dev --port';
   }
 
   #watchKeys(): void {
@@ -261,7 +296,7 @@ export class ServerProcess {
       return;
     }
     const { uuid, number } = this.#node;
-    this.#telemetry.log('info', 'serving', {
+    this.#telemetry.log('info', this.#options.supervised === undefined ? 'serving' : 'process-serving', {
       node: uuid,
       member: number,
       address: formatAddress(this.#config.node.advertise),
@@ -278,8 +313,8 @@ export class ServerProcess {
   }
 
   /** A node that left ends as it should; one that was removed is told so, and does not come back by itself. */
-  #depart({ isOrderly, message }: Departure): void {
-    this.#options.parent?.send({ kind: 'departed', message, isOrderly });
+  #depart({ isOrderly, isEmpty, message }: Departure): void {
+    this.#options.parent?.send({ kind: 'departed', message, isOrderly, isEmpty });
     this.stop(message, isOrderly ? ExitCode.done : ExitCode.failed);
   }
 
@@ -302,8 +337,8 @@ export class ServerProcess {
   }
 }
 
-/** Of what the configuration allows, what the system lets the process have. */
+/** Of what the configuration allows, what the system lets the processes have. */
 function withinDescriptors(config: MemDbConfig): MemDbConfig {
-  const connectionsMax = Math.min(config.limits.connectionsMax, clientsPossible);
+  const connectionsMax = Math.min(config.limits.connectionsMax, clientsPossible * config.node.processes);
   return { ...config, limits: { ...config.limits, connectionsMax } };
 }

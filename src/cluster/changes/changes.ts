@@ -27,11 +27,14 @@ import { refusalOf, withoutReleased } from './epoch-change.js';
 import { isChange, nextEpoch } from './next-epoch.js';
 import { departingOf, newOwnersOf, ProgressPoll } from './progress-poll.js';
 import { isAboutPending, type QueuedRequest, RequestQueue } from './request-queue.js';
+import { lacksSiblings, olderMemberRefusal } from './whole-servers.js';
 
 /** How often a node that has something to do about the next epoch looks after it; idle, it does not look at all. */
 const STEP_MS = 100;
 /** Requests for owners to change are collected for so long: nodes that start together join together. */
 const COLLECT_MS = 250;
+/** The processes of a server wait for each other for so long: one of them may never ask. */
+const SIBLINGS_MS = 30_000;
 /** What is asked of this node is passed on to the one that proposes this often, for as long as it does not show. */
 const PASS_ON_MS = 500;
 /**
@@ -62,6 +65,8 @@ export interface ChangesOptions {
   readonly telemetry: Telemetry;
   /** How far this node is with the change in force. */
   readonly progress: () => TransferProgress;
+  /** This node asks to leave for as long as it is a member: its server has fewer processes now. */
+  readonly leaves: boolean;
   /** See `NextEpochFacts`. */
   readonly forgets: boolean;
   /** Whether a former owner has handed over what it had. */
@@ -192,7 +197,7 @@ export class Changes {
     const { address } = request.record;
     const other = current.nodes.find((node) => addressOf(node) === address && reachable(node.number));
     return other === undefined
-      ? undefined
+      ? olderMemberRefusal(request.record.uuid, this.#options.links)
       : `node ${other.number} answers at ${address} already; give each node its own`;
   }
 
@@ -251,6 +256,7 @@ export class Changes {
     const { current } = epochs;
     const { nowMs } = turn;
     this.#sweep(current, nowMs);
+    if (this.#options.leaves && this.#queue.size === 0) this.ask({ kind: 'leave', node: self }, false);
     if (this.#isIdle(current)) {
       this.#stepInLater();
       return;
@@ -303,7 +309,10 @@ export class Changes {
     const { current } = epochs;
     const { nowMs } = turn;
     this.#sweep(current, nowMs);
-    const due = this.#due(nowMs);
+    const { waiting } = this;
+    const due = this.#due(nowMs).filter(
+      ({ request, sinceMs }) => nowMs - sinceMs >= SIBLINGS_MS || !lacksSiblings(current, request, waiting, reachable),
+    );
     const isReady = due.some(({ request, sinceMs }) => !isChange(request) || nowMs - sinceMs >= COLLECT_MS);
     return nextEpoch(withoutReleased(current, isReleased), {
       // What came last goes along with what has waited long enough.

@@ -1,8 +1,8 @@
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
-import { NODES_MAX, REPLICAS_MAX, withCopiesNoted } from '@memdb/protocol';
-import { place, type RingNode } from 'hash-ring-ts';
-import { nodeOf, rowOf } from '../epochs/epoch-roles.js';
+import { NODES_MAX, REPLICAS_MAX, serverOf, serversOf, siblingsOf, withCopiesNoted } from '@memdb/protocol';
+import { nodeOf, rowOf, votersOf } from '../epochs/epoch-roles.js';
 import type { NodeRecord } from '../epochs/founding-vote.js';
+import { placeNodes } from '../epochs/place-nodes.js';
 
 /** A request that changes who owns what. An operator makes it, or a node for itself. */
 export type ChangeRequest = Exclude<WireRequest, { readonly kind: 'set' | 'pause' | 'resume' | 'abort' }>;
@@ -34,9 +34,8 @@ export function refusalOf(topology: WireTopology, request: ChangeRequest): strin
       if (node.standing === 'joining')
         return `node ${request.node} is joining; abort the change that admits it instead`;
       if (node.standing === 'departing' && request.kind !== 'remove') return `node ${request.node} has left already`;
-      const members = topology.nodes.filter(({ standing }) => standing === 'member');
       if (request.kind === 'leave' || request.kind === 'remove') {
-        if (members.length === 1 && node.standing === 'member') return 'the last node of a cluster cannot go';
+        if (votersOf(topology).every((voter) => voter === node.number)) return 'the last node of a cluster cannot go';
       }
       return request.kind === 'weigh' ? weightRefusal(request.weight) : undefined;
     }
@@ -92,19 +91,8 @@ function began(
       .flatMap((request) => (request.kind === 'replace' ? [request.node] : []))
       .map((node, index) => [node, joiners[index]?.uuid]),
   );
-  const { replicas, owners } = place({
-    nodes: next.map(ringNode),
-    partitions: topology.partitions,
-    replicas: replicationFactor,
-    previous: previousTable(topology, replaced),
-  });
-  const pending = {
-    begun: begun.epoch,
-    isPaused: false,
-    changes,
-    replicas,
-    owners: owners.map((index) => next[index].number),
-  };
+  const table = placeNodes(next, { partitions: topology.partitions, replicationFactor }, { topology, replaced });
+  const pending = { begun: begun.epoch, isPaused: false, changes, ...table };
   const changed = { ...begun, pending };
   return movesNothing(changed) ? settle(changed) : changed;
 }
@@ -173,7 +161,7 @@ function settle(topology: WireTopology): WireTopology {
   );
   const nodes = topology.nodes.map((node): WireNode => {
     const standing = left.has(node.number) ? 'departing' : node.standing === 'joining' ? 'member' : node.standing;
-    return { ...changedNode(node, changes), standing };
+    return { ...changedNode(topology, node, changes), standing };
   });
   const settled: WireTopology = {
     ...topology,
@@ -216,8 +204,11 @@ function joinersOf(topology: WireTopology, requests: readonly ChangeRequest[]): 
     if (request.kind !== 'join' || topology.nodes.some(({ uuid }) => uuid === request.record.uuid)) continue;
     records.set(request.record.uuid, request.record);
   }
-  return [...records.values()].map((record, index): WireNode => {
-    return { number: topology.highestNumber + 1 + index, standing: 'joining', ...record };
+  const inOrder = serversOf([...records.values()]).flat();
+  return inOrder.map((record, index): WireNode => {
+    // An operator may have changed them for the server since it was configured.
+    const { weight, zone, host } = siblingsOf(topology.nodes, record.uuid)[0] ?? record;
+    return { number: topology.highestNumber + 1 + index, standing: 'joining', ...record, weight, zone, host };
   });
 }
 
@@ -253,14 +244,16 @@ function nextNodes(topology: WireTopology, changes: readonly WireChange[]): Wire
   );
   return topology.nodes
     .filter(({ number, standing }) => standing !== 'departing' && !going.has(number))
-    .map((node) => changedNode(node, changes));
+    .map((node) => changedNode(topology, node, changes));
 }
 
-function changedNode(node: WireNode, changes: readonly WireChange[]): WireNode {
+/** Weight and place are those of the server: what is changed for one of its nodes is changed for all. */
+function changedNode(topology: WireTopology, node: WireNode, changes: readonly WireChange[]): WireNode {
   let { weight, zone, host } = node;
+  const isSibling = (number: number): boolean => serverOf(nodeOf(topology, number)?.uuid ?? '') === serverOf(node.uuid);
   for (const change of changes) {
-    if (change.kind === 'weigh' && change.node === node.number) weight = change.weight;
-    else if (change.kind === 'move' && change.node === node.number) ({ zone, host } = change);
+    if (change.kind === 'weigh' && isSibling(change.node)) weight = change.weight;
+    else if (change.kind === 'move' && isSibling(change.node)) ({ zone, host } = change);
   }
   return { ...node, weight, zone, host };
 }
@@ -270,22 +263,6 @@ function replicationFactorOf(topology: WireTopology, changes: readonly WireChang
     (factor, change) => (change.kind === 'replicate' ? change.replicationFactor : factor),
     topology.replicationFactor,
   );
-}
-
-function ringNode({ uuid, weight, zone, host }: WireNode): RingNode {
-  return { id: uuid, weight, zone, host };
-}
-
-/** The table in force, in which a node that is replaced already bears the name of the one that takes its place. */
-function previousTable(
-  topology: WireTopology,
-  replaced: ReadonlyMap<number, string | undefined>,
-): { ids: string[]; placement: { partitions: number; replicas: number; owners: Uint16Array } } {
-  const { nodes, partitions, replicas } = topology;
-  const indexes = new Map(nodes.map(({ number }, index) => [number, index]));
-  const owners = topology.owners.map((number) => indexes.get(number) ?? 0);
-  const ids = nodes.map(({ number, uuid }) => replaced.get(number) ?? uuid);
-  return { ids, placement: { partitions, replicas, owners } };
 }
 
 /** Whether every partition has the same owners after the change, in whatever order. */

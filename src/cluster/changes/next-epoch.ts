@@ -12,6 +12,7 @@ import {
   withSetting,
 } from './epoch-change.js';
 import { newOwnersOf } from './progress-poll.js';
+import { withSiblings } from './whole-servers.js';
 
 /** What is known beside the topology when the next epoch is composed. */
 export interface NextEpochFacts {
@@ -46,7 +47,7 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
     if (asked('resume')) return pauseChange(topology, false);
     const kept = pending.changes.filter((change) => change.kind !== 'remove' || !isBack(topology, change.node, facts));
     if (kept.length < pending.changes.length) return amendChange(topology, kept, []);
-    const amended = amendedBy(topology, requests);
+    const amended = amendedBy(topology, requests, facts);
     if (amended !== undefined) return amended;
     if (facts.isComplete && !pending.isPaused) return commitChange(topology);
   }
@@ -60,7 +61,7 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
   const setting = requests.find((request) => request.kind === 'set');
   if (setting?.kind === 'set') return withSetting(topology, setting.name, setting.value);
   if (pending !== undefined) return undefined;
-  const next = begun(topology, withoutUnpaired(requests.filter(isChange)));
+  const next = begun(topology, withoutUnpaired(requests.filter(isChange)), facts);
   return next === undefined || awaited(topology, next, facts).length > 0 ? undefined : next;
 }
 
@@ -86,14 +87,18 @@ function isBack(topology: WireTopology, node: number, { reachable }: NextEpochFa
 }
 
 /** The pending change without owners that died, when an operator removes them: it would wait for them for ever. */
-function amendedBy(topology: WireTopology, requests: readonly WireRequest[]): WireTopology | undefined {
+function amendedBy(
+  topology: WireTopology,
+  requests: readonly WireRequest[],
+  { reachable }: NextEpochFacts,
+): WireTopology | undefined {
   const owners = newOwnersOf(topology);
   const removals = requests
     .filter(isChange)
     .filter((request) => request.kind === 'remove' && owners.includes(request.node));
   return composed(
     removals.filter((request) => refusalOf(topology, request) === undefined),
-    (sound) => amendChange(topology, topology.pending?.changes ?? [], sound),
+    (sound) => amendChange(topology, topology.pending?.changes ?? [], withSiblings(topology, sound, reachable)),
   );
 }
 
@@ -108,9 +113,14 @@ function withoutUnpaired(requests: readonly ChangeRequest[]): ChangeRequest[] {
 }
 
 /** All requests as one change; without those that cannot go together with the ones before them. */
-function begun(topology: WireTopology, requests: readonly ChangeRequest[]): WireTopology | undefined {
+function begun(
+  topology: WireTopology,
+  requests: readonly ChangeRequest[],
+  { reachable }: NextEpochFacts,
+): WireTopology | undefined {
   const sound = requests.filter((request) => refusalOf(topology, request) === undefined);
-  const begin = (chosen: readonly ChangeRequest[]): WireTopology => beginChange(topology, chosen);
+  const begin = (chosen: readonly ChangeRequest[]): WireTopology =>
+    beginChange(topology, withSiblings(topology, chosen, reachable));
   return (
     composed(sound, begin) ??
     // Two nodes leave a cluster of two: the first to ask may.

@@ -2,6 +2,7 @@ import type { WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import { nodeOf, rowOf } from '../epochs/epoch-roles.js';
 import { beginChange, commitChange, refusalOf } from './epoch-change.js';
 import { isChange } from './next-epoch.js';
+import { withSiblings } from './whole-servers.js';
 
 /** Partitions named in a preview; the rest is counted. */
 const LISTED_MAX = 16;
@@ -78,14 +79,15 @@ export function previewChange(topology: WireTopology, request: WireRequest, fact
 function changed(
   topology: WireTopology,
   request: WireRequest & { readonly kind: Exclude<WireRequest['kind'], 'set' | 'pause' | 'resume' | 'abort'> },
-  { freshUuid }: PreviewFacts,
+  { freshUuid, reachable }: PreviewFacts,
 ): WireTopology {
   const refusal = refusalOf(topology, request);
   if (refusal !== undefined) throw new RangeError(refusal);
-  if (request.kind !== 'replace') return beginChange(topology, [request]);
+  const requests = withSiblings(topology, [request], reachable);
+  if (request.kind !== 'replace') return beginChange(topology, requests);
   const { address = '', http = '', zone = '', host = '', weight = 1 } = nodeOf(topology, request.node) ?? {};
   const record = { uuid: freshUuid, address, http, zone, host, weight };
-  return beginChange(topology, [request, { kind: 'join', record }]);
+  return beginChange(topology, [...requests, { kind: 'join', record }]);
 }
 
 /** What is pending, for a request about that. */

@@ -1,11 +1,12 @@
-import type { WireNode, WireTopology } from '@memdb/protocol';
+import { serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
 
 /** Name of the meta record that holds the epoch in force. */
 export const EPOCH_META = 'epoch';
 
-/** The nodes that vote on the next epoch: the members of the last committed one (docs/design/owners.md#epochs). */
+/** The nodes that vote on the next epoch: of the members of the last committed one, the first of each server (docs/design/owners.md#epochs). */
 export function votersOf(topology: WireTopology): number[] {
-  return topology.nodes.filter(({ standing }) => standing === 'member').map(({ number }) => number);
+  const members = topology.nodes.filter(({ standing }) => standing === 'member');
+  return serversOf(members).map(([first]) => first.number);
 }
 
 export function nodeOf(topology: WireTopology, number: number): WireNode | undefined {

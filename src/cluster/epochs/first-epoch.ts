@@ -1,12 +1,6 @@
 import type { WireNode, WireTopology } from '@memdb/protocol';
-import { place } from 'hash-ring-ts';
 import type { NodeRecord } from './founding-vote.js';
-
-/** What an operator chose for a new cluster. */
-export interface Placing {
-  readonly partitions: number;
-  readonly replicationFactor: number;
-}
+import { type Placing, placeNodes } from './place-nodes.js';
 
 /** Epoch 1: the founders in the order of the seeds, numbered from 1. */
 export function composeFirstEpoch(
@@ -16,24 +10,13 @@ export function composeFirstEpoch(
   hashSeed: number,
 ): WireTopology {
   const nodes = founders.map((founder, index): WireNode => ({ number: index + 1, standing: 'member', ...founder }));
-  const placement = place({
-    nodes: founders.map((founder) => ({
-      id: founder.uuid,
-      weight: founder.weight,
-      zone: founder.zone,
-      host: founder.host,
-    })),
-    partitions: placing.partitions,
-    replicas: placing.replicationFactor,
-  });
   return {
     epoch: 1,
     clusterId,
     hashSeed,
     partitions: placing.partitions,
-    replicas: placement.replicas,
     nodes,
-    owners: placement.owners.map((index) => nodes[index].number),
+    ...placeNodes(nodes, placing),
     pending: undefined,
     replicationFactor: placing.replicationFactor,
     highestNumber: nodes.length,

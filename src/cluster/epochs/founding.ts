@@ -4,12 +4,14 @@ import {
   decodeTopology,
   encodeRequest,
   encodeTopology,
+  Feature,
   Flag,
   FRAME_HEADER_BYTES,
   frameEpoch,
   frameFlags,
   frameOpcode,
   Opcode,
+  processesOf,
 } from '@memdb/protocol';
 import { formatAddress, parseAddress } from '../../ports/address.js';
 import type { Timer, Timers } from '../../ports/timers.js';
@@ -18,7 +20,7 @@ import type { Store } from '../../storage/store.js';
 import { PeerLink, type PeerLinkContext } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import { EPOCH_META } from './epoch-roles.js';
-import { composeFirstEpoch, type Placing } from './first-epoch.js';
+import { composeFirstEpoch } from './first-epoch.js';
 import {
   decodeFounder,
   decodePledge,
@@ -28,6 +30,7 @@ import {
   type Pledge,
   samePledge,
 } from './founding-vote.js';
+import type { Placing } from './place-nodes.js';
 
 export interface FoundingOptions {
   readonly self: NodeRecord;
@@ -280,6 +283,12 @@ export class Founding {
     if (up.length === 0) return;
     const { self, link } = this.#options;
     const contact = up[link.random.uint32() % up.length];
+    if (processesOf(self.uuid) > 1 && (contact.features & Feature.servers) === 0) {
+      this.#complain(
+        `${formatAddress(contact.address)} runs a release without node.processes: upgrade all nodes first`,
+      );
+      return;
+    }
     send(contact, Opcode.epochChange, encodeRequest({ kind: 'join', record: self }));
     for (const other of up) if (other !== contact) send(other, Opcode.ping, new Uint8Array(0));
   }

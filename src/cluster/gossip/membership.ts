@@ -133,6 +133,7 @@ export class Membership {
     });
     this.links = this.#members.links;
     this.#clocks = new ClockWatch({
+      self: uuid,
       clock: options.clock,
       context,
       links: this.links,

@@ -1,5 +1,5 @@
-import { FRAME_HEADER_BYTES, frameCorrelation } from '@memdb/protocol';
-import type { MajorityClock } from './majority-clock.js';
+import { FRAME_HEADER_BYTES, frameCorrelation, serverOf } from '@memdb/protocol';
+import type { MajorityClock, ToldClock } from './majority-clock.js';
 import type { PeerLink, PeerLinkContext } from './peer-link.js';
 import { TICK_MS } from './timing.js';
 
@@ -9,6 +9,8 @@ const CLOCK_WRONG =
   'The clock of this machine differs from those of most members. Values expire by theirs; see that all machines keep time (NTP).';
 
 export interface ClockWatchOptions {
+  /** UUID of this node. */
+  readonly self: string;
   readonly clock: MajorityClock;
   readonly context: PeerLinkContext;
   /** By member number. */
@@ -45,12 +47,16 @@ export class ClockWatch {
   }
 
   hear(): void {
-    const { clock, context, links, reachable } = this.#options;
-    const clocks = links.flatMap((link) => {
-      if (link?.isUp !== true || link.clock === undefined) return [];
-      return [{ ...link.clock, isRecent: link.clock.isRecent && reachable(link.number) }];
-    });
-    clock.hear(clocks, context.turn.nowMs);
+    const { self, clock, context, links, reachable } = this.#options;
+    // The nodes of a server read one clock, which counts once.
+    const clocks = new Map<string, ToldClock>();
+    for (const link of links) {
+      if (link?.isUp !== true || link.clock === undefined || link.peer === undefined) continue;
+      const server = serverOf(link.peer.identity);
+      if (server === serverOf(self) || clocks.get(server)?.isRecent === true) continue;
+      clocks.set(server, { ...link.clock, isRecent: link.clock.isRecent && reachable(link.number) });
+    }
+    clock.hear([...clocks.values()], context.turn.nowMs);
     const { aheadMs } = clock;
     if ((aheadMs !== 0) === this.#isWrong) return;
     this.#isWrong = aheadMs !== 0;

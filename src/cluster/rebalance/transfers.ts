@@ -88,6 +88,11 @@ export class Transfers {
     return this.#receiving.isFull(partition);
   }
 
+  /** Partitions that this node owned, and has not handed over yet. */
+  get holdings(): readonly number[] {
+    return this.#givingAway.holdings;
+  }
+
   /** Whether this node holds nothing that it owned once. */
   get isDrained(): boolean {
     return this.#givingAway.holdings.length === 0;

@@ -1,5 +1,6 @@
-import { closeSync, openSync, readdirSync, readSync, statfsSync, statSync, utimesSync } from 'node:fs';
-import { join } from 'node:path';
+import { closeSync, openSync, readSync, statfsSync, statSync, utimesSync } from 'node:fs';
+import { basename } from 'node:path';
+import { ownFiles } from './data-parts.js';
 import { systemErrorCode } from './disk-error.js';
 import { LOCK_NAME } from './lock-holder.js';
 
@@ -22,10 +23,7 @@ export function isDirectoryUsed(directory: string, watchMs: number = WATCH_MS): 
 }
 
 function filesBelow(directory: string): string[] {
-  return readdirSync(directory, { withFileTypes: true, recursive: true })
-    .filter((entry) => entry.isFile() && !entry.name.startsWith(LOCK_NAME))
-    .map((entry) => join(entry.parentPath, entry.name))
-    .filter((path) => statSync(path).size > 0);
+  return ownFiles(directory).filter((path) => !basename(path).startsWith(LOCK_NAME) && statSync(path).size > 0);
 }
 
 function isAnyRead(files: readonly string[], watchMs: number): boolean | undefined {

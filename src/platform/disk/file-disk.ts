@@ -18,6 +18,7 @@ import { dirname, join, resolve } from 'node:path';
 import { callbackify, promisify } from 'node:util';
 import type { CompressedPlace, Disk, DiskError, DiskFile } from '../../ports/disk.js';
 import { DiskThread } from '../disk-thread.js';
+import { ownFiles } from './data-parts.js';
 import { DirectoryLock } from './directory-lock.js';
 import { DirectorySync } from './directory-sync.js';
 import { systemErrorCode, toDiskError } from './disk-error.js';
@@ -204,9 +205,7 @@ export class FileDisk implements Disk {
 
   #removeUnfinished(): void {
     attempt(this.directory, 'clean up', () => {
-      for (const entry of readdirSync(this.directory, { withFileTypes: true, recursive: true })) {
-        if (entry.name.endsWith(TEMPORARY_SUFFIX)) rmSync(join(entry.parentPath, entry.name), { force: true });
-      }
+      for (const path of ownFiles(this.directory)) if (path.endsWith(TEMPORARY_SUFFIX)) rmSync(path, { force: true });
     });
   }
 }

@@ -6,8 +6,8 @@ import type { TlsCredentials } from './tls-credentials.js';
 
 /** What the endpoints report. A string is the reason why not; undefined means yes. */
 export interface HealthCallbacks {
-  live(): string | undefined;
-  ready(): string | undefined;
+  live(): string | undefined | Promise<string | undefined>;
+  ready(): string | undefined | Promise<string | undefined>;
   /** Prometheus text. */
   metrics(): Promise<string>;
 }
@@ -88,10 +88,10 @@ export class HttpHealth {
     const path = (request.url ?? '/').split('?', 1)[0];
     switch (path) {
       case '/livez':
-        replyState(response, this.#callbacks.live());
+        void replyState(response, this.#callbacks.live());
         return;
       case '/readyz':
-        replyState(response, this.#callbacks.ready());
+        void replyState(response, this.#callbacks.ready());
         return;
       case '/metrics':
         this.#replyMetrics(response);
@@ -109,7 +109,8 @@ export class HttpHealth {
   }
 }
 
-function replyState(response: ServerResponse, reason: string | undefined): void {
+async function replyState(response: ServerResponse, said: ReturnType<HealthCallbacks['ready']>): Promise<void> {
+  const reason = await said;
   if (reason === undefined) reply(response, 200, 'ok\n');
   else reply(response, 503, `${reason}\n`);
 }

@@ -18,6 +18,33 @@ export interface TcpListenerEvents {
   readonly ready: (error: Error | undefined, bound: Address) => void;
 }
 
+/** How a transport comes by connections. */
+export type ListenTcp = (address: Address, events: TcpListenerEvents) => Listener;
+
+export const listenTcp: ListenTcp = (address, events) => new TcpListener(address, events);
+
+/** In the place of a listener: another process listens, and hands over what it accepts. */
+export class HandedConnections {
+  #accepted: TcpListenerEvents['accepted'] | undefined;
+
+  readonly listen: ListenTcp = (address, { accepted, ready }) => {
+    this.#accepted = accepted;
+    queueMicrotask(() => ready(undefined, address));
+    return {
+      close: (done) => {
+        this.#accepted = undefined;
+        if (done !== undefined) setImmediate(done);
+      },
+    };
+  };
+
+  /** `socket` is undefined when this process had no descriptor left for it. */
+  hand(socket: Socket | undefined): void {
+    if (socket !== undefined && this.#accepted !== undefined && leavesDescriptors(socket)) this.#accepted(socket);
+    else socket?.destroy();
+  }
+}
+
 /** Listens on a TCP address. */
 export class TcpListener implements Listener {
   readonly #server: Server;

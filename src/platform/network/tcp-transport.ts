@@ -2,7 +2,7 @@ import { Socket } from 'node:net';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
 import { receiveChunks, SharedReceive } from './shared-receive.js';
 import { SocketConnection } from './socket-connection.js';
-import { KEEP_ALIVE_DELAY_MS, TcpListener } from './tcp-listener.js';
+import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
 
 /** Enough for a peer on another continent to acknowledge the end of a connection. */
 export const LINGER_MS = 2000;
@@ -14,6 +14,8 @@ export interface TcpTransportOptions {
   readonly receive?: 'shared' | 'chunks';
   /** How long a connection that was ended may make no progress before it is destroyed. Default 2000. */
   readonly lingerMs?: number;
+  /** Default: on a socket of its own. */
+  readonly listen?: ListenTcp | undefined;
 }
 
 /** `Transport` over TCP. */
@@ -21,11 +23,13 @@ export class TcpTransport implements Transport {
   readonly #shared: SharedReceive | undefined;
   readonly #acceptFailed: (error: Error) => void;
   readonly #lingerMs: number;
+  readonly #listen: ListenTcp;
 
   constructor(options: TcpTransportOptions = {}) {
     this.#shared = options.receive === 'chunks' ? undefined : new SharedReceive();
     this.#acceptFailed = options.acceptFailed ?? (() => {});
     this.#lingerMs = options.lingerMs ?? LINGER_MS;
+    this.#listen = options.listen ?? listenTcp;
   }
 
   listen(
@@ -33,7 +37,7 @@ export class TcpTransport implements Transport {
     accept: (connection: Connection) => ConnectionHandler,
     ready: (error: Error | undefined, bound: Address) => void,
   ): Listener {
-    return new TcpListener(address, {
+    return this.#listen(address, {
       accepted: (socket) => this.#accept(socket, accept),
       acceptFailed: this.#acceptFailed,
       ready,

@@ -4,7 +4,7 @@ import type { Address, Connection, ConnectionHandler, Listener, Transport } from
 import { HalfOpen, remoteOf } from './half-open.js';
 import { receiveChunks } from './shared-receive.js';
 import { SocketConnection } from './socket-connection.js';
-import { KEEP_ALIVE_DELAY_MS, TcpListener } from './tcp-listener.js';
+import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
 import { LINGER_MS, TcpTransport } from './tcp-transport.js';
 import type { TlsCredentials } from './tls-credentials.js';
 
@@ -23,6 +23,8 @@ export interface TlsTransportOptions {
   readonly handshakeFailed?: (remote: Address, reason: string) => void;
   /** How long a connection that was ended may make no progress before it is destroyed. Default 2000. */
   readonly lingerMs?: number;
+  /** Default: on a socket of its own. */
+  readonly listen?: ListenTcp | undefined;
 }
 
 /**
@@ -42,6 +44,7 @@ export class TlsTransport implements Transport {
   readonly #acceptFailed: (error: Error) => void;
   readonly #handshakeFailed: (remote: Address, reason: string) => void;
   readonly #lingerMs: number;
+  readonly #listen: ListenTcp;
 
   constructor(options: TlsTransportOptions) {
     this.#credentials = options.credentials;
@@ -49,6 +52,7 @@ export class TlsTransport implements Transport {
     this.#acceptFailed = options.acceptFailed ?? (() => {});
     this.#handshakeFailed = options.handshakeFailed ?? (() => {});
     this.#lingerMs = options.lingerMs ?? LINGER_MS;
+    this.#listen = options.listen ?? listenTcp;
     this.#plain = new TcpTransport({ lingerMs: this.#lingerMs });
   }
 
@@ -66,7 +70,7 @@ export class TlsTransport implements Transport {
       halfOpen.done(remoteOf(socket));
       this.#accept(socket, accept);
     });
-    return new TcpListener(address, {
+    return this.#listen(address, {
       accepted: (socket) => {
         halfOpen.add(socket);
         // Told by `halfOpen` when it closes.

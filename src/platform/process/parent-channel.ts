@@ -1,13 +1,15 @@
-/** What a node, or the manager, tells the `memdb dev` that started it. */
+/** What a node, or the manager, tells the `memdb dev` or the supervisor that started it. */
 export type NodeReport =
+  /** It accepts connections. */
+  | { readonly kind: 'started' }
   | { readonly kind: 'serving'; readonly id: string; readonly number: number }
   | { readonly kind: 'listening'; readonly url: string }
   /** Nodes have answered the manager. */
   | { readonly kind: 'connected' }
   | { readonly kind: 'waiting'; readonly reason: string }
   /** The cluster goes on without the node, which ends: as it should, when it left. */
-  | { readonly kind: 'departed'; readonly message: string; readonly isOrderly: boolean }
-  | { readonly kind: 'failed'; readonly message: string };
+  | { readonly kind: 'departed'; readonly message: string; readonly isOrderly: boolean; readonly isEmpty: boolean }
+  | { readonly kind: 'failed'; readonly code?: string; readonly message: string };
 
 /** The line from a node to the process that started it; a node started by hand has none. */
 export interface ParentChannel {

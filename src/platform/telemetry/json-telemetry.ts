@@ -48,6 +48,11 @@ export class JsonTelemetry implements Telemetry {
     this.#logger[level]({ event, ...fields });
   }
 
+  /** Puts a line of another process into this log, as it is. */
+  pass(line: string): void {
+    this.#output.write(`${line}\n`);
+  }
+
   get isVerbose(): boolean {
     return this.#logger.isLevelEnabled('debug');
   }

@@ -15,6 +15,7 @@ export interface RedisServerOptions
   readonly transport: Transport;
   readonly telemetry: Telemetry;
   readonly startScripts: StartThread<ScriptRequest, ScriptResult>;
+  readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
   readonly limits: () => { readonly connectionsMax: number; readonly inflightMax: number };
 }
 
@@ -53,7 +54,7 @@ export class RedisServer {
     const steps = new KeySteps(new NodeDatabase(shared, NODE, NODE));
     this.#context = {
       ...shared,
-      scripts: new ScriptLibrary(this.#scripts, telemetry),
+      scripts: new ScriptLibrary(this.#scripts, telemetry, options.shareScript),
       inflightMax: () => limits().inflightMax,
       describeClients: () => [...this.#sessions.keys()].map(({ description }) => `${description}\n`).join(''),
       onAuthenticationFailed: () => failures.value++,
@@ -86,6 +87,11 @@ export class RedisServer {
   listen(address: Address, ready: (error: Error | undefined, bound: Address) => void): void {
     this.#listener = this.#options.transport.listen(address, (connection) => this.#accept(connection), ready);
     this.#sweep();
+  }
+
+  /** Another process of the server was sent this script. */
+  addScript(source: Uint8Array): void {
+    this.#context.scripts.add(source);
   }
 
   stopAccepting(): void {

@@ -16,11 +16,14 @@ const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
 export class ScriptLibrary implements Scripts {
   readonly #queue: ScriptQueue;
   readonly #telemetry: Telemetry;
+  readonly #share: ((source: Uint8Array) => Promise<void>) | undefined;
   /** The one that was used last is the last. */
   readonly #kept: Map<string, Script> = new Map();
   #keptBytes = 0;
 
-  constructor(queue: ScriptQueue, telemetry: Telemetry) {
+  /** `share` tells those who answer at the same port of a script that was loaded: its client may use any connection next. */
+  constructor(queue: ScriptQueue, telemetry: Telemetry, share?: (source: Uint8Array) => Promise<void>) {
+    this.#share = share;
     this.#queue = queue;
     this.#telemetry = telemetry;
   }
@@ -57,6 +60,7 @@ export class ScriptLibrary implements Scripts {
     const { reply } = await this.#queue.run({ script, call: undefined, content: undefined });
     const answer = fromScript(reply);
     if (answer instanceof RedisError) throw answer;
+    await this.#share?.(script.source);
   }
 
   async run(script: Script, call: ScriptCall, content: KeyContent | undefined): Promise<Looked> {

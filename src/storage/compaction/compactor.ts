@@ -54,7 +54,7 @@ export interface CompactorOptions {
   readonly pool: BufferPool;
   readonly sizes: SegmentSizes;
   readonly nextCopyId: number;
-  readonly memoryBytesMax: number;
+  readonly bounds: { readonly memoryBytesMax: number };
   /** The files of segments that compaction leaves alone are compressed. */
   readonly compression?: boolean;
   readonly accountedBytes: () => number;
@@ -271,7 +271,8 @@ export class Compactor {
   }
 
   #isPressed(): boolean {
-    const { memoryBytesMax, accountedBytes } = this.#options;
+    const { bounds, accountedBytes } = this.#options;
+    const { memoryBytesMax } = bounds;
     return memoryBytesMax > 0 && accountedBytes() > memoryBytesMax * MEMORY_PRESSED_SHARE;
   }
 }

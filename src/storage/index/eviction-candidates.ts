@@ -9,7 +9,7 @@ import {
   recordLsnLow,
   recordNode,
 } from '../../model/record.js';
-import type { StoreOptions } from '../log/options.js';
+import type { StorageBounds, StoreOptions } from '../log/options.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
@@ -20,8 +20,8 @@ import type { KeyDirectory } from './key-directory.js';
  */
 export class EvictionCandidates {
   readonly #directory: KeyDirectory;
-  readonly #bounded: boolean;
-  readonly #keysHardMax: number;
+  readonly #bounds: StorageBounds;
+  readonly #evicts: boolean;
   /** Where the clock's hand stands in the partition. */
   slot = 0;
   segment: Segment | undefined;
@@ -32,10 +32,10 @@ export class EvictionCandidates {
   node = 0;
   lsn = 0;
 
-  constructor(directory: KeyDirectory, { entriesMax, eviction }: Pick<StoreOptions, 'entriesMax' | 'eviction'>) {
+  constructor(directory: KeyDirectory, bounds: StorageBounds, eviction: StoreOptions['eviction']) {
     this.#directory = directory;
-    this.#keysHardMax = eviction === 'lru' ? entriesMax + entriesSlack(entriesMax) : entriesMax;
-    this.#bounded = entriesMax !== 0;
+    this.#bounds = bounds;
+    this.#evicts = eviction === 'lru';
   }
 
   /** Keys with a value. */
@@ -45,7 +45,8 @@ export class EvictionCandidates {
 
   /** Whether the bound on entries lets no further key in. With eviction it gives a little: that runs behind. */
   get full(): boolean {
-    return this.#bounded && this.#directory.keys >= this.#keysHardMax;
+    const { entriesMax } = this.#bounds;
+    return entriesMax !== 0 && this.#directory.keys >= entriesMax + (this.#evicts ? entriesSlack(entriesMax) : 0);
   }
 
   /** Bytes that are freed by nothing but letting versions go: the newest ones, and the index. */

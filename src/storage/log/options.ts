@@ -85,3 +85,9 @@ export interface Appended {
   /** Bytes with padding: the next record may lie right behind. */
   bytes: number;
 }
+
+/** The bounds of `StoreOptions` as they are in force. */
+export interface StorageBounds {
+  memoryBytesMax: number;
+  entriesMax: number;
+}

@@ -39,6 +39,8 @@ export interface MoverOptions {
   readonly copies?: readonly number[] | undefined;
   /** Mean time between the end of one change and the beginning of the next. */
   readonly intervalMs: number;
+  /** The first so many nodes are the first processes of all servers, and stay; undefined: each node is a server. */
+  readonly servers?: number | undefined;
   /** The disk of a node was emptied: it comes back as another one. */
   readonly onWiped: (name: string) => void;
 }
@@ -173,7 +175,10 @@ export class Mover {
     const members = topology.nodes.filter(({ standing }) => standing === 'member');
     const node = random.pick(members).number;
     const spare = this.#spares(topology);
-    const mayGo = members.length - going > MEMBERS_MIN;
+    const { servers } = this.#options;
+    const mayGo = servers === undefined ? members.length - going > MEMBERS_MIN : node > servers;
+    // What a single server loses, nobody else has.
+    const mayDie = servers === undefined || (mayGo && servers > 1);
     const wishes: ChangeRequest[][] = [
       [{ kind: 'weigh', node, weight: random.pick([0.5, 1, 2, 4]) }],
       [{ kind: 'move', node, zone: random.pick(['', 'a', 'b']), host: random.pick(['x', 'y', 'z', 'w']) }],
@@ -182,8 +187,9 @@ export class Mover {
     ];
     const join = spare.length === 0 ? undefined : this.#joinOf(random.pick(spare));
     if (join !== undefined) wishes.push([join], [join], [join]);
-    if (mayGo) wishes.push([{ kind: 'leave', node }], [{ kind: 'leave', node }], [{ kind: 'remove', node }]);
-    if (join !== undefined && doomed.length === 0) wishes.push([{ kind: 'replace', node }, join]);
+    if (mayGo) wishes.push([{ kind: 'leave', node }], [{ kind: 'leave', node }]);
+    if (mayGo && mayDie) wishes.push([{ kind: 'remove', node }]);
+    if (join !== undefined && doomed.length === 0 && mayDie) wishes.push([{ kind: 'replace', node }, join]);
     const wish = random.pick(wishes).filter((request) => refusalOf(topology, request) === undefined);
     for (const request of wish) {
       if (request.kind !== 'remove' && request.kind !== 'replace') continue;

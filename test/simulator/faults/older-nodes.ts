@@ -8,7 +8,8 @@ import type { SimWorld } from '../world/sim-world.js';
 const MIXED_SHARE = 0.05;
 const OLDER_SHARE = 0.5;
 /** What a node of the first release offers. */
-const FIRST_RELEASE: number = FEATURES_KNOWN & ~(Feature.deadline | Feature.counterScan | Feature.watch);
+const FIRST_RELEASE: number =
+  FEATURES_KNOWN & ~(Feature.deadline | Feature.counterScan | Feature.watch | Feature.servers);
 
 /**
  * Nodes that offer the features of the first release until they are upgraded, which is a restart. They hang up on a peer that

@@ -61,6 +61,8 @@ export interface Profile {
   readonly counterMs: number;
   /** Nodes that wait to join. */
   readonly spares: number;
+  /** They are further processes of the founders' servers. */
+  readonly sparesAreProcesses?: boolean;
   /** Mean time between two changes of who owns what; 0: that stays. */
   readonly moveMs: number;
   /** Programs that follow the changes, and the bounds of the nodes for that; undefined: there are none. */
@@ -446,6 +448,14 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     faultMs: random.pick([300, 800, 2000]),
     faults: { always: [], others: true },
   }),
+  /** Partitions move between the processes of one server, which has the only copy, or of three. */
+  'process-moves': (random) => ({
+    ...PROFILES[random.pick(['moves', 'serial-moves'])](random),
+    nodes: random.pick([1, 3]),
+    spares: 2 + random.below(2),
+    sparesAreProcesses: true,
+    partitions: 16,
+  }),
   /** Any load while programs watch, stop, and go on from their tokens. */
   watch: (random) => watched(PROFILES[random.pick(WATCHED)](random), random),
   /** The logs of the other owners hide what one log fails to tell, unless links are cut and few writes follow. */
@@ -518,6 +528,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'transfer_partitions_dropped_total',
     'audit_purged_total',
   ],
+  'process-moves': ['serial_operations_total', 'transfer_partitions_total', 'transfer_partitions_dropped_total'],
   serial: ['serial_operations_total'],
   'serial-expiry': ['serial_operations_total'],
   'serial-forgetting': ['serial_operations_total'],

@@ -7,6 +7,7 @@ import { MEMORY_WORKLOAD } from './simulate-memory.js';
 import { OVERLOAD_WORKLOAD } from './simulate-overload.js';
 import { PIPELINES_WORKLOAD } from './simulate-pipelines.js';
 import { RECONNECTS_WORKLOAD } from './simulate-reconnects.js';
+import { SERVERS_WORKLOAD } from './simulate-servers.js';
 import { STARTS_WORKLOAD } from './simulate-starts.js';
 import { WISHES_WORKLOAD } from './simulate-wishes.js';
 
@@ -16,6 +17,7 @@ const WORKLOADS: readonly string[] = [
   CONTEST_WORKLOAD,
   STARTS_WORKLOAD,
   WISHES_WORKLOAD,
+  SERVERS_WORKLOAD,
   OVERLOAD_WORKLOAD,
   RECONNECTS_WORKLOAD,
   PIPELINES_WORKLOAD,

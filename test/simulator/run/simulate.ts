@@ -1,3 +1,5 @@
+import type { ServerPart } from '@memdb/protocol';
+import { testUuid } from '../../support/test-keys.js';
 import { CounterLoad } from '../actors/counter-load.js';
 import { Mover } from '../actors/mover.js';
 import { Operator } from '../actors/operator.js';
@@ -32,6 +34,7 @@ import { MEMORY_WORKLOAD, simulateMemory } from './simulate-memory.js';
 import { OVERLOAD_WORKLOAD, simulateOverload } from './simulate-overload.js';
 import { PIPELINES_WORKLOAD, simulatePipelines } from './simulate-pipelines.js';
 import { RECONNECTS_WORKLOAD, simulateReconnects } from './simulate-reconnects.js';
+import { SERVERS_WORKLOAD, simulateServers } from './simulate-servers.js';
 import { STARTS_WORKLOAD, simulateStarts } from './simulate-starts.js';
 import { simulateWishes, WISHES_WORKLOAD } from './simulate-wishes.js';
 import { busyShare, Workload } from './workload.js';
@@ -103,6 +106,7 @@ export async function simulate(options: SimulateOptions): Promise<RunReport> {
   if (options.workload === CONTEST_WORKLOAD) return simulateContest(options);
   if (options.workload === STARTS_WORKLOAD) return simulateStarts(options);
   if (options.workload === WISHES_WORKLOAD) return simulateWishes(options);
+  if (options.workload === SERVERS_WORKLOAD) return simulateServers(options);
   if (options.workload === OVERLOAD_WORKLOAD) return simulateOverload(options);
   if (options.workload === MEMORY_WORKLOAD) return simulateMemory(options);
   if (options.workload === RECONNECTS_WORKLOAD) return simulateReconnects(options);
@@ -209,6 +213,7 @@ class Run {
       serialOperationsMax,
       watchLimits: profile.watch?.limits,
       features: older.features,
+      partOf: profile.sparesAreProcesses === true ? (name) => partOf(names.indexOf(name), profile) : undefined,
       onEnd: (name, node) => {
         bitRot.onEnd(name);
         watch.onEnd(name, node);
@@ -265,6 +270,7 @@ class Run {
       this.#mover = new Mover(world, this.#cluster, journal, {
         copies: profile.copies,
         intervalMs: profile.moveMs,
+        servers: profile.sparesAreProcesses === true ? nodes : undefined,
         onWiped,
       });
     }
@@ -437,8 +443,16 @@ class Run {
   }
 }
 
+/** The spares are dealt to the servers of the founders, one after the other. */
+function partOf(index: number, { nodes, spares }: Profile): ServerPart {
+  const server = index % nodes;
+  const processes = Math.ceil((nodes + spares - server) / nodes);
+  return { sibling: testUuid(server), process: Math.floor(index / nodes) + 1, processes };
+}
+
 /** Whether nodes are of several releases; undefined: that may be drawn. */
-function asksForOlder({ faults }: Profile): boolean | undefined {
+function asksForOlder({ faults, sparesAreProcesses }: Profile): boolean | undefined {
+  if (sparesAreProcesses === true) return false;
   if (faults?.always.includes('mixed-versions')) return true;
   return faults?.others === false ? false : undefined;
 }

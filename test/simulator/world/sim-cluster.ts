@@ -1,4 +1,4 @@
-import type { WireTopology } from '@memdb/protocol';
+import type { ServerPart, WireTopology } from '@memdb/protocol';
 import type { WatchLimits } from '../../../src/model/limits.js';
 import type { Departure } from '../../../src/node/departure.js';
 import { createNode, type Node } from '../../../src/node/node.js';
@@ -35,6 +35,8 @@ export interface SimClusterOptions {
   readonly protocolVersions?: Readonly<Record<string, { readonly min: number; readonly max: number }>>;
   /** By node: features other than all, as an older release has them. Looked up at each start. */
   readonly features?: ReadonlyMap<string, number>;
+  /** Which process of which server a node is; default: each is alone. Asked at each start. */
+  readonly partOf?: ((name: string) => ServerPart | undefined) | undefined;
   /** Ends that a fault explains, such as that of a node whose disk failed to sync: they are not fatal. */
   readonly isExpectedEnd?: (error: Error, name: string) => boolean;
   /** Reasons for which a start may fail. */
@@ -130,6 +132,7 @@ export class SimCluster {
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
         keys: TEST_NODE_KEYS,
+        part: this.#options.partOf?.(name),
         keyAgreement: simKeyAgreement(() => {
           this.keyPairs++;
           ports.compute(this.#options.handshakeMs ?? 0);

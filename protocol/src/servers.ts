@@ -1,0 +1,61 @@
+import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
+
+/**
+ * A server is what one `memdb server` runs: one node, or several processes that are a node each. The UUID of a node says which
+ * server it belongs to (PROTOCOL.md, "Servers"), so every message that names a node says so too.
+ */
+
+/** Where the eight bytes begin that the nodes of one server share, in bytes and in the text of a UUID. */
+const SHARED_AT = 8;
+const SHARED_TEXT_AT = 19;
+
+/** Which process of which server a node is. */
+export interface ServerPart {
+  /** The UUID of any node of the server. */
+  readonly sibling: string;
+  /** From 1. */
+  readonly process: number;
+  readonly processes: number;
+}
+
+/** The UUID of a new node, made of 16 random bytes: version 4 of RFC 9562, or version 8 for one of several processes. */
+export function newNodeUuid(random: Uint8Array, part?: ServerPart): string {
+  const bytes = random.slice(0, UUID_BYTES);
+  const isOneOfSeveral = part !== undefined && (part.processes > 1 || part.process > 1);
+  if (isOneOfSeveral) bytes.set([part.process, part.processes], 4);
+  if (part !== undefined) bytes.set(parseUuid(part.sibling).subarray(SHARED_AT), SHARED_AT);
+  bytes[6] = (bytes[6] & 0x0f) | (isOneOfSeveral ? 0x80 : 0x40);
+  bytes[8] = (bytes[8] & 0x3f) | 0x80;
+  return formatUuid(bytes);
+}
+
+/** A name that the nodes of one server share, and no others. */
+export function serverOf(uuid: string): string {
+  return uuid.slice(SHARED_TEXT_AT);
+}
+
+/** Which process of its server a node is, from 1. */
+export function processOf(uuid: string): number {
+  return uuid[14] === '8' ? Number.parseInt(uuid.slice(9, 11), 16) : 1;
+}
+
+/** How many processes the server had when it made this node. */
+export function processesOf(uuid: string): number {
+  return uuid[14] === '8' ? Number.parseInt(uuid.slice(11, 13), 16) : 1;
+}
+
+/** Nodes by server, in the order in which the servers are first named; those of one server in the order of their processes. */
+export function serversOf<Node extends { readonly uuid: string }>(nodes: readonly Node[]): Node[][] {
+  const servers = new Map<string, Node[]>();
+  for (const node of nodes) {
+    const known = servers.get(serverOf(node.uuid));
+    if (known === undefined) servers.set(serverOf(node.uuid), [node]);
+    else known.push(node);
+  }
+  return [...servers.values()].map((server) => server.sort((a, b) => processOf(a.uuid) - processOf(b.uuid)));
+}
+
+/** The nodes of the server that a node belongs to, that node among them, in the order of their processes. */
+export function siblingsOf<Node extends { readonly uuid: string }>(nodes: readonly Node[], uuid: string): Node[] {
+  return serversOf(nodes.filter((node) => serverOf(node.uuid) === serverOf(uuid)))[0] ?? [];
+}

@@ -1,0 +1,63 @@
+import type { HealthCallbacks } from '../../../platform/network/http-health.js';
+import { joinMetrics } from '../../../platform/telemetry/join-metrics.js';
+import type { Timers } from '../../../ports/timers.js';
+import type { SupervisedProcess } from './supervised-process.js';
+
+/** A process that has not answered by then stands still, or reads its log. */
+const ANSWER_MS = 2000;
+
+export interface WatchedServer {
+  /** The last start of each process that is part of the cluster, or is to be. */
+  readonly processes: () => readonly SupervisedProcess[];
+  /** Why the server as a whole does not serve, whatever its processes say. */
+  readonly reason: () => string | undefined;
+  /** The server began without data. It serves when all its processes do, so that no client is kept by the first. */
+  readonly isFresh: boolean;
+  readonly timers: Timers;
+}
+
+/** One answer to `/livez`, `/readyz` and `/metrics` for all processes of a server. */
+export function serverHealth({ processes, reason, isFresh, timers }: WatchedServer): HealthCallbacks {
+  const firstReason = async (ask: (each: SupervisedProcess) => Promise<string | undefined>) => {
+    const asked = processes();
+    const reasons = await Promise.all(asked.map(ask));
+    const at = reasons.findIndex((said) => said !== undefined);
+    return at === -1 ? undefined : `process ${asked[at].number}: ${reasons[at]}`;
+  };
+  const healthOf = (each: SupervisedProcess) => inTime(each.calls.call('health', undefined), timers);
+  return {
+    // One that starts, or waits to be started again, is taken care of.
+    live: () =>
+      firstReason(async (each) => {
+        const runs = (): boolean => each.phase === 'started' || each.phase === 'serving';
+        return runs() && (await healthOf(each)) === undefined && runs() ? 'it does not answer' : undefined;
+      }),
+    ready: async () =>
+      reason() ??
+      (await firstReason(async (each) => {
+        if (each.phase === 'starting') return 'it reads its log';
+        if (each.phase === 'ended') return 'it has ended, and is started again';
+        const health = await healthOf(each);
+        if (health === undefined) return 'it does not answer';
+        return health.isJoining && each.number !== 1 && !isFresh ? undefined : health.reason;
+      })),
+    metrics: async () => {
+      const texts = processes().map(async ({ number, phase, calls }) => {
+        const text = phase === 'starting' ? undefined : await inTime(calls.call('metrics', undefined), timers);
+        return { process: number, text };
+      });
+      return joinMetrics(await Promise.all(texts));
+    },
+  };
+}
+
+/** Undefined when it takes too long. */
+export function inTime<Result>(answer: Promise<Result>, timers: Timers): Promise<Result | undefined> {
+  return new Promise((resolve) => {
+    const timer = timers.start(ANSWER_MS, () => resolve(undefined));
+    void answer.then((result) => {
+      timers.stop(timer);
+      resolve(result);
+    });
+  });
+}

@@ -1,0 +1,303 @@
+import type { Socket } from 'node:net';
+import { newNodeUuid, UUID_BYTES } from '@memdb/protocol';
+import type { Address } from '../../../config/address.js';
+import type { MemDbConfig } from '../../../config/config.js';
+import type { LoadedConfig } from '../../../config/load-config.js';
+import { furtherParts, partOf, removePart } from '../../../platform/disk/data-parts.js';
+import { HttpHealth } from '../../../platform/network/http-health.js';
+import { TcpListener } from '../../../platform/network/tcp-listener.js';
+import { onSignals } from '../../../platform/process/own-process.js';
+import { SystemRandom } from '../../../platform/process/system-random.js';
+import { SystemClock, SystemTimers } from '../../../platform/process/system-time.js';
+import { tellReady } from '../../../platform/service-manager.js';
+import { JsonTelemetry } from '../../../platform/telemetry/json-telemetry.js';
+import { readIdentity } from '../../../storage/recovery/identity-file.js';
+import { CliError, ExitCode } from '../../context/cli-error.js';
+import type { CliIo } from '../../context/cli-io.js';
+import { StopRequest } from '../../context/stop-request.js';
+import { loadNodeTls } from '../node-tls.js';
+import { logNeedsRestart, logReloadFailure, planReload } from '../reload.js';
+import { listenError } from '../start-error.js';
+import { followTls } from '../tls-files.js';
+import { type Assignment, configOfProcess } from './assignment.js';
+import { inTime, serverHealth } from './server-health.js';
+import { SupervisedProcess } from './supervised-process.js';
+
+/** A process that dies is started again after the first time, then after twice as long, up to the second. */
+const PAUSE_MS_MIN = 500;
+const PAUSE_MS_MAX = 30_000;
+/** One that has run for so long begins with the shortest pause again. */
+const STEADY_MS = 60_000;
+
+/** Whether `memdb server` has to run several processes: they are configured, or some have data to hand over. */
+export function needsSupervisor({ node, storage }: MemDbConfig): boolean {
+  return node.processes > 1 || (storage.durability !== 'none' && furtherParts(node.dataDir).length > 0);
+}
+
+/**
+ * Runs the processes of one server as one (docs/design/owners.md#servers): it starts them, starts again those that die, and
+ * has the ports that they share. It holds no data, and no request passes it.
+ */
+export class Supervisor {
+  readonly #load: () => LoadedConfig;
+  readonly #io: CliIo;
+  readonly #clock: SystemClock = new SystemClock();
+  readonly #timers: SystemTimers = new SystemTimers();
+  readonly #telemetry: JsonTelemetry;
+  readonly #stop: StopRequest;
+  readonly #warnings: readonly string[];
+  /** The processes that had a node before this start, and the UUID of one of them, or a new one. */
+  readonly #known: readonly number[];
+  readonly #sibling: string;
+  /** The last start of each, by its number. */
+  readonly #processes: Map<number, SupervisedProcess> = new Map();
+  /** Each resolves when some processes have ended for good. */
+  readonly #kept: Promise<void>[] = [];
+  #config: MemDbConfig;
+  #phase: 'starting' | 'running' | 'stopping' = 'starting';
+  #redis: TcpListener | undefined;
+  #connections = 0;
+  #hasServed = false;
+
+  constructor(loaded: LoadedConfig, load: () => LoadedConfig, io: CliIo) {
+    const { node, storage, log } = loaded.config;
+    this.#load = load;
+    this.#io = io;
+    this.#config = loaded.config;
+    this.#warnings = loaded.warnings;
+    this.#telemetry = new JsonTelemetry({ level: log.level, format: log.format });
+    const parts = storage.durability === 'none' ? [] : [1, ...furtherParts(node.dataDir)];
+    const uuids = parts.map((number) => this.#uuidOf(number));
+    this.#known = parts.filter((_, at) => uuids[at] !== undefined);
+    this.#sibling = uuids.find((uuid) => uuid !== undefined) ?? freshUuid();
+    onSignals(['SIGHUP'], () => this.#reload());
+    this.#stop = new StopRequest(this.#clock, ['SIGTERM', 'SIGINT']);
+    void this.#stop.requested.then((cause) => this.#stopAll(cause));
+    this.#stop.onAgain(() => this.#signalAll('SIGKILL'));
+  }
+
+  /** Resolves when all processes have ended for good. Throws what kept one of them from starting. */
+  async run(): Promise<ExitCode> {
+    try {
+      await this.#start();
+    } catch (error) {
+      this.#stop.request();
+      throw error;
+    } finally {
+      await Promise.all(this.#kept);
+      this.#telemetry.flush();
+    }
+    const ends = [...this.#processes.values()];
+    // What became of a single process was logged when it happened.
+    const counted = this.#phase === 'stopping' ? ends.filter(({ departure }) => departure === undefined) : ends;
+    const isWell = counted.every(({ hasEndedWell }) => hasEndedWell);
+    this.#telemetry.log(isWell ? 'info' : 'error', 'stopped', { message: 'all processes have ended' });
+    this.#telemetry.flush();
+    return isWell ? ExitCode.done : ExitCode.failed;
+  }
+
+  async #start(): Promise<void> {
+    const { node, storage, redis } = this.#config;
+    await this.#listenHttp();
+    const configured = Array.from({ length: node.processes }, (_, index) => index + 1);
+    // Without a log a process comes back as another node. The others could neither fill it nor, without the first, admit it.
+    if (storage.durability === 'none') await this.#keep([configured]);
+    else {
+      // No node is made before it is known that this directory is free, and that its server is still part of the cluster.
+      await this.#keep([...new Set([1, ...this.#known])].map((number) => [number]));
+      const added = configured.filter((number) => !this.#processes.has(number));
+      if (this.#processes.get(1)?.departure === undefined) await this.#keep(added.map((number) => [number]));
+    }
+    if (this.#phase !== 'starting') return;
+    if (redis.listen !== undefined) await this.#listenRedis(redis.listen);
+    this.#phase = this.#isStopping() ? 'stopping' : 'running';
+    tellReady();
+    this.#announceServing();
+  }
+
+  /** Starts groups of processes that die together, and keeps them running. Resolves when all have started. */
+  async #keep(groups: readonly (readonly number[])[]): Promise<void> {
+    if (this.#isStopping()) return;
+    const first = groups.map((group) => group.map((number) => this.#launch(number)));
+    this.#kept.push(...first.map((group) => this.#keepRunning(group)));
+    const starts = first.flat().map(async (each) => {
+      await each.started;
+      const { failure, number } = each;
+      if (failure === undefined || this.#isStopping()) return;
+      throw new CliError(failure.code, ExitCode.failed, `process ${number}: ${failure.message}`);
+    });
+    await Promise.all(starts);
+  }
+
+  async #keepRunning(first: readonly SupervisedProcess[]): Promise<void> {
+    let pauseMs = PAUSE_MS_MIN;
+    for (let group = first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+      const beganMs = this.#clock.monotonicMs();
+      const dead = await this.#endOf(group);
+      if (dead === undefined || this.#isStopping() || (group === first && dead.failure !== undefined)) return;
+      if (this.#clock.monotonicMs() - beganMs > STEADY_MS) pauseMs = PAUSE_MS_MIN;
+      const why = dead.failure?.message ?? `it ended (${await dead.ended})`;
+      const message = `${why}; ${group.length > 1 ? 'all processes are' : 'it is'} started again in ${pauseMs / 1000} s`;
+      this.#telemetry.log('error', 'process-died', { process: dead.number, pauseMs, message });
+      await Promise.race([new Promise<void>((resolve) => this.#timers.start(pauseMs, resolve)), this.#stop.requested]);
+      if (this.#isStopping()) return;
+      group = group.filter(({ departure }) => departure === undefined).map(({ number }) => this.#launch(number));
+    }
+  }
+
+  /** Waits until all have ended. The first that dies takes the others along, and is the result. */
+  async #endOf(group: readonly SupervisedProcess[]): Promise<SupervisedProcess | undefined> {
+    let dead: SupervisedProcess | undefined;
+    const ends = group.map(async (each) => {
+      await each.ended;
+      if (each.departure !== undefined) this.#onDeparted(each.number, each.departure.isEmpty);
+      else if (dead === undefined && !this.#isStopping()) {
+        dead = each;
+        for (const other of group) other.signal('SIGTERM');
+      }
+    });
+    await Promise.all(ends);
+    return dead;
+  }
+
+  #launch(number: number): SupervisedProcess {
+    const launched = new SupervisedProcess({
+      number,
+      environment: this.#io.environment,
+      assignment: () => this.#assignment(number),
+      drain: () => {
+        this.#stopAll('an administrator asked');
+        this.#stop.request();
+      },
+      shareScript: async (source) => {
+        const others = this.#running().filter((each) => each !== launched);
+        await Promise.all(others.map(({ calls }) => inTime(calls.call('addScript', source), this.#timers)));
+      },
+      onLine: (line) => this.#telemetry.pass(line),
+      onServing: () => this.#announceServing(),
+    });
+    this.#processes.set(number, launched);
+    return launched;
+  }
+
+  #assignment(process: number): Assignment {
+    const config = this.#config;
+    const part = { sibling: this.#sibling, process, processes: config.node.processes };
+    return { config: configOfProcess(config, process), part, warnings: this.#warnings };
+  }
+
+  /** The part of the first process stays: it is what keeps a server that has left from joining again. */
+  #onDeparted(process: number, isEmpty: boolean): void {
+    const { node, storage } = this.#config;
+    this.#announceServing();
+    if (process === 1 || !isEmpty || storage.durability === 'none') return;
+    const directory = partOf(node.dataDir, process);
+    try {
+      removePart(node.dataDir, process);
+      this.#telemetry.log('info', 'part-removed', { process, directory });
+    } catch (error) {
+      const message = `${directory} holds no data any more; remove it by hand (${String(error)})`;
+      this.#telemetry.log('warn', 'part-kept', { process, message });
+    }
+  }
+
+  #announceServing(): void {
+    const members = this.#members();
+    const isServing = members.length > 0 && members.every(({ phase }) => phase === 'serving');
+    if (this.#hasServed || this.#phase !== 'running' || !isServing) return;
+    this.#hasServed = true;
+    this.#telemetry.log('info', 'serving', { processes: members.length });
+  }
+
+  #reload(): void {
+    try {
+      const { config, needRestart } = planReload(this.#config, this.#load().config);
+      this.#config = config;
+      this.#telemetry.setLevel(config.log.level);
+      for (const { number, calls } of this.#members()) void calls.call('reload', this.#assignment(number));
+      logNeedsRestart(this.#telemetry, needRestart);
+    } catch (error) {
+      logReloadFailure(this.#telemetry, 'SIGHUP', error);
+    }
+  }
+
+  #stopAll(cause: string): void {
+    if (this.#isStopping()) return;
+    this.#phase = 'stopping';
+    if (cause !== 'internal') this.#telemetry.log('info', 'stopping', { message: `${cause}: ending all processes` });
+    this.#redis?.close();
+    this.#signalAll('SIGTERM');
+  }
+
+  #signalAll(name: 'SIGTERM' | 'SIGKILL'): void {
+    for (const each of this.#processes.values()) each.signal(name);
+  }
+
+  async #listenHttp(): Promise<void> {
+    const { http } = this.#config.node;
+    if (http === undefined) return;
+    const health = serverHealth({
+      processes: () => this.#members(),
+      reason: () => (this.#phase === 'running' ? undefined : `the server is ${this.#phase}`),
+      isFresh: this.#known.length === 0,
+      timers: this.#timers,
+    });
+    const tls = loadNodeTls(this.#config, this.#io);
+    const secure = tls?.acceptsPlain === false ? tls : undefined;
+    if (secure !== undefined) {
+      followTls(secure.credentials, secure.files, { io: this.#io, timers: this.#timers, telemetry: this.#telemetry });
+    }
+    await new HttpHealth(health, secure?.credentials).listen(http).catch((error: unknown) => {
+      throw listenError(http, '--http', error);
+    });
+  }
+
+  #listenRedis(address: Address): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#redis = new TcpListener(address, {
+        accepted: (socket) => this.#handOver(socket),
+        acceptFailed: ({ message }) => this.#telemetry.log('warn', 'accept-failed', { message }),
+        ready: (error) => (error === undefined ? resolve() : reject(listenError(address, 'redis.listen', error))),
+      });
+    });
+  }
+
+  /** Each process in its turn. One that does not serve yet, or is on its way out, gets none while another can. */
+  #handOver(socket: Socket): void {
+    const running = this.#running();
+    const serving = running.filter(({ number, phase }) => phase === 'serving' && number <= this.#config.node.processes);
+    const takers = serving.length > 0 ? serving : running;
+    if (takers.length === 0) socket.destroy();
+    else void takers[this.#connections++ % takers.length].calls.call('accept', undefined, socket);
+  }
+
+  /** The processes that are part of the cluster, or are to be. */
+  #members(): SupervisedProcess[] {
+    const members = [...this.#processes.values()].filter(({ departure }) => departure === undefined);
+    return members.sort((a, b) => a.number - b.number);
+  }
+
+  #running(): SupervisedProcess[] {
+    return this.#members().filter(({ phase }) => phase === 'started' || phase === 'serving');
+  }
+
+  #isStopping(): boolean {
+    return this.#phase === 'stopping';
+  }
+
+  #uuidOf(process: number): string | undefined {
+    const directory = partOf(this.#config.node.dataDir, process);
+    try {
+      return readIdentity(this.#io.openDirectory(directory))?.uuid;
+    } catch (error) {
+      const message = `${directory}: ${error instanceof Error ? error.message : String(error)}`;
+      throw new CliError('node-failed', ExitCode.failed, message, error);
+    }
+  }
+}
+
+function freshUuid(): string {
+  const random = new Uint8Array(UUID_BYTES);
+  new SystemRandom().fill(random);
+  return newNodeUuid(random);
+}

@@ -1,0 +1,55 @@
+import { Feature, processesOf, serverOf, siblingsOf, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { nodeOf } from '../epochs/epoch-roles.js';
+import type { PeerLink } from '../links/peer-link.js';
+import type { ChangeRequest } from './epoch-change.js';
+
+/** What changes have to know of servers that run several nodes (docs/design/owners.md#servers). */
+
+/**
+ * The requests, and what they mean for the other nodes of the servers that they name. A server leaves with its first node. It
+ * is removed with any of its nodes when none of them can be reached.
+ */
+export function withSiblings(
+  topology: WireTopology,
+  requests: readonly ChangeRequest[],
+  reachable: (node: number) => boolean,
+): ChangeRequest[] {
+  const more = requests.flatMap((request): ChangeRequest[] => {
+    if (request.kind !== 'leave' && request.kind !== 'remove' && request.kind !== 'replace') return [];
+    const server = siblingsOf(topology.nodes, nodeOf(topology, request.node)?.uuid ?? '');
+    const others = server.filter(({ number, standing }) => number !== request.node && standing !== 'joining');
+    if (request.kind === 'leave') {
+      const members = others.filter(({ standing }) => standing === 'member');
+      const isFirst = server.find(({ standing }) => standing === 'member')?.number === request.node;
+      return isFirst ? members.map(({ number }) => ({ kind: 'leave', node: number })) : [];
+    }
+    const isAway = others.every(({ number }) => !reachable(number));
+    return isAway ? others.map(({ number }) => ({ kind: 'remove', node: number })) : [];
+  });
+  return [...requests, ...more];
+}
+
+/**
+ * Whether a node asks to join while other processes of its server have not asked yet. They join in one change: the first alone
+ * would be given all that the server is to hold, which may not fit into it.
+ */
+export function lacksSiblings(
+  topology: WireTopology,
+  request: WireRequest,
+  asked: readonly WireRequest[],
+  reachable: (node: number) => boolean,
+): boolean {
+  if (request.kind !== 'join' || processesOf(request.record.uuid) === 1) return false;
+  const { uuid } = request.record;
+  const joining = asked.filter((other) => other.kind === 'join' && serverOf(other.record.uuid) === serverOf(uuid));
+  const there = siblingsOf(topology.nodes, uuid).filter(({ number }) => reachable(number));
+  return joining.length + there.length < processesOf(uuid);
+}
+
+/** Why a process of a server cannot join, as a sentence: a member would give that server two copies, and a vote for each process. */
+export function olderMemberRefusal(uuid: string, links: readonly (PeerLink | undefined)[]): string | undefined {
+  if (processesOf(uuid) === 1) return undefined;
+  const older = links.find((link) => link?.isUp === true && (link.features & Feature.servers) === 0);
+  if (older === undefined) return undefined;
+  return `node ${older.number} runs a release without node.processes: upgrade all nodes first`;
+}

@@ -1,0 +1,116 @@
+import { serverOf, serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
+import { type NamedPlacement, place } from 'hash-ring-ts';
+import { rowOf } from './epoch-roles.js';
+
+/** What an operator chose for a cluster. */
+export interface Placing {
+  readonly partitions: number;
+  readonly replicationFactor: number;
+}
+
+/** The table in force, of which as much as possible is to stay. */
+export interface PlacedBefore {
+  readonly topology: WireTopology;
+  /** By the number of a node that is replaced: the UUID of the node that takes its place. */
+  readonly replaced: ReadonlyMap<number, string | undefined>;
+}
+
+/**
+ * Says which nodes own which partitions (docs/design/owners.md#servers). The ring places servers, and each server shares its
+ * copies out among its nodes.
+ *
+ * Invariants: no server holds two copies of a partition; which servers hold it does not depend on how many nodes they run.
+ */
+export function placeNodes(
+  nodes: readonly WireNode[],
+  { partitions, replicationFactor }: Placing,
+  before?: PlacedBefore,
+): Pick<WireTopology, 'replicas' | 'owners'> {
+  const servers = serversOf(nodes);
+  const placement = place({
+    nodes: servers.map(([{ uuid, weight, zone, host }]) => ({ id: uuid, weight, zone, host })),
+    partitions,
+    replicas: replicationFactor,
+    ...(before === undefined ? {} : { previous: serversBefore(before, servers) }),
+  });
+  const { replicas } = placement;
+  const copies = servers.map((): Copy[] => []);
+  for (const [at, server] of placement.owners.entries()) {
+    const partition = Math.floor(at / replicas);
+    const holders = before === undefined ? NOBODY : rowOf(before.topology.owners, before.topology.replicas, partition);
+    copies[server].push({ at, rank: at % replicas, holders });
+  }
+  const owners = new Uint16Array(placement.owners.length);
+  for (const [index, server] of servers.entries()) {
+    for (const { node, held } of shareOut(copies[index], server)) for (const { at } of held) owners[at] = node;
+  }
+  return { replicas, owners };
+}
+
+const NOBODY: Uint16Array = new Uint16Array(0);
+
+/** One entry of the table of owners. */
+interface Copy {
+  readonly at: number;
+  /** Its place in the preference list. The first owner has more work than the others. */
+  readonly rank: number;
+  /** The nodes that own the partition so far. */
+  readonly holders: Uint16Array;
+}
+
+interface Share {
+  readonly node: number;
+  readonly held: Copy[];
+  /** How many copies it is to hold. */
+  readonly quota: number;
+}
+
+/** Gives each node of a server as many of its copies as any other, or one more. What may stay where it is stays. */
+function shareOut(copies: readonly Copy[], server: readonly WireNode[]): Share[] {
+  const kept = server.map(({ number }) => ({ node: number, held: [] as Copy[] }));
+  const free: Copy[] = [];
+  for (const copy of copies) (kept.find(({ node }) => copy.holders.includes(node))?.held ?? free).push(copy);
+  const shares = kept
+    .sort((a, b) => b.held.length - a.held.length)
+    .map((share, index): Share => ({ ...share, quota: Math.ceil((copies.length - index) / server.length) }));
+  for (const { held, quota } of shares) {
+    while (held.length > quota) free.push(...held.splice(lastOfCommonestRank(held), 1));
+  }
+  for (const copy of free.sort((a, b) => a.rank - b.rank)) {
+    const open = shares.filter(({ held, quota }) => held.length < quota);
+    const counts = open.length === 1 ? [0] : open.map(({ held }) => countsByRank(held)[copy.rank] ?? 0);
+    open[counts.indexOf(Math.min(...counts))].held.push(copy);
+  }
+  return shares;
+}
+
+function lastOfCommonestRank(copies: readonly Copy[]): number {
+  const counts = Array.from(countsByRank(copies), (count = 0) => count);
+  const commonest = counts.indexOf(Math.max(...counts));
+  return copies.findLastIndex(({ rank }) => rank === commonest);
+}
+
+function countsByRank(copies: readonly Copy[]): (number | undefined)[] {
+  const counts: (number | undefined)[] = [];
+  for (const { rank } of copies) counts[rank] = (counts[rank] ?? 0) + 1;
+  return counts;
+}
+
+/** The table in force as one of servers, in which a server that is replaced already bears the name of the new one. */
+function serversBefore({ topology, replaced }: PlacedBefore, next: readonly WireNode[][]): NamedPlacement {
+  const { nodes, partitions, replicas } = topology;
+  const servers = serversOf(nodes);
+  const unclaimed = new Map(next.map(([{ uuid }]) => [serverOf(uuid), uuid]));
+  const claim = (uuid: string | undefined): string | undefined => {
+    const id = unclaimed.get(serverOf(uuid ?? ''));
+    unclaimed.delete(serverOf(uuid ?? ''));
+    return id;
+  };
+  const heirOf = (server: readonly WireNode[]): string | undefined =>
+    server.map(({ number }) => replaced.get(number)).find((uuid) => uuid !== undefined);
+  const staying = servers.map(([{ uuid }]) => claim(uuid));
+  const ids = servers.map((server, index) => staying[index] ?? claim(heirOf(server)) ?? server[0].uuid);
+  const indexes = new Map(servers.flatMap((server, index) => server.map(({ number }) => [number, index] as const)));
+  const owners = topology.owners.map((number) => indexes.get(number) ?? 0);
+  return { ids, placement: { partitions, replicas, owners } };
+}

@@ -1,0 +1,66 @@
+import type { Socket } from 'node:net';
+
+/** The line between a process and one that it started: `process` at one end, a `ChildProcess` at the other. */
+export interface Line {
+  readonly connected: boolean;
+  send?(message: object, socket: Socket | undefined, options: undefined, sent: (error: Error | null) => void): boolean;
+  on(event: 'message', listener: (message: unknown, socket: unknown) => void): unknown;
+  once(event: 'disconnect', listener: () => void): unknown;
+}
+
+/** Functions of one argument, by name. A connection may come along. */
+type Served<Functions> = { readonly [Name in keyof Functions]: (argument: never, socket: Socket) => unknown };
+
+type Message =
+  | { readonly id: number; readonly name: string; readonly argument: unknown }
+  | { readonly id: number; readonly name?: undefined; readonly result: unknown };
+
+/** Calls functions of the process at the other end of a line, and runs those that it calls here. */
+export class RemoteCalls<There extends Served<There>> {
+  readonly #line: Line;
+  readonly #waiting: Map<number, (result: never) => void> = new Map();
+  #lastId = 0;
+
+  /** A function of `here` that throws ends this process, as any other bug does. */
+  constructor(line: Line, here: object) {
+    this.#line = line;
+    line.on('message', async (received, socket) => {
+      const message = received as Message;
+      if (message.name === undefined) {
+        this.#settle(message.id, message.result);
+        return;
+      }
+      const served = here as Record<string, (argument: unknown, socket: unknown) => unknown>;
+      this.#send({ id: message.id, result: await served[message.name](message.argument, socket) });
+    });
+    line.once('disconnect', () => {
+      for (const id of this.#waiting.keys()) this.#settle(id, undefined);
+    });
+  }
+
+  /** Resolves with the result, or with undefined when the other process is gone. `socket` belongs to that process from now on. */
+  call<Name extends keyof There & string>(
+    name: Name,
+    argument: Parameters<There[Name]>[0],
+    socket?: Socket,
+  ): Promise<Awaited<ReturnType<There[Name]>> | undefined> {
+    const id = ++this.#lastId;
+    return new Promise((resolve) => {
+      this.#waiting.set(id, resolve);
+      this.#send({ id, name, argument }, socket, () => {
+        socket?.destroy();
+        this.#settle(id, undefined);
+      });
+    });
+  }
+
+  #send(message: Message, socket?: Socket, failed: () => void = () => {}): void {
+    if (!this.#line.connected) failed();
+    else this.#line.send?.(message, socket, undefined, (error) => error && failed());
+  }
+
+  #settle(id: number, result: unknown): void {
+    this.#waiting.get(id)?.(result as never);
+    this.#waiting.delete(id);
+  }
+}

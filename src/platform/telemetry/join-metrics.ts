@@ -1,0 +1,28 @@
+const UP = 'memdb_process_up';
+
+/**
+ * The metrics of several processes as one text for Prometheus, which wants the samples of a metric together. Each sample gets
+ * the label `process`. `text` is undefined of a process that did not answer.
+ */
+export function joinMetrics(told: readonly { readonly process: number; readonly text: string | undefined }[]): string {
+  const families = new Map([[UP, [`# HELP ${UP} Whether a process of this server answers.`, `# TYPE ${UP} gauge`]]]);
+  for (const { process, text } of told) {
+    families.get(UP)?.push(`${UP}{process="${process}"} ${text === undefined ? 0 : 1}`);
+    let family: string[] = [];
+    for (const line of (text ?? '').split('\n')) {
+      const [, name] = /^# (?:HELP|TYPE) (\S+)/.exec(line) ?? [];
+      if (name !== undefined) {
+        family = families.get(name) ?? [];
+        families.set(name, family);
+        if (family.length < 2) family.push(line);
+      } else if (line !== '') family.push(withLabel(line, `process="${process}"`));
+    }
+  }
+  return [...families.values()].map((lines) => `${lines.join('\n')}\n`).join('\n');
+}
+
+function withLabel(sample: string, label: string): string {
+  const at = sample.search(/[{ ]/);
+  const [name, rest] = [sample.slice(0, at), sample.slice(at + 1)];
+  return sample[at] === '{' ? `${name}{${label},${rest}` : `${name}{${label}} ${rest}`;
+}

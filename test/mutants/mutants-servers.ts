@@ -1,0 +1,40 @@
+import type { Mutant } from './mutants.js';
+
+/** Not imported from the simulator: the modules in which bugs are planted would be loaded before that. */
+const workload = 'servers';
+
+/** Planted in what makes the processes of a server one. */
+export const SERVER_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'processes-placed-as-servers',
+    why: 'Each process is placed as a server of its own: one machine holds two copies.',
+    workload,
+    file: 'dist/src/cluster/epochs/place-nodes.js',
+    find: 'const servers = serversOf(nodes); const placement',
+    replace: 'const servers = nodes.map((node) => [node]); const placement',
+  },
+  {
+    name: 'every-process-votes',
+    why: 'Each process has a vote: when the largest server is dead, the others cannot remove it.',
+    workload,
+    file: 'dist/src/cluster/epochs/epoch-roles.js',
+    find: 'serversOf(members).map(([first]) => first.number)',
+    replace: 'members.map(({ number }) => number)',
+  },
+  {
+    name: 'dead-server-removed-in-part',
+    why: 'Only the named process of a dead server is removed: the change waits for the others for ever.',
+    workload,
+    file: 'dist/src/cluster/changes/whole-servers.js',
+    find: 'return isAway ?',
+    replace: 'return false ?',
+  },
+  {
+    name: 'surplus-process-stays',
+    why: 'A process beyond the configured ones does not ask to leave.',
+    workload,
+    file: 'dist/src/cluster/changes/changes.js',
+    find: 'this.#options.leaves &&',
+    replace: 'false &&',
+  },
+];

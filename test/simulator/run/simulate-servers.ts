@@ -1,0 +1,204 @@
+import type { WireRequest, WireTopology } from '@memdb/protocol';
+import { BareClient, LEVEL } from '../actors/bare-client.js';
+import { SIM_PORT, type SimCluster } from '../world/sim-cluster.js';
+import type { SimRandom } from '../world/sim-random.js';
+import { SIM_PROCESSES_MAX, SimServers } from '../world/sim-servers.js';
+import { SimSession } from '../world/sim-session.js';
+import { type SimPorts, SimWorld } from '../world/sim-world.js';
+import { runIncidents } from './run-incidents.js';
+import type { RunReport, SimulateOptions } from './simulate.js';
+
+/** Named as a kind of load: `npm run sim -- --workload servers`. It is never drawn. */
+export const SERVERS_WORKLOAD = 'servers';
+
+const INCIDENTS = 4;
+const COPIES = 3;
+const WRITE_MS = 150;
+const PAUSES_MS = [10, 300, 700, 1500, 4000];
+
+/**
+ * Servers run more processes or fewer, lose power while they do, leave, die and are replaced, while a client writes.
+ *
+ * Invariants: no server holds two copies of a partition, and there are as many copies as servers allow; the number of processes
+ * does not change which servers hold a partition; the cluster can change without its largest server; what was acknowledged stays.
+ */
+export function simulateServers(options: SimulateOptions): RunReport {
+  return runIncidents(options, SERVERS_WORKLOAD, INCIDENTS, new Run(options.seed));
+}
+
+class Run {
+  readonly world: SimWorld;
+  readonly servers: SimServers;
+  readonly cluster: SimCluster;
+  readonly random: SimRandom;
+  readonly broken: string[] = [];
+  readonly lines: string[] = [];
+  readonly counted: Record<string, number> = {};
+  /** By UUID: the server that started the node, as the simulator knows it. A new machine is another one. */
+  readonly #machines: Map<string, string> = new Map();
+  readonly #renewals: number[] = [];
+  readonly #acknowledged: string[] = [];
+  readonly #ports: SimPorts;
+  #client: BareClient | undefined;
+  #written = 0;
+
+  constructor(seed: number) {
+    this.world = new SimWorld(seed);
+    this.random = this.world.random.fork('servers');
+    const processes = Array.from({ length: this.random.pick([1, 2, 3, 3, 4]) }, () => this.anyCount());
+    this.servers = new SimServers(this.world, processes, {
+      onRecovered: (name, { uuid }) => {
+        const server = this.servers.serverOf(name);
+        this.#machines.set(uuid, `${server}.${this.#renewals[server] ?? 0}`);
+      },
+      onLine: (name, { level, event, fields }) => {
+        if (level !== 'debug') this.note(`${name} logs ${event} ${JSON.stringify(fields)}`);
+        if (event === 'epoch') this.#checkCopies(this.cluster.node(name).topology);
+      },
+    });
+    this.cluster = this.servers.cluster;
+    this.#ports = this.world.createPorts('writer');
+  }
+
+  execute(): void {
+    this.settle('the start');
+    this.#write();
+    for (let count = 0; count < INCIDENTS; count++) {
+      // With fewer than three servers the death of one is the end of a majority.
+      const kind = this.random.pick(Object.keys(INCIDENT_KINDS).slice(0, this.servers.all.length < 3 ? 2 : undefined));
+      this.counted[kind] = (this.counted[kind] ?? 0) + 1;
+      this.note(`${kind}: ${this.servers.processes}`);
+      this.wait();
+      INCIDENT_KINDS[kind](this);
+      this.settle(kind);
+    }
+    const session = new SimSession(this.cluster);
+    for (const key of this.#acknowledged.slice()) {
+      const { error, value } = session.get('n1', key);
+      if (error !== undefined || value !== key) this.fail(`${key} was acknowledged, and is ${error?.code ?? value}`);
+    }
+    if (this.#acknowledged.length === 0) this.fail('no write was acknowledged');
+  }
+
+  anyCount(): number {
+    return 1 + this.random.below(SIM_PROCESSES_MAX);
+  }
+
+  wait(): void {
+    this.world.run(this.world.nowMs + this.random.pick(PAUSES_MS));
+  }
+
+  settle(after: string, servers?: readonly number[]): void {
+    if (!this.servers.settle(servers)) this.fail(`not all serve after ${after}`);
+    for (const [name, error] of this.cluster.fatal) this.fail(`${name} ended after ${after}: ${error.message}`);
+    if (this.broken.length > 0) throw new Error('what follows says nothing any more');
+  }
+
+  /** Of any process of another server. */
+  ask(request: WireRequest, others: readonly number[]): void {
+    const name = this.random.pick(this.servers.namesOf(this.random.pick(others)));
+    const isKept = (): boolean => this.cluster.node(name).changes?.ask(request, false) === undefined;
+    // A node is removed once it is missed.
+    if (!this.world.runUntil(isKept, this.world.nowMs + 20_000)) this.fail(`${request.kind} is refused`);
+  }
+
+  renew(server: number): void {
+    this.#renewals[server] = (this.#renewals[server] ?? 0) + 1;
+    this.servers.renew(server);
+    this.servers.processes[server] = this.anyCount();
+  }
+
+  /** For each partition the machines that hold it. */
+  holders({ nodes, replicas, owners, partitions }: Pick<WireTopology, 'nodes' | 'replicas' | 'owners' | 'partitions'>) {
+    const machines = [...owners].map((owner) => {
+      return this.#machines.get(nodes.find(({ number }) => number === owner)?.uuid ?? '');
+    });
+    return Array.from({ length: partitions }, (_, at) => machines.slice(at * replicas, (at + 1) * replicas).sort());
+  }
+
+  fail(text: string): void {
+    this.note(`BROKEN: ${text}`);
+    this.broken.push(text);
+  }
+
+  note(text: string): void {
+    this.lines.push(`${this.world.nowMs.toFixed(1)} ${text}`);
+  }
+
+  #checkCopies(topology: WireTopology | undefined): void {
+    if (topology === undefined) return;
+    const { epoch, nodes, pending, replicas } = topology;
+    const rows = [...this.holders(topology), ...this.holders({ ...topology, ...pending })];
+    if (rows.some((row) => new Set(row).size < row.length)) this.fail(`epoch ${epoch} gives a server two copies`);
+    const members = nodes.filter(({ standing }) => standing === 'member');
+    const machines = new Set(members.map(({ uuid }) => this.#machines.get(uuid))).size;
+    if (replicas !== Math.min(COPIES, machines)) this.fail(`epoch ${epoch}: ${replicas} copies on ${machines} servers`);
+  }
+
+  /** A key that was never written, through any process; again and again. */
+  #write(): void {
+    const { world, cluster, random } = this;
+    const running = cluster.names.filter((name) => world.isRunning(name));
+    if (running.length > 0 && (this.#client === undefined || this.#client.closed)) {
+      this.#client = new BareClient(this.#ports, { host: random.pick(running), port: SIM_PORT });
+    }
+    const key = `k${this.#written++}`;
+    if (this.#client?.ready === true && !this.#client.closed) {
+      this.#client.set(key, key, LEVEL.quorum, ({ error }) => error === undefined && this.#acknowledged.push(key));
+    }
+    world.at(world.nowMs + WRITE_MS, () => this.#write());
+  }
+}
+
+/** Restarts a server with another number of processes, now and then again before that is done. */
+function resize(run: Run): void {
+  const { servers, random, cluster } = run;
+  const before = cluster.topology;
+  const server = random.pick(servers.all);
+  for (let restarts = random.pick([1, 1, 2, 3]); restarts > 0; restarts--) {
+    servers.crash(server);
+    servers.processes[server] = run.anyCount();
+    servers.start(server);
+    run.wait();
+  }
+  run.settle('another number of processes');
+  const after = cluster.topology;
+  if (before === undefined || after === undefined) throw new Error('there is no epoch');
+  if (String(run.holders(before)) !== String(run.holders(after))) run.fail('data moved between servers');
+  const owned = servers.namesOf(server).map((name) => after.owners.filter((n) => n === cluster.node(name).number));
+  const counts = owned.map(({ length }) => length);
+  if (Math.max(...counts) - Math.min(...counts) > 1) run.fail(`the processes of a server own ${counts} partitions`);
+}
+
+/** Takes the server with the most processes out of the cluster; a new machine joins then. */
+function takeOut(run: Run, kind: 'leave' | 'remove' | 'replace'): void {
+  const { servers, cluster, random } = run;
+  const server = servers.processes.indexOf(Math.max(...servers.processes));
+  const others = servers.all.filter((other) => other !== server);
+  const names = servers.namesOf(server);
+  if (kind !== 'leave') servers.crash(server);
+  const node = cluster.node(kind === 'leave' ? names[0] : random.pick(names)).number;
+  run.ask({ kind, node }, others);
+  if (kind !== 'replace') run.settle(kind, others);
+  servers.crash(server);
+  run.renew(server);
+}
+
+const INCIDENT_KINDS: Readonly<Record<string, (run: Run) => void>> = {
+  resize,
+  /** Processes die while the server grows or shrinks. */
+  deaths: (run) => {
+    const { servers, random, cluster } = run;
+    const server = random.pick(servers.all);
+    servers.crash(server);
+    servers.processes[server] = run.anyCount();
+    for (let deaths = 0; deaths < 3; deaths++) {
+      servers.start(server);
+      run.wait();
+      cluster.crash(random.pick(servers.running(server)), { powerLoss: false });
+    }
+  },
+  leave: (run) => takeOut(run, 'leave'),
+  remove: (run) => takeOut(run, 'remove'),
+  replace: (run) => takeOut(run, 'replace'),
+};
