@@ -38,7 +38,7 @@ export interface Options {
 
 export const USAGE: string = `npm run bench -- WHAT [options]
 
-  node      one node beside Redis, three beside etcd, consensus, memory, restart, the client: every figure but latency
+  node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client: every figure but latency
   all       the same, and latency under a set rate, without and with scans, while nodes join, and beside watchers
   ${PARTS.join(' | ')}
             one part of it

@@ -17,7 +17,7 @@ const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url
  */
 export function startGenerator(
   children: Children,
-  wire: 'memdb' | 'memdb-serial' | 'redis' | 'etcd' | 'http',
+  wire: 'memdb' | 'memdb-serial' | 'redis' | 'memcached' | 'etcd' | 'http',
   core: number | undefined,
   credentials?: Credentials,
   token?: string,

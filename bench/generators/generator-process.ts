@@ -8,6 +8,7 @@ import { Generator } from './generator.js';
 import { httpWire } from './http-wire.js';
 import type { Credentials } from './jobs.js';
 import type { Wire } from './load-connection.js';
+import { memcachedWire } from './memcached-wire.js';
 import { MemdbOpening } from './memdb-opening.js';
 import { memdbSerialWire } from './memdb-serial-wire.js';
 import { memdbWire } from './memdb-wire.js';
@@ -23,6 +24,8 @@ function wireNamed(name: string | undefined, credentials: Credentials | undefine
       return memdbSerialWire(() => (credentials === undefined ? undefined : new MemdbOpening(credentials)));
     case 'redis':
       return redisWire(() => (credentials === undefined ? undefined : new RedisOpening(credentials)));
+    case 'memcached':
+      return memcachedWire;
     case 'etcd':
       return etcdWire;
     case 'http':

@@ -11,21 +11,37 @@ export type RedisPersistence =
   | 'everysec';
 
 export const REDIS_INSTALL = 'apt-get install redis-server';
+export const VALKEY_INSTALL = 'conda install -c conda-forge valkey-server, and put it on the PATH';
+
+/** Valkey takes the options of Redis, and answers as it does. */
+type Program = 'redis-server' | 'valkey-server';
 
 /** "Redis server v=7.0.15 …" shortened to the version, or undefined when Redis is not installed. */
 export function redisVersion(): string | undefined {
-  const line = versionOf('redis-server', ['--version']);
+  return versionOfProgram('redis-server');
+}
+
+export function valkeyVersion(): string | undefined {
+  return versionOfProgram('valkey-server');
+}
+
+function versionOfProgram(program: Program): string | undefined {
+  const line = versionOf(program, ['--version']);
   return line === undefined ? undefined : (/v=(\S+)/.exec(line)?.[1] ?? line);
 }
 
-/** A Redis server on loopback with a directory of its own; a given directory is loaded. */
-export async function startRedis(
-  children: Children,
-  persistence: RedisPersistence,
-  directory: string = children.makeDirectory('redis'),
-): Promise<Peer> {
+/** A Redis server on loopback with a directory of its own. */
+export async function startRedis(children: Children, persistence: RedisPersistence): Promise<Peer> {
+  return await start(children, persistence, 'redis-server');
+}
+
+export async function startValkey(children: Children, persistence: RedisPersistence): Promise<Peer> {
+  return await start(children, persistence, 'valkey-server');
+}
+
+async function start(children: Children, persistence: RedisPersistence, program: Program): Promise<Peer> {
   const port = await freePort();
-  const child = launchRedis(children, persistence, directory, port);
+  const child = launchRedis(children, persistence, children.makeDirectory(program), port, program);
   await untilReady(child, () => redisAnswers(port));
   return { ports: [port], pids: [child.pid], stop: () => children.stop(child) };
 }
@@ -36,6 +52,7 @@ export function launchRedis(
   persistence: RedisPersistence,
   directory: string,
   port: number,
+  program: Program = 'redis-server',
 ): ReturnType<Children['start']> {
   const appendOnly =
     persistence === 'none'
@@ -43,7 +60,7 @@ export function launchRedis(
       : // Never rewritten: what is measured is the log of the writes, on both sides.
         ['--appendonly', 'yes', '--appendfsync', persistence, '--auto-aof-rewrite-percentage', '0'];
   const args = ['--bind', '127.0.0.1', '--port', String(port), '--save', '', '--dir', directory, ...appendOnly];
-  return children.start('redis', 'redis-server', args, { core: SERVER_CORE });
+  return children.start(program, program, args, { core: SERVER_CORE });
 }
 
 /** `used_memory` of INFO: what Redis has allocated for its data, in bytes. */

@@ -1,21 +1,12 @@
 import type { Context } from '../context.js';
-import { KEYS, redisIsMissing, startLoadedPair } from './beside-redis.js';
-import { closedRounds, prepare } from './rounds.js';
-import { rowOfRounds } from './row.js';
+import { besideFastest } from './beside-fastest.js';
+import { KEYS } from './beside-redis.js';
 import { TARGETS } from './targets.js';
 
-/** SET answered after fdatasync, beside Redis with `appendfsync always`. */
+/** SET answered after fdatasync, beside the faster of Redis and Valkey with `appendfsync always`. */
 export async function durableRows(context: Context): Promise<void> {
-  if (redisIsMissing(context)) return;
-  const pair = await startLoadedPair(context, 'sync');
-  const { ours, theirs } = pair;
-  await prepare([ours, theirs], 'set', KEYS);
-  for (const depth of [64, 1]) {
-    const title = `SET after fdatasync, depth ${depth}`;
-    context.progress(title);
-    const rounds = await closedRounds(context, ours, theirs, depth);
-    const targets = depth === 64 ? TARGETS.durableDepth64 : TARGETS.durableDepth1;
-    context.rows.push(rowOfRounds(title, 'Redis always', rounds, targets));
-  }
-  await pair.stop();
+  await besideFastest(context, 'sync', 'memdb', async ({ measure }) => {
+    await measure('SET after fdatasync, depth 64', 'set', KEYS, 64, TARGETS.durableDepth64);
+    await measure('SET after fdatasync, depth 1', 'set', KEYS, 1, TARGETS.durableDepth1);
+  });
 }

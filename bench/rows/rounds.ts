@@ -1,6 +1,6 @@
 import type { Context } from '../context.js';
 import type { GeneratorHandle } from '../generators/generator-handle.js';
-import type { Job } from '../generators/jobs.js';
+import type { Job, RunResult } from '../generators/jobs.js';
 import type { Operation } from '../generators/request-pool.js';
 import type { Rounds } from './row.js';
 
@@ -35,29 +35,43 @@ export async function closedRounds(
   const job = (side: Side, seconds: number): Measured => {
     return { kind: 'closed', depth: side === memdb ? depth : peerDepth, seconds, serverPids: side.pids };
   };
-  return await alternate(context, memdb, peer, job, warmSeconds);
+  const [ours, theirs] = await alternate(context, [memdb, peer], job, warmSeconds);
+  return { memdb: ours, peer: theirs };
 }
 
-/** The same under a set rate; latency counts from the intended start. */
+/** A B C A B C …: the rounds of each side. */
+export async function closedRoundsOfAll(
+  context: Context,
+  sides: readonly Side[],
+  depth: number,
+): Promise<RunResult[][]> {
+  return await alternate(context, sides, (side, seconds) => ({
+    kind: 'closed',
+    depth,
+    seconds,
+    serverPids: side.pids,
+  }));
+}
+
+/** Two sides under a set rate; latency counts from the intended start. */
 export async function openRounds(context: Context, memdb: Side, peer: Side, rate: number): Promise<Rounds> {
-  return await alternate(context, memdb, peer, (side, seconds) => {
+  const [ours, theirs] = await alternate(context, [memdb, peer], (side, seconds) => {
     return { kind: 'open', rate, seconds, serverPids: side.pids };
   });
+  return { memdb: ours, peer: theirs };
 }
 
 async function alternate(
   context: Context,
-  memdb: Side,
-  peer: Side,
+  sides: readonly Side[],
   job: (side: Side, seconds: number) => Measured,
   warmSeconds: number = WARM_SECONDS,
-): Promise<Rounds> {
+): Promise<RunResult[][]> {
   const { rounds, seconds } = context.options;
-  for (const side of [memdb, peer]) await side.generator.measure(job(side, warmSeconds));
-  const results: { memdb: Rounds['memdb'][number][]; peer: Rounds['peer'][number][] } = { memdb: [], peer: [] };
+  for (const side of sides) await side.generator.measure(job(side, warmSeconds));
+  const results = sides.map((): RunResult[] => []);
   for (let round = 0; round < rounds; round++) {
-    results.memdb.push(await memdb.generator.measure(job(memdb, seconds)));
-    results.peer.push(await peer.generator.measure(job(peer, seconds)));
+    for (const [index, side] of sides.entries()) results[index].push(await side.generator.measure(job(side, seconds)));
   }
   return results;
 }

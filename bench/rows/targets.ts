@@ -26,17 +26,17 @@ type TargetName =
  * release may show on a noisy machine.
  */
 export const TARGETS: Readonly<Record<TargetName, Targets>> = {
-  getDepth64: { target: atLeast(1.5), floor: atLeast(1.4), cpuTarget: 1.8 },
-  setDepth64: { target: atLeast(1.3), floor: atLeast(1.1), cpuTarget: 1.5 },
-  depth1: { target: atLeast(0.85), floor: atLeast(0.8), cpuTarget: 0.8 },
+  getDepth64: { target: atLeast(1.5), floor: atLeast(1.2), cpuTarget: 1.5 },
+  setDepth64: { target: atLeast(1.25), floor: atLeast(0.9), cpuTarget: 1.25 },
+  depth1: { target: atLeast(1), floor: atLeast(0.8), cpuTarget: 1 },
   durableDepth64: { target: atLeast(1.5), floor: atLeast(1.3) },
   durableDepth1: { target: atLeast(1) },
   clusterDepth64: { target: atLeast(50), floor: atLeast(30) },
-  clusterDepth1: { target: atLeast(10) },
-  casDistinct: { target: atLeast(8) },
+  clusterDepth1: { target: atLeast(8) },
+  casDistinct: { target: atLeast(4) },
   casFresh: { target: atLeast(4) },
   serialAdds: { target: atLeast(100) },
-  accountedBytes: { target: atMost(0.78, 'ratio'), floor: atMost(165, 'figure') },
+  accountedBytes: { target: atMost(0.7, 'ratio'), floor: atMost(165, 'figure') },
   residentBytes: { target: atMost(0.95, 'ratio') },
   restart: { target: atMost(0.45, 'ratio'), floor: atMost(0.8, 'figure') },
   join: { target: atMost(2, 'ratio') },

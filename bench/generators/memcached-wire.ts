@@ -1,0 +1,56 @@
+import { KEY_BYTES, keyText, VALUE_BYTES, valueText } from './key-space.js';
+import type { LoadConnection, ReplyReader, Wire } from './load-connection.js';
+import { type Operation, RequestPool } from './request-pool.js';
+
+const LINE_FEED = 0x0a;
+/** The first four bytes of a reply that found a value, and of one that stored it. */
+const FOUND: number = Buffer.from('VALU').readUInt32LE();
+const STORED: number = Buffer.from('STOR').readUInt32LE();
+const VALUE_AT: number = `VALUE  0 ${VALUE_BYTES}\r\n`.length + KEY_BYTES;
+const FOUND_BYTES: number = VALUE_AT + VALUE_BYTES + '\r\nEND\r\n'.length;
+const STORED_BYTES: number = 'STORED\r\n'.length;
+
+/** The text protocol of memcached, pipelined, one key a request: replies come in the order of the requests. */
+export const memcachedWire: Wire = {
+  pool,
+  reader: (requests) => new MemcachedReader(requests),
+  opening: () => undefined,
+  patch: undefined,
+};
+
+function pool(operation: Operation, order: Uint32Array): RequestPool {
+  if (operation !== 'get' && operation !== 'set') throw new Error(`memcached is not asked to ${operation}`);
+  const request = (key: number): string =>
+    operation === 'get' ? `get ${keyText(key)}\r\n` : `set ${keyText(key)} 0 0 ${VALUE_BYTES}\r\n${valueText(key)}\r\n`;
+  return new RequestPool(operation, order, request(0).length, 'get '.length, (bytes, offset, _index, key) => {
+    bytes.write(request(key), offset, 'latin1');
+  });
+}
+
+class MemcachedReader implements ReplyReader {
+  errors = 0;
+  mismatches = 0;
+  private readonly pool: RequestPool;
+
+  constructor(pool: RequestPool) {
+    this.pool = pool;
+  }
+
+  read(bytes: Buffer, view: DataView, start: number, end: number, connection: LoadConnection): number {
+    let at = start;
+    while (end - at >= 4) {
+      const word = view.getUint32(at, true);
+      const isGood = word === FOUND || word === STORED;
+      const next = isGood ? at + (word === FOUND ? FOUND_BYTES : STORED_BYTES) : bytes.indexOf(LINE_FEED, at) + 1;
+      if (next === 0 || next > end) break;
+      if (!isGood) this.errors++;
+      else if (word === FOUND && at === start && !this.pool.keyMatches(connection.receiveCursor, view, at + VALUE_AT)) {
+        this.mismatches++;
+      }
+      at = next;
+      if (connection.latency !== undefined) connection.completed(connection.receiveCursor);
+      connection.receiveCursor++;
+    }
+    return at;
+  }
+}
