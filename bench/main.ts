@@ -5,6 +5,7 @@ import type { Context } from './context.js';
 import { describeMachine } from './machine.js';
 import { type Options, type Part, parseOptions, USAGE } from './options.js';
 import { type Results, reportText } from './report.js';
+import { backgroundRows } from './rows/background.js';
 import { casRows } from './rows/cas.js';
 import { measureCeiling } from './rows/ceiling.js';
 import { clientRows } from './rows/client.js';
@@ -17,6 +18,7 @@ import { latencyRows } from './rows/latency.js';
 import { memoryRows } from './rows/memory.js';
 import { redisRows } from './rows/redis.js';
 import { restartRows } from './rows/restart.js';
+import { scaleRows } from './rows/scale.js';
 import { scanRows } from './rows/scan.js';
 import { speedRows } from './rows/speed.js';
 import { watchRows } from './rows/watch.js';
@@ -36,6 +38,8 @@ const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   scan: scanRows,
   join: joinRows,
   watch: watchRows,
+  background: backgroundRows,
+  scale: scaleRows,
 };
 
 async function measure(options: Options, children: Children): Promise<Results> {

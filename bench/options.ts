@@ -16,11 +16,13 @@ export const PARTS = [
   'scan',
   'join',
   'watch',
+  'background',
+  'scale',
 ] as const;
 export type Part = (typeof PARTS)[number];
 
-/** What is left out of `node`: latency, beside other work or none. */
-const BESIDE_OTHER_WORK: ReadonlySet<Part> = new Set<Part>(['latency', 'scan', 'join', 'watch']);
+/** What is left out of `node`: latency beside the work of others or none, and what takes many minutes. */
+const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>(['latency', 'scan', 'join', 'watch', 'scale']);
 
 export interface Options {
   readonly parts: readonly Part[];
@@ -28,6 +30,8 @@ export interface Options {
   readonly rounds: number;
   /** Length of one round. */
   readonly seconds: number;
+  /** The sizes of `scale`, in millions of keys. */
+  readonly millions: readonly number[];
   /** Where the results go as JSON. */
   readonly jsonFile: string | undefined;
   /** Where servers keep their files; rows that sync need a real disk here. */
@@ -38,13 +42,14 @@ export interface Options {
 
 export const USAGE: string = `npm run bench -- WHAT [options]
 
-  node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client: every figure but latency
-  all       the same, and latency under a set rate, without and with scans, while nodes join, and beside watchers
+  node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client, background work
+  all       the same, and latency under a set rate, without and with scans, while nodes join, beside watchers; many millions of keys
   ${PARTS.join(' | ')}
             one part of it
 
   --rounds N       rounds of each side, in alternation (5)
   --seconds S      length of a round (1)
+  --millions LIST  the keys of a node in scale (10,50)
   --json FILE      the results, for programs
   --directory DIR  where servers keep their files (${tmpdir()}); must be a disk for the rows that sync
   --profile DIR    leave V8 CPU profiles of the MemDB servers there (the figures are then lower)
@@ -58,6 +63,7 @@ export function parseOptions(args: readonly string[]): Options {
     options: {
       rounds: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '1' },
+      millions: { type: 'string', default: '10,50' },
       json: { type: 'string' },
       directory: { type: 'string', default: tmpdir() },
       profile: { type: 'string' },
@@ -67,6 +73,7 @@ export function parseOptions(args: readonly string[]): Options {
     parts: partsNamed(positionals),
     rounds: positive('--rounds', values.rounds, Number.isInteger),
     seconds: positive('--seconds', values.seconds, Number.isFinite),
+    millions: values.millions.split(',').map((text) => positive('--millions', text, Number.isInteger)),
     jsonFile: values.json,
     directory: values.directory,
     profileDirectory: values.profile,
@@ -76,7 +83,7 @@ export function parseOptions(args: readonly string[]): Options {
 function partsNamed(names: readonly string[]): readonly Part[] {
   const chosen = names.flatMap((name): readonly Part[] => {
     if (name === 'all') return PARTS;
-    if (name === 'node') return PARTS.filter((part) => !BESIDE_OTHER_WORK.has(part));
+    if (name === 'node') return PARTS.filter((part) => !NOT_OF_NODE.has(part));
     const part = PARTS.find((known) => known === name);
     if (part === undefined) throw new Error(`there is no benchmark "${name}"`);
     return [part];

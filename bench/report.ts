@@ -130,6 +130,10 @@ function figure(value: number, unit: Row['unit']): string {
       return `${value.toFixed(1)} B`;
     case 'seconds':
       return `${value.toFixed(3)} s`;
+    case 'milliseconds':
+      return `${value.toFixed(2)} ms`;
+    case 'nanoseconds':
+      return `${Math.round(value).toLocaleString('en')} ns`;
   }
 }
 

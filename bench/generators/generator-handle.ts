@@ -3,12 +3,13 @@ import { type Child, type ChildOptions, type Children, logTail } from '../childr
 import type { Answer, Credentials, Job, RunResult } from './jobs.js';
 
 /** Jobs that say what they found. */
-type Measured = Job & { readonly kind: 'closed' | 'open' | 'scan' | 'watch' };
+type Measured = Job & { readonly kind: 'closed' | 'open' | 'scan' | 'watch' | 'chores' };
 
 const GENERATOR_FILE = fileURLToPath(new URL('./generator-process.js', import.meta.url));
 const ETCD_CAS_FILE = fileURLToPath(new URL('./etcd-cas-process.js', import.meta.url));
 const SCAN_FILE = fileURLToPath(new URL('./scan-process.js', import.meta.url));
 const WATCH_FILE = fileURLToPath(new URL('./watch-process.js', import.meta.url));
+const CHORES_FILE = fileURLToPath(new URL('./chores-process.js', import.meta.url));
 const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
 
 /**
@@ -17,7 +18,7 @@ const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url
  */
 export function startGenerator(
   children: Children,
-  wire: 'memdb' | 'memdb-serial' | 'redis' | 'memcached' | 'etcd' | 'http',
+  wire: 'memdb' | 'memdb-one' | 'memdb-serial' | 'redis' | 'memcached' | 'etcd' | 'http',
   core: number | undefined,
   credentials?: Credentials,
   token?: string,
@@ -57,6 +58,11 @@ export function startWatcher(children: Children, credentials: Credentials): Gene
   return new GeneratorHandle(children, 'watcher', [WATCH_FILE], { core: undefined, env });
 }
 
+/** A process that backs up the MemDB node with this port, and writes to its cluster. */
+export function startChores(children: Children, url: string, port: number): GeneratorHandle {
+  return new GeneratorHandle(children, 'chores', [CHORES_FILE, String(port)], { env: { MEMDB_BENCH_URL: url } });
+}
+
 /** The harness's end of a process that loads a server. */
 export class GeneratorHandle {
   private readonly children: Children;
@@ -65,6 +71,10 @@ export class GeneratorHandle {
   constructor(children: Children, name: string, args: readonly string[], options: ChildOptions) {
     this.children = children;
     this.child = children.start(name, process.execPath, args, { ...options, messages: true });
+  }
+
+  get pid(): number {
+    return this.child.pid;
   }
 
   async connect(ports: readonly number[], connections: number): Promise<void> {

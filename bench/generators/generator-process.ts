@@ -3,6 +3,7 @@
  * answers travel over the message channel of the process that started it.
  */
 
+import { Consistency } from '@memdb/protocol';
 import { etcdWire } from './etcd-wire.js';
 import { Generator } from './generator.js';
 import { httpWire } from './http-wire.js';
@@ -19,7 +20,11 @@ import { serveJobs } from './serve-jobs.js';
 function wireNamed(name: string | undefined, credentials: Credentials | undefined): Wire {
   switch (name) {
     case 'memdb':
-      return memdbWire(() => (credentials === undefined ? undefined : new MemdbOpening(credentials)));
+    case 'memdb-one':
+      return memdbWire(
+        () => (credentials === undefined ? undefined : new MemdbOpening(credentials)),
+        name === 'memdb' ? Consistency.quorum : Consistency.one,
+      );
     case 'memdb-serial':
       return memdbSerialWire(() => (credentials === undefined ? undefined : new MemdbOpening(credentials)));
     case 'redis':

@@ -7,6 +7,8 @@ import type { Operation, RequestPool } from './request-pool.js';
 
 /** Random requests per pool; when there are more keys, as many as keys. A multiple of 1024 (`INTENDED_SLOTS`). */
 const POOL_REQUESTS = 131_072;
+/** More than a second takes, and more keys than any cache of a processor holds. */
+const POOL_REQUESTS_MAX = 2_097_152;
 /** Keys that are written once: enough for 25 seconds at 20,000 a second, each connection having its own share. */
 const FRESH_REQUESTS = 524_288;
 /** A fill is encoded in pieces, so that a million values need not be in memory at once. */
@@ -54,7 +56,7 @@ export class Generator {
         await this.connect(job.ports, job.connections);
         return undefined;
       case 'fill':
-        await this.fill(job.first, job.count, job.depth);
+        await this.fill(job.first, job.count, job.depth, job.among);
         return undefined;
       case 'prepare':
         this.prepare(job.operation, job.keyCount, job.seed, job.placement);
@@ -63,6 +65,7 @@ export class Generator {
         return await this.closedLoop(job.depth, job.seconds, job.serverPids);
       case 'open':
         return await this.openLoop(job.rate, job.seconds, job.serverPids);
+      case 'chores':
       case 'scan':
       case 'watch':
         throw new Error(`a generator does not ${job.kind}`);
@@ -84,7 +87,7 @@ export class Generator {
   }
 
   private prepare(operation: Operation, keyCount: number, seed: number, placement: Placement | undefined): void {
-    const requests = Math.ceil(Math.max(POOL_REQUESTS, keyCount) / 1024) * 1024;
+    const requests = Math.ceil(Math.min(POOL_REQUESTS_MAX, Math.max(POOL_REQUESTS, keyCount)) / 1024) * 1024;
     const order =
       operation === 'create' ? sequentialOrder(FRESH_FIRST, FRESH_REQUESTS) : randomOrder(requests, keyCount, seed);
     this.readers = [];
@@ -120,11 +123,13 @@ export class Generator {
     return this.readers.reduce((sum, reader) => sum + reader[what], 0);
   }
 
-  private async fill(first: number, count: number, depth: number): Promise<void> {
+  private async fill(first: number, count: number, depth: number, among: number | undefined): Promise<void> {
     for (let done = 0; done < count; done += FILL_PIECE) {
       const piece = Math.min(FILL_PIECE, count - done);
       this.readers = [];
-      this.usePool(this.wire.pool('set', sequentialOrder(first + done, piece)), this.connections);
+      const seed = Math.imul(first + done + 1, 0x9e3779b1);
+      const order = among === undefined ? sequentialOrder(first + done, piece) : randomOrder(piece, among, seed);
+      this.usePool(this.wire.pool('set', order), this.connections);
       await this.sendOnce(piece, depth);
       const errors = this.counted('errors');
       if (errors > 0) throw new Error(`${errors} of ${piece} values were not stored`);

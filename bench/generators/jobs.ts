@@ -18,8 +18,14 @@ export interface Placement {
 /** What the harness asks of a generator process, one at a time. */
 export type Job =
   | { readonly kind: 'connect'; readonly ports: readonly number[]; readonly connections: number }
-  /** Stores key numbers `first` to `first + count` once each. */
-  | { readonly kind: 'fill'; readonly first: number; readonly count: number; readonly depth: number }
+  /** Stores key numbers `first` to `first + count` once each; with `among`, as many random ones below that. */
+  | {
+      readonly kind: 'fill';
+      readonly first: number;
+      readonly count: number;
+      readonly depth: number;
+      readonly among?: number;
+    }
   /** Encodes requests for uniformly random keys; with a placement each connection asks for those of its own node. */
   | {
       readonly kind: 'prepare';
@@ -51,6 +57,8 @@ export type Job =
       readonly seconds: number;
       readonly serverPids: readonly number[];
     }
+  /** Reads the log of a node as a backup does, and overwrites some of `keyCount` keys. */
+  | { readonly kind: 'chores'; readonly keyCount: number; readonly seconds: number }
   | { readonly kind: 'disconnect' };
 
 /** What one measured run showed. */

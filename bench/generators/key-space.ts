@@ -5,23 +5,48 @@ import type { Placement } from './jobs.js';
 export const KEY_BYTES = 16;
 export const VALUE_BYTES = 100;
 
+const KEY_PREFIX = 'key:';
+/** Five bits each. */
+const LETTERS: Uint8Array = Buffer.from('0123456789abcdefghijklmnopqrstuv');
+/** Divides the bytes of a value behind its key. */
+const LETTERS_PER_RANDOM = 6;
+const VALUE: Buffer = Buffer.alloc(VALUE_BYTES);
+
 /** Key number `index`: 16 ASCII bytes. */
 export function keyText(index: number): string {
-  return `key:${index.toString().padStart(12, '0')}`;
+  return `${KEY_PREFIX}${index.toString().padStart(12, '0')}`;
+}
+
+/** The bytes of `keyText`, without a string: fifty million are written in seconds. */
+export function writeKey(bytes: Uint8Array, offset: number, index: number): void {
+  for (let at = 0; at < KEY_PREFIX.length; at++) bytes[offset + at] = KEY_PREFIX.charCodeAt(at);
+  let rest = index;
+  for (let at = KEY_BYTES - 1; at >= KEY_PREFIX.length; at--) {
+    const tens = Math.floor(rest / 10);
+    bytes[offset + at] = LETTERS[rest - tens * 10];
+    rest = tens;
+  }
 }
 
 /**
  * The value of key number `index`: the key itself, then text that depends on it, 100 ASCII bytes. Because a value
  * begins with its key, a reply can be checked against the request without a table.
  */
-export function valueText(index: number): string {
-  let text = keyText(index);
+export function writeValue(bytes: Uint8Array, offset: number, index: number): void {
+  writeKey(bytes, offset, index);
   let state = index ^ 0x9e3779b9;
-  while (text.length < VALUE_BYTES) {
+  for (let at = KEY_BYTES; at < VALUE_BYTES; at += LETTERS_PER_RANDOM) {
     state = nextRandom(state);
-    text += (state >>> 0).toString(36);
+    for (let letter = 0; letter < LETTERS_PER_RANDOM; letter++) {
+      bytes[offset + at + letter] = LETTERS[(state >>> (5 * letter)) & 31];
+    }
   }
-  return text.slice(0, VALUE_BYTES);
+}
+
+/** The same as text. */
+export function valueText(index: number): string {
+  writeValue(VALUE, 0, index);
+  return VALUE.toString('latin1');
 }
 
 /** `count` key numbers below `keyCount`, uniform, the same for the same seed. */

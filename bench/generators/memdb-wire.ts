@@ -7,7 +7,7 @@ import {
   Opcode,
   writeFrameHeader,
 } from '@memdb/protocol';
-import { KEY_BYTES, keyText, VALUE_BYTES, valueText } from './key-space.js';
+import { KEY_BYTES, VALUE_BYTES, writeKey, writeValue } from './key-space.js';
 import type { LoadConnection, Opening, ReplyReader, Wire } from './load-connection.js';
 import { type Operation, RequestPool } from './request-pool.js';
 
@@ -20,21 +20,27 @@ const GET_REPLY_BYTES: number = FRAME_HEADER_BYTES + STAMP_BYTES + VALUE_BYTES;
 const BAD_FLAGS: number = Flag.error | Flag.absent;
 
 /** MemDB's frames. The correlation id of a request is its index in the pool. `opening` is made for each connection. */
-export function memdbWire(opening: () => Opening | undefined): Wire {
-  return { pool, reader: (requests) => new MemdbReader(requests), opening, patch: undefined };
+export function memdbWire(opening: () => Opening | undefined, consistency: number = Consistency.quorum): Wire {
+  return {
+    pool: (operation, order) => pool(operation, order, consistency),
+    reader: (requests) => new MemdbReader(requests),
+    opening,
+    patch: undefined,
+  };
 }
 
-function pool(operation: Operation, order: Uint32Array): RequestPool {
+function pool(operation: Operation, order: Uint32Array, consistency: number): RequestPool {
   const isSet = operation === 'set';
   const bodyBytes = REQUEST_HEAD + KEY_BYTES + (isSet ? VALUE_BYTES : 0);
   const keyOffset = FRAME_HEADER_BYTES + REQUEST_HEAD;
   const opcode = isSet ? Opcode.set : Opcode.get;
+  let view: DataView | undefined;
   return new RequestPool(operation, order, FRAME_HEADER_BYTES + bodyBytes, keyOffset, (bytes, offset, index, key) => {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    view ??= new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     writeFrameHeader(view, offset, bodyBytes, opcode, 0, index, DEADLINE_MS, 0, 0);
-    view.setUint32(offset + FRAME_HEADER_BYTES, Consistency.quorum | (KEY_BYTES << 16), true);
-    bytes.write(keyText(key), offset + keyOffset, 'latin1');
-    if (isSet) bytes.write(valueText(key), offset + keyOffset + KEY_BYTES, 'latin1');
+    view.setUint32(offset + FRAME_HEADER_BYTES, consistency | (KEY_BYTES << 16), true);
+    writeKey(bytes, offset + keyOffset, key);
+    if (isSet) writeValue(bytes, offset + keyOffset + KEY_BYTES, key);
   });
 }
 

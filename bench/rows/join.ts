@@ -4,8 +4,8 @@ import type { RunResult } from '../generators/jobs.js';
 import { KEY_BYTES, VALUE_BYTES } from '../generators/key-space.js';
 import type { Operation } from '../generators/request-pool.js';
 import { type MemdbPeer, memdbMetric, startMemdb } from '../peers/memdb.js';
-import { ratios, spread } from '../statistics.js';
 import { prepare } from './rounds.js';
+import { rowOfP99 } from './row.js';
 import { TARGETS } from './targets.js';
 
 const KEYS = 1_000_000;
@@ -75,24 +75,7 @@ async function joinRow(
     `node ${node + 1} joined in ${secondsUntilMember.toFixed(1)} s: took ${mebibytes(taken)} for ${partitions} of ` +
       `${PARTITIONS} partitions, ${(taken / necessary).toFixed(2)} × what they hold; ${errors} requests failed`,
   );
-  const ours = during.map(p99Seconds);
-  const theirs = before.map(p99Seconds);
-  const usual = spread(theirs).median;
-  context.rows.push({
-    title,
-    unit: 'seconds',
-    peer: 'before',
-    memdb: spread(ours),
-    theirs: spread(theirs),
-    ratio: spread(
-      ratios(
-        ours,
-        ours.map(() => usual),
-      ),
-    ),
-    latency: { memdb: middle(during), peer: middle(before) },
-    targets: TARGETS.join,
-  });
+  context.rows.push(rowOfP99(title, 'before', during, before, TARGETS.join));
 }
 
 /** Whether the change is over that admits a node: it serves, and has nothing to fill. */
@@ -104,15 +87,6 @@ async function isMember(memdb: MemdbPeer, node: number): Promise<boolean> {
     // It does not listen yet.
     return false;
   }
-}
-
-function p99Seconds({ latency }: RunResult): number {
-  return (latency?.p99Ms ?? Number.NaN) / 1000;
-}
-
-function middle(runs: readonly RunResult[]): NonNullable<RunResult['latency']> {
-  const known = runs.map(({ latency }) => latency).filter((latency) => latency !== undefined);
-  return known.sort((a, b) => a.p99Ms - b.p99Ms)[known.length >> 1];
 }
 
 function mebibytes(bytes: number): string {

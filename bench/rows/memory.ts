@@ -4,9 +4,8 @@ import { residentBytes } from '../cpu-time.js';
 import { startGenerator } from '../generators/generator-handle.js';
 import { memdbMetric, startMemdb } from '../peers/memdb.js';
 import { redisUsedMemory, startRedis } from '../peers/redis.js';
-import { spread } from '../statistics.js';
 import { CONNECTIONS, redisIsMissing } from './beside-redis.js';
-import type { Row, Targets } from './row.js';
+import { rowOfBytes } from './row.js';
 import { TARGETS } from './targets.js';
 
 const KEYS = 1_000_000;
@@ -47,8 +46,8 @@ export async function memoryRows(context: Context): Promise<void> {
   await redis.stop();
 
   const { rows } = context;
-  rows.push(row('1 million keys, accounted', ours.accounted, theirs.accounted, TARGETS.accountedBytes));
-  rows.push(row('1 million keys, RSS growth', ours.resident, theirs.resident, TARGETS.residentBytes));
+  rows.push(rowOfBytes('1 million keys, accounted', 'Redis', ours.accounted, theirs.accounted, TARGETS.accountedBytes));
+  rows.push(rowOfBytes('1 million keys, RSS growth', 'Redis', ours.resident, theirs.resident, TARGETS.residentBytes));
 }
 
 /** Bytes per key that `fill` adds. */
@@ -58,17 +57,5 @@ async function growth(fill: () => Promise<unknown>, accounted: () => Promise<num
   return {
     accounted: ((await accounted()) - before.accounted) / KEYS,
     resident: (residentBytes(pid) - before.resident) / KEYS,
-  };
-}
-
-function row(title: string, memdb: number, peer: number, targets: Targets): Row {
-  return {
-    title,
-    unit: 'bytes/key',
-    peer: 'Redis',
-    memdb: spread([memdb]),
-    theirs: spread([peer]),
-    ratio: spread([memdb / peer]),
-    targets,
   };
 }

@@ -26,7 +26,7 @@ export interface CpuPerOperation {
 /** One line of the table: a figure of MemDB's beside the same figure of a peer. */
 export interface Row {
   readonly title: string;
-  readonly unit: 'ops/s' | 'bytes/key' | 'seconds';
+  readonly unit: 'ops/s' | 'bytes/key' | 'seconds' | 'milliseconds' | 'nanoseconds';
   readonly peer: string;
   readonly memdb: Spread;
   readonly theirs: Spread;
@@ -76,6 +76,37 @@ export function rowOfRounds(
     ...(latency === undefined ? {} : { latency }),
     targets,
   };
+}
+
+/** The CPU time of the server for each operation, of one side over that of the other. */
+export function rowOfCpu(title: string, peer: string, rounds: Rounds, targets: Targets): Row {
+  const cpu = sides(rounds, (run) => run.serverCpuNs / run.operations);
+  const ratio = spread(ratios(cpu.memdb, cpu.peer));
+  return { title, unit: 'nanoseconds', peer, memdb: spread(cpu.memdb), theirs: spread(cpu.peer), ratio, targets };
+}
+
+/** The 99th percentile of each window of `during` over the median of those of `before`. */
+export function rowOfP99(
+  title: string,
+  peer: string,
+  during: readonly RunResult[],
+  before: readonly RunResult[],
+  targets: Targets,
+): Row {
+  const rounds: Rounds = { memdb: during, peer: before };
+  const p99 = sides(rounds, (run) => run.latency?.p99Ms ?? Number.NaN);
+  const theirs = spread(p99.peer);
+  const ratio = spread(p99.memdb.map((value) => value / theirs.median));
+  const latency = latencies(rounds);
+  const cpu = spreads(sides(rounds, (run) => run.serverCpuNs / run.operations));
+  const figures = { memdb: spread(p99.memdb), theirs, ratio, cpu, ...(latency === undefined ? {} : { latency }) };
+  return { title, unit: 'milliseconds', peer, ...figures, targets };
+}
+
+/** Bytes for each key, which are measured once. */
+export function rowOfBytes(title: string, peer: string, ours: number, theirs: number, targets: Targets): Row {
+  const figures = { memdb: spread([ours]), theirs: spread([theirs]), ratio: spread([ours / theirs]) };
+  return { title, unit: 'bytes/key', peer, ...figures, targets };
 }
 
 export function atLeast(ratio: number): Bound {

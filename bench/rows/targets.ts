@@ -19,6 +19,8 @@ type TargetName =
   | 'redisSet'
   | 'redisDepth1'
   | 'redisDurable'
+  | 'background'
+  | 'flat'
   | 'join';
 
 /**
@@ -39,6 +41,8 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   accountedBytes: { target: atMost(0.7, 'ratio'), floor: atMost(165, 'figure') },
   residentBytes: { target: atMost(0.95, 'ratio') },
   restart: { target: atMost(0.45, 'ratio'), floor: atMost(0.8, 'figure') },
+  background: { target: atMost(1.5, 'ratio') },
+  flat: { target: atMost(1.15, 'ratio') },
   join: { target: atMost(2, 'ratio') },
   redisGet: { target: atLeast(1.5) },
   redisSet: { target: atLeast(1) },
