@@ -91,16 +91,31 @@ export function logTail(child: Child, lines = 15): string {
 }
 
 /** A loopback port that was free a moment ago. */
-export async function freePort(): Promise<number> {
+export async function freePort(wanted = 0): Promise<number> {
   return await new Promise((resolve, reject) => {
     const server = createServer();
     server.once('error', reject);
-    server.listen(0, '127.0.0.1', () => {
+    server.listen(wanted, '127.0.0.1', () => {
       const address = server.address();
       const port = typeof address === 'object' && address !== null ? address.port : 0;
       server.close(() => resolve(port));
     });
   });
+}
+
+/** So many ports in a row that nobody listens on. */
+export async function freePorts(count: number): Promise<number[]> {
+  for (;;) {
+    const first = await freePort();
+    const ports = Array.from({ length: count }, (_, offset) => first + offset);
+    const tried = await Promise.allSettled(ports.slice(1).map((port) => freePort(port)));
+    if (tried.every(({ status }) => status === 'fulfilled')) return ports;
+  }
+}
+
+/** The processes that one has started. */
+export function childrenOf(pid: number): number[] {
+  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').split(' ').filter(Boolean).map(Number);
 }
 
 /** Whether `command` can be started here; the text is its version line. */

@@ -16,6 +16,7 @@ import { javaRows } from './rows/java.js';
 import { joinRows } from './rows/join.js';
 import { latencyRows } from './rows/latency.js';
 import { memoryRows } from './rows/memory.js';
+import { processRows } from './rows/processes.js';
 import { redisRows } from './rows/redis.js';
 import { restartRows } from './rows/restart.js';
 import { scaleRows } from './rows/scale.js';
@@ -25,6 +26,7 @@ import { watchRows } from './rows/watch.js';
 
 const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   speed: speedRows,
+  processes: processRows,
   durable: durableRows,
   cluster: clusterRows,
   cas: casRows,

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Child, type Children, freePort, SERVER_CORE, untilReady } from '../children.js';
+import { type Child, type Children, childrenOf, freePort, freePorts, SERVER_CORE, untilReady } from '../children.js';
 import type { Credentials } from '../generators/jobs.js';
 import type { Peer } from './peer.js';
 
@@ -23,6 +23,10 @@ export interface MemdbOptions {
   readonly nodes: 1 | 3;
   /** Nodes that are not started, and join when they are. */
   readonly joiners?: number;
+  /** Of a single node's server; its ports and pids are those of all of them. */
+  readonly processes?: number;
+  /** Whether all run on one core; by default a single node does. */
+  readonly isPinned?: boolean;
   readonly profileDirectory: string | undefined;
 }
 
@@ -47,11 +51,12 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   const keysFile = join(directory, 'keys.toml');
   const tables = [keyTable('client', client), keyTable('node', node), keyTable('admin', newKey())];
   writeFileSync(keysFile, tables.join(''), { mode: 0o600 });
+  const { processes = 1, isPinned = options.nodes === 1 } = options;
   const ports: number[] = [];
   const httpPorts: number[] = [];
   const redisPorts: number[] = [];
   for (let index = 0; index < options.nodes + (options.joiners ?? 0); index++) {
-    ports.push(await freePort());
+    ports.push(...(await freePorts(processes)));
     httpPorts.push(await freePort());
     redisPorts.push(await freePort());
   }
@@ -67,13 +72,14 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     );
     const settings = {
       'cluster.founders': options.nodes,
+      ...(processes === 1 ? {} : { 'node.processes': processes }),
       'auth.keys_file': keysFile,
       'storage.durability': options.durability,
       'limits.max_inflight': INFLIGHT_MAX,
       'redis.listen': `127.0.0.1:${redisPorts[index]}`,
     };
     for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
-    const core = options.nodes === 1 ? SERVER_CORE : undefined;
+    const core = isPinned ? SERVER_CORE : undefined;
     const [command, ...words] = commandFor(options.profileDirectory);
     return children.start(`memdb${index}`, command, [...words, ...args], { core, env: ENVIRONMENT });
   };
@@ -85,7 +91,7 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     ports,
     httpPorts,
     redisPorts,
-    pids: running.map((child) => child.pid),
+    pids: running.flatMap(({ pid }) => (processes === 1 ? [pid] : [pid, ...childrenOf(pid)])),
     credentials: client,
     keysFile,
     url: `memdb://${client.keyId}:${client.secret}@${ports.map((port) => `127.0.0.1:${port}`).join(',')}/`,

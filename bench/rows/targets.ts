@@ -4,6 +4,8 @@ type TargetName =
   | 'getDepth64'
   | 'setDepth64'
   | 'depth1'
+  | 'processes'
+  | 'processesCpu'
   | 'durableDepth64'
   | 'durableDepth1'
   | 'clusterDepth64'
@@ -31,6 +33,8 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   getDepth64: { target: atLeast(1.5), floor: atLeast(1.2), cpuTarget: 1.5 },
   setDepth64: { target: atLeast(1.25), floor: atLeast(0.9), cpuTarget: 1.25 },
   depth1: { target: atLeast(1), floor: atLeast(0.8), cpuTarget: 1 },
+  processes: { target: atLeast(1.8) },
+  processesCpu: { target: atMost(1.1, 'ratio') },
   durableDepth64: { target: atLeast(1.5), floor: atLeast(1.3) },
   durableDepth1: { target: atLeast(1) },
   clusterDepth64: { target: atLeast(50), floor: atLeast(30) },
