@@ -77,7 +77,7 @@ export const Flag = {
   error: 2,
   /** With `reply`: there is no value (never written, or deleted). */
   absent: 4,
-  /** The request was forwarded by a node that holds no replica; it is not forwarded again. */
+  /** Another node forwarded the request. A plain one is not forwarded again; a serial one may be, after a change of owners. */
   forwarded: 8,
   /** With `reply`, where option `deadline` asked for it: the body ends with the deadline of the value, a u64. */
   expires: 16,

@@ -91,7 +91,7 @@ export class KeyWrites extends WriteQueues {
     return super.pending + this.#overtaken.size;
   }
 
-  /** Whether a write with so long a key and value, one of `inflight` requests, would be refused for what passes in a moment. Hot. */
+  /** Whether a write with so long a key and value, one of `inflight` requests, would be refused only because the node is busy. Hot. */
   isHeldUp(inflight: number, bytes: number): boolean {
     const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
     return (

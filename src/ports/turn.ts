@@ -2,7 +2,7 @@ import type { Clock } from './clock.js';
 import type { Timers } from './timers.js';
 
 /**
- * One turn of the event loop: everything that became ready in it leaves together. A room that has something to send or to
+ * One turn of the event loop: everything that became ready in it leaves together. A component that has something to send or to
  * write calls `wake`; at the end of the turn each stage runs once, in the order in which the stages were added.
  */
 export class Turn {

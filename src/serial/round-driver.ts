@@ -76,7 +76,7 @@ export interface SerialContext {
   takeKept(driver: RoundDriver): { readonly ballot: Ballot; readonly state: SerialState } | undefined;
   /** Copies of operations may come: for a while keys remember as many operations as they can. */
   expectCopies(): void;
-  /** How many operations a key is to remember while `waiting` of them wait here, and that remembers `held` now. */
+  /** How many operations a key is to remember while `waiting` of them wait here; `held`: how many it remembers now. */
   remembers(waiting: number, held: number): Kept;
   answer(operation: SerialOperation, result: SerialResult, driver: RoundDriver): void;
   /** Answers an operation with an error, whose outcome is `unknown` if an Accept with it has left before. */

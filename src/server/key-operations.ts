@@ -28,8 +28,8 @@ export interface KeyOperationsOptions extends SessionOrderOptions {
 }
 
 /**
- * Has the operations on keys done that `Operations` has checked, by a part of this node or by another node. One that an earlier
- * one of its session has to end before waits (`SessionOrder`).
+ * Routes the operations on keys that `Operations` has checked: to a part of this node, or to another node. An operation waits
+ * for conflicting earlier ones of its session (`SessionOrder`).
  */
 export class KeyOperations {
   readonly #options: KeyOperationsOptions;

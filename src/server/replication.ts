@@ -288,7 +288,7 @@ export class Replication {
 
   /** The own log is durable up to `lsn`. */
   onDurable(lsn: number): void {
-    // Before what waited for it is answered: then it is a stage no more.
+    // Traces first: an answer ends its trace, which would then lack the time of the sync.
     this.traces.onDurable(lsn);
     this.writes.release();
     this.reads.onDurable(lsn);
