@@ -30,6 +30,14 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     replace: 'return false ?',
   },
   {
+    name: 'filled-while-it-is-erased',
+    why: 'A partition comes back while it is being dropped: what is about to be erased counts as held.',
+    workload,
+    file: 'dist/src/cluster/rebalance/give-away.js',
+    find: '&& !this.#comesBack(next)',
+    replace: '',
+  },
+  {
     name: 'surplus-process-stays',
     why: 'A process beyond the configured ones does not ask to leave.',
     workload,

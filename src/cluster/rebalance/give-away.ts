@@ -4,7 +4,7 @@ import { RecordKind, recordBytes } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { rowOf } from '../epochs/epoch-roles.js';
 import { Handover, type HandoverOptions } from './handover.js';
-import { formerPartitions, leftoversBefore } from './transfer-plan.js';
+import { formerPartitions, isOwnerOf, leftoversBefore } from './transfer-plan.js';
 
 export interface GivingAwayOptions extends HandoverOptions {
   readonly self: number;
@@ -70,7 +70,7 @@ export class GivingAway {
    */
   isPrepared(next: WireTopology, filling: number, onClean: () => void): boolean {
     this.#onClean = undefined;
-    if (this.#dropLeftovers(next, filling)) return true;
+    if (this.#dropLeftovers(next, filling) && !this.#comesBack(next)) return true;
     this.#onClean = onClean;
     return false;
   }
@@ -81,8 +81,19 @@ export class GivingAway {
       if (handover.isAsking) continue;
       this.#handovers.delete(handover);
       const { partition, isDone } = handover;
-      if (!isDone || !(this.#isClean(partition) || this.#drop(partition))) this.#handovers.add(handover);
+      if (!isDone || !(this.#isClean(partition) || (this.#mayDrop && this.#drop(partition))))
+        this.#handovers.add(handover);
     }
+  }
+
+  /** An epoch may have to wait for what is being dropped: that is little, and no more is begun while one does. */
+  get #mayDrop(): boolean {
+    return this.#dropping.size < HANDOVERS_MAX && this.#onClean === undefined;
+  }
+
+  /** Whether that epoch gives this node a partition that still stands in the index and is being erased. */
+  #comesBack(next: WireTopology): boolean {
+    return [...this.#dropping].some((partition) => isOwnerOf(next, this.#options.self, partition));
   }
 
   /** True when there are none. */

@@ -64,7 +64,7 @@ export function leftoversBefore(topology: WireTopology, self: number, filling: n
 }
 
 /** Whether a node owns a partition, or will after the pending change. */
-function isOwnerOf({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
+export function isOwnerOf({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
   if (rowOf(owners, replicas, partition).includes(node)) return true;
   return pending !== undefined && rowOf(pending.owners, pending.replicas, partition).includes(node);
 }

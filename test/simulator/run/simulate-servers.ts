@@ -47,6 +47,7 @@ class Run {
     this.random = this.world.random.fork('servers');
     const processes = Array.from({ length: this.random.pick([1, 2, 3, 3, 4]) }, () => this.anyCount());
     this.servers = new SimServers(this.world, processes, {
+      dropMs: () => this.random.pick(PAUSES_MS),
       onRecovered: (name, { uuid }) => {
         const server = this.servers.serverOf(name);
         this.#machines.set(uuid, `${server}.${this.#renewals[server] ?? 0}`);
@@ -135,7 +136,7 @@ class Run {
     if (replicas !== Math.min(COPIES, machines)) this.fail(`epoch ${epoch}: ${replicas} copies on ${machines} servers`);
   }
 
-  /** A key that was never written, through any process; again and again. */
+  /** A key that was never written, through any process; again and again. Deletions give partitions a purge watermark. */
   #write(): void {
     const { world, cluster, random } = this;
     const running = cluster.names.filter((name) => world.isRunning(name));
@@ -145,6 +146,7 @@ class Run {
     const key = `k${this.#written++}`;
     if (this.#client?.ready === true && !this.#client.closed) {
       this.#client.set(key, key, LEVEL.quorum, ({ error }) => error === undefined && this.#acknowledged.push(key));
+      this.#client.delete(`not ${key}`, LEVEL.quorum, () => {});
     }
     world.at(world.nowMs + WRITE_MS, () => this.#write());
   }

@@ -197,6 +197,7 @@ class Run {
     const { nodes, replicationFactor, spares, valueBytesMax, segmentBytes, partitions, compression } = profile;
     const { memoryBytesMax, entriesMax, eviction, serialOperationsMax } = profile;
     const names = Array.from({ length: nodes + spares }, (_, index) => `n${index + 1}`);
+    const drops = random.fork('drops');
     const older = new OlderNodes(world, names, asksForOlder(profile), broken);
     this.#cluster = new SimCluster(world, {
       nodes: nodes + spares,
@@ -213,6 +214,7 @@ class Run {
       serialOperationsMax,
       watchLimits: profile.watch?.limits,
       features: older.features,
+      dropMs: profile.sparesAreProcesses === true ? () => drops.pick([0, 100, 600]) : undefined,
       partOf: profile.sparesAreProcesses === true ? (name) => partOf(names.indexOf(name), profile) : undefined,
       onEnd: (name, node) => {
         bitRot.onEnd(name);

@@ -5,6 +5,7 @@ import { createNode, type Node } from '../../../src/node/node.js';
 import type { NodeConfig } from '../../../src/node/options.js';
 import { StorageError } from '../../../src/storage/log/storage-error.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
+import { slowDrops } from '../faults/slow-drops.js';
 import { simKeyAgreement } from './sim-crypto.js';
 import type { RecordedLine } from './sim-telemetry.js';
 import type { SimCrashOptions, SimPorts, SimWorld } from './sim-world.js';
@@ -37,6 +38,8 @@ export interface SimClusterOptions {
   readonly features?: ReadonlyMap<string, number>;
   /** Which process of which server a node is; default: each is alone. Asked at each start. */
   readonly partOf?: ((name: string) => ServerPart | undefined) | undefined;
+  /** How long it takes to erase a partition that is dropped, as one with many keys does; default: no time. */
+  readonly dropMs?: (() => number) | undefined;
   /** Ends that a fault explains, such as that of a node whose disk failed to sync: they are not fatal. */
   readonly isExpectedEnd?: (error: Error, name: string) => boolean;
   /** Reasons for which a start may fail. */
@@ -160,6 +163,8 @@ export class SimCluster {
       node.start((error) => {
         if (error !== undefined) throw new Error(`${name} did not start: ${error.message}`, { cause: error });
       });
+      const { dropMs } = this.#options;
+      if (dropMs !== undefined && node.store !== undefined) slowDrops(node.store, ports.timers, dropMs);
       // The log is read back before anything else happens.
       this.#options.onRecovered?.(name, node);
     }
