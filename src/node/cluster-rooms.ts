@@ -4,6 +4,7 @@ import {
   type MemDbError,
   Opcode,
   SERIAL_OPERATIONS_MAX,
+  type ServerPart,
   type WireTopology,
 } from '@memdb/protocol';
 import { Changes } from '../cluster/changes/changes.js';
@@ -25,6 +26,7 @@ import { Replication } from '../server/replication.js';
 import { Watches } from '../watch/watches.js';
 import type { NodeConfig, NodePorts } from './options.js';
 import type { NodeRooms } from './recovery.js';
+import { StorageShare } from './share.js';
 
 /** What a node has once it belongs to a cluster. */
 export interface ClusterRooms {
@@ -35,6 +37,8 @@ export interface ClusterRooms {
   readonly watches: Watches;
   readonly changes: Changes;
   readonly transfers: Transfers;
+  /** Undefined where the node is the only one of its server. */
+  readonly share: StorageShare | undefined;
   /** How far this node is with joining, as a sentence; undefined once it is a member. */
   readonly joining: () => string | undefined;
 }
@@ -48,8 +52,8 @@ export interface ClusterOptions {
   readonly topology: WireTopology;
   /** Number of this node in the topology. */
   readonly number: number;
-  /** This node is to leave the cluster. */
-  readonly leaves: boolean;
+  /** As in `NodeOptions`. */
+  readonly part: ServerPart | undefined;
   /** The epoch this node is in. */
   readonly epoch: () => number;
   /** What this node tells of itself, its epoch and its log excepted. */
@@ -73,7 +77,7 @@ function placesOf({ nodes }: WireTopology): Place[] {
 
 /** Takes part in the cluster of that topology: dials its members and coordinates requests among them. */
 export function joinCluster(options: ClusterOptions): ClusterRooms {
-  const { ports, config, rooms, turn, topology, number: self, link } = options;
+  const { ports, config, rooms, turn, topology, number: self, link, part } = options;
   const { timers, telemetry } = ports;
   const { store, lamport, replies, held, identity } = rooms;
   store.entries.begin(self, identity.generation);
@@ -182,6 +186,7 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
         watches.onEpoch(next);
       });
       transfers.onEpoch(next);
+      share?.update();
       changes.onEpoch();
     },
   });
@@ -200,6 +205,16 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
     onReturned: () => replication.onReturned(),
     onReleased: (partition, node) => replication.audit.onReleased(partition, node),
   });
+  const share =
+    part &&
+    new StorageShare({
+      uuid: identity.uuid,
+      totals: config.storage,
+      store,
+      timers,
+      topology: () => epochs.current,
+      holdings: () => transfers.holdings,
+    });
   const changes = new Changes({
     self,
     epochs,
@@ -211,7 +226,7 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
     random: ports.random,
     telemetry,
     progress: () => transfers.progress(),
-    leaves: options.leaves,
+    leaves: part !== undefined && part.process > part.processes,
     forgets: config.storage.durability === 'none',
     isReleased: (entry) => transfers.isReleased(entry),
     settingRefusal: clusterSettingRefusal,
@@ -225,5 +240,5 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
   };
   membership.start(placesOf(topology));
   records.forgetAllBut((uuid) => membership.swim.others.has(uuid));
-  return { epochs, replica, membership, replication, watches, changes, transfers, joining };
+  return { epochs, replica, membership, replication, watches, changes, transfers, share, joining };
 }

@@ -30,7 +30,6 @@ import { type NodeRooms, recoverRooms } from './recovery.js';
 import { makeRedisServer } from './redis.js';
 import { makeServer, type Serving } from './serving.js';
 import { NodeSettings } from './settings.js';
-import { StorageShare } from './share.js';
 import { nodeStatus, registerGauges } from './status.js';
 
 /** What a node is doing. Changed by `Node` only. */
@@ -69,8 +68,6 @@ export class Node {
   #founding: Founding | undefined;
   /** Undefined until the cluster is founded. */
   #cluster: ClusterRooms | undefined;
-  /** Undefined where the node is the only one of its server. */
-  #share: StorageShare | undefined;
   #topology: WireTopology | undefined;
   #number = 0;
   #address: Address;
@@ -294,7 +291,7 @@ export class Node {
     this.#cluster?.watches.stop();
     this.#serving?.snapshots.stop();
     this.#founding?.stop();
-    this.#share?.stop();
+    this.#cluster?.share?.stop();
     this.#cluster?.changes.stop();
     this.#cluster?.epochs.stop();
     this.#cluster?.transfers.stop();
@@ -407,7 +404,7 @@ export class Node {
   }
 
   #onFounded(topology: WireTopology, { operations }: Serving): void {
-    const { telemetry, timers, part } = this.#options;
+    const { telemetry, part } = this.#options;
     const rooms = this.#recovered();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
@@ -422,7 +419,7 @@ export class Node {
       turn: this.#turn,
       topology,
       number: self.number,
-      leaves: part !== undefined && part.process > part.processes,
+      part,
       epoch: () => this.#topology?.epoch ?? 0,
       describe: () => ({
         ...this.#description(),
@@ -435,17 +432,6 @@ export class Node {
       onEpoch: (next) => this.#onEpoch(next),
     });
     this.#setTransferRate();
-    const { transfers } = this.#cluster;
-    this.#share =
-      part &&
-      new StorageShare({
-        uuid: self.uuid,
-        totals: this.#config.storage,
-        store: rooms.store,
-        timers,
-        topology: () => this.#topology ?? topology,
-        holdings: () => transfers.holdings,
-      });
     telemetry.log('info', 'cluster-ready', {
       epoch: topology.epoch,
       member: self.number,
@@ -457,7 +443,6 @@ export class Node {
   #onEpoch(topology: WireTopology): void {
     const last = this.#topology;
     this.#use(topology);
-    this.#share?.update();
     this.#options.telemetry.log('info', 'epoch', {
       epoch: topology.epoch,
       members: topology.nodes.length,

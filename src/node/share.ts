@@ -36,7 +36,7 @@ export class StorageShare {
     this.update();
   }
 
-  /** Called when an epoch comes into force, and by itself. */
+  /** Called by itself, and when an epoch has come into force, after `holdings` knows of it. */
   update(): void {
     const { totals, store, timers } = this.#options;
     const share = this.#share();

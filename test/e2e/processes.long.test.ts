@@ -1,5 +1,6 @@
-import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, connect as dial } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from '@memdb/client';
@@ -63,7 +64,7 @@ test.serial('a server grows to three processes that are one, outlives their deat
 
   server = await start(3, 'limits.max_connections=6');
   t.deepEqual(await lost(node), []);
-  t.is(await http('/readyz'), 'ok\n');
+  while ((await http('/readyz')) !== 'ok\n') await pause(20);
   t.regex(await ask('nodes'), new RegExp(`id\\n1 +127.0.0.1:${node.port}-${node.port + 2} .* 3 up +16 +\\d+ .*\\n$`));
   t.is((await ask('nodes', '--processes')).match(/ up +[56] /g)?.length, 3);
   t.regex(await ask('status'), /16 partitions, 1 copies each \(3 wanted\)/);
@@ -86,10 +87,14 @@ test.serial('a server grows to three processes that are one, outlives their deat
   for (const client of clients) t.is(await client.evalsha(sha, 1, 'key7'), 'key7');
 
   process.kill(pids[1], 'SIGSTOP');
+  t.regex(await http('/readyz'), /^process 2: it does not answer|node 2 .* cannot be reached/);
   t.is(await http('/livez'), 'process 2: it does not answer\n');
+  const late = [1, 2, 3, 4, 5, 6].map(() => once(dial(node.port + 200, '127.0.0.1').resume(), 'close'));
+  // Those of the two other processes are one too many; those of this one wait in the supervisor.
+  await Promise.any(late);
   process.kill(pids[1], 'SIGKILL');
+  await Promise.allSettled(late);
   t.like(await server.logged('process-died'), { process: 2, pauseMs: 500 });
-  t.regex(await http('/readyz'), /^process 2: /);
   await server.logged('process-serving', 3);
   process.kill(childrenOf(server).find((pid) => !pids.includes(pid)) ?? 0, 'SIGKILL');
   t.like(await server.logged('process-died', 1), { process: 2, pauseMs: 1000 });
@@ -100,7 +105,15 @@ test.serial('a server grows to three processes that are one, outlives their deat
   server.signal('SIGHUP');
   t.like(await server.logged('reloaded', 2), { applied: 'limits.max_key' });
   t.like(await server.logged('reload-needs-restart'), { settings: 'storage.max_entries' });
-  t.is(await stop(server), 0);
+  while ((await http('/readyz')) !== 'ok\n') await pause(20);
+  const errors = new Set<string>();
+  const counting = [0, 2, 3, 5].map(async (at) => {
+    for (let count = 0; ; count++)
+      await clients[at].incr(`counter${count % 20}`).then(() => count === 20 && at === 0 && server.signal('SIGTERM'));
+  });
+  for (const end of await Promise.allSettled(counting)) errors.add(end.status === 'rejected' ? end.reason.message : '');
+  t.deepEqual([...errors], ['Connection is closed.'], 'what one process passed on to another is answered at a stop');
+  t.is((await server.ended).code, 0);
   const data = join(node.directory, 'data');
   const salvaged = await runMemDb(t, ['salvage', '--from', data, '--to', join(node.directory, 'saved')], node);
   t.regex(salvaged.stdout.toString(), /of node 1, 2, 3 saved/);
@@ -123,6 +136,7 @@ test.serial(
     squatter.close();
     t.is(code, 1);
     t.regex(stderr, new RegExp(`process 2: 127.0.0.1:${node.port + 1} is in use by another process`));
+    t.false(readdirSync(join(node.directory, 'data')).includes('process-2'), 'or it would be started next time');
     const server = await start(2);
     const children = childrenOf(server);
     server.signal('SIGKILL');
@@ -154,3 +168,30 @@ test.serial('without a log all processes begin again when one dies; the shared R
   t.deepEqual(await redis.mget(KEYS), KEYS);
   t.is(await stop(server), 0);
 });
+
+test.serial(
+  'a process that was leaving when it is wanted again is succeeded; one that lost its part is missed',
+  async (t) => {
+    const { node, start, http } = await prepareServer(t);
+    await stop(await start(2));
+    const words = (processes: number) => [
+      'server',
+      '--config',
+      node.configFile,
+      ...settings(`node.processes=${processes}`),
+    ];
+    let server = startMemDb(t, words(1), node);
+    await server.printed(/"pending":true/);
+    await stop(server);
+    server = startMemDb(t, words(2), node);
+    await server.printed(/"process":2,"event":"process-serving".*"member":3/);
+    await stop(server);
+    rmSync(join(node.directory, 'data', 'process-2'), { recursive: true });
+    server = startMemDb(t, words(2), node);
+    await server.logged('joining');
+    let said = '';
+    while (/^$|starting|reads its log/.test(said)) said = await http('/readyz');
+    t.regex(said, /node 3 \(.*\) of this server cannot be reached/);
+    await stop(server);
+  },
+);

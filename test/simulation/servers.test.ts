@@ -89,6 +89,15 @@ test('max_entries is the total of a server, before and after it grows or shrinks
   t.is(session.get('n1', 'k0').value, 'v');
 });
 
+test('a server that grows evicts nothing while it is within max_entries', (t) => {
+  const { world, session, resize } = running([1], { entriesMax: 400, eviction: 'lru', dropMs: () => 500 });
+  const keys = Array.from({ length: 200 }, (_, index) => `k${index}`);
+  for (const key of keys) session.set('n1', key, 'v');
+  resize(4);
+  world.run(world.nowMs + 5000);
+  t.is(keys.filter((key) => session.contains('n1', key)).length, keys.length);
+});
+
 test('max_memory is the total of a server, and a server that grows refuses and evicts nothing for it', (t) => {
   for (const eviction of ['reject', 'lru'] as const) {
     const total = 192 * MiB;

@@ -46,12 +46,13 @@ test('a server may hold 16 GiB for each process', (t) => {
 
 test('the ports of a process follow from those of the server, and it knows the first as a seed', (t) => {
   const { config } = load({ 'node.listen': '*:7000', 'node.advertise': 'db:8000', 'cluster.seeds': 'other:8000' });
-  const addresses = (process: number): string => {
-    const { node, cluster } = configOfProcess(config, process);
+  const addresses = (process: number, known = [1]): string => {
+    const { node, cluster } = configOfProcess(config, process, known);
     return [node.listen, node.advertise, ...cluster.seeds].map(formatAddress).join(' ');
   };
   t.is(addresses(1), '0.0.0.0:7000 db:8000 other:8000');
   t.is(addresses(3), '0.0.0.0:7002 db:8002 other:8000 db:8000');
+  t.is(addresses(1, [2]), '0.0.0.0:7000 db:8000 db:8001 other:8000', 'a first process without data is no founder');
 });
 
 test('a container has the cores whose time it may use', (t) => {

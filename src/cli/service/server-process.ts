@@ -1,4 +1,4 @@
-import { MemDbError, type ServerPart } from '@memdb/protocol';
+import { MemDbError, type ServerPart, siblingsOf } from '@memdb/protocol';
 import { formatAddress } from '../../config/address.js';
 import type { ConfiguredLogLevel, MemDbConfig } from '../../config/config.js';
 import type { KeyRing, SharedKey } from '../../config/key-ring.js';
@@ -155,9 +155,19 @@ export class ServerProcess {
   }
 
   get health(): ProcessHealth {
-    const { topology, uuid } = this.#node;
-    const standing = topology?.nodes.find((node) => node.uuid === uuid)?.standing ?? 'joining';
-    return { reason: this.#node.ready(), isJoining: standing === 'joining' };
+    const { topology, uuid, membership } = this.#node;
+    const server = siblingsOf(topology?.nodes ?? [], uuid);
+    const standing = server.find((node) => node.uuid === uuid)?.standing ?? 'joining';
+    // A process that has lost its data is another node, and the one that it was is missed.
+    const away = server.find((node) => node.standing === 'member' && membership?.reachable(node.number) === false);
+    const missed = away && `node ${away.number} (${away.address}) of this server cannot be reached`;
+    return { reason: this.#node.ready() ?? missed, isJoining: standing === 'joining' };
+  }
+
+  /** Resolves when all clients of Redis are answered and gone. */
+  finishRedis(): Promise<void> {
+    const { redis } = this.#node;
+    return new Promise((resolve) => (redis === undefined ? resolve() : redis.finish(resolve)));
   }
 
   metricsText(): Promise<string> {
@@ -314,7 +324,9 @@ export class ServerProcess {
 
   /** A node that left ends as it should; one that was removed is told so, and does not come back by itself. */
   #depart({ isOrderly, isEmpty, message }: Departure): void {
-    this.#options.parent?.send({ kind: 'departed', message, isOrderly, isEmpty });
+    const { topology, uuid } = this.#node;
+    const serverStays = siblingsOf(topology?.nodes ?? [], uuid).some(({ standing }) => standing === 'member');
+    this.#options.parent?.send({ kind: 'departed', message, isOrderly, isEmpty, serverStays });
     this.stop(message, isOrderly ? ExitCode.done : ExitCode.failed);
   }
 

@@ -8,7 +8,13 @@ export type NodeReport =
   | { readonly kind: 'connected' }
   | { readonly kind: 'waiting'; readonly reason: string }
   /** The cluster goes on without the node, which ends: as it should, when it left. */
-  | { readonly kind: 'departed'; readonly message: string; readonly isOrderly: boolean; readonly isEmpty: boolean }
+  | {
+      readonly kind: 'departed';
+      readonly message: string;
+      readonly isOrderly: boolean;
+      readonly isEmpty: boolean;
+      readonly serverStays: boolean;
+    }
   | { readonly kind: 'failed'; readonly code?: string; readonly message: string };
 
 /** The line from a node to the process that started it; a node started by hand has none. */

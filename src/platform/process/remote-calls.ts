@@ -3,9 +3,15 @@ import type { Socket } from 'node:net';
 /** The line between a process and one that it started: `process` at one end, a `ChildProcess` at the other. */
 export interface Line {
   readonly connected: boolean;
-  send?(message: object, socket: Socket | undefined, options: undefined, sent: (error: Error | null) => void): boolean;
+  send?(
+    message: object,
+    socket: Socket | undefined,
+    options: { keepOpen: boolean },
+    sent: (error: Error | null) => void,
+  ): boolean;
   on(event: 'message', listener: (message: unknown, socket: unknown) => void): unknown;
-  once(event: 'disconnect', listener: () => void): unknown;
+  /** A child that dies while a connection is on its way to it says `close` only. */
+  once(event: 'disconnect' | 'close', listener: () => void): unknown;
 }
 
 /** Functions of one argument, by name. A connection may come along. */
@@ -33,9 +39,11 @@ export class RemoteCalls<There extends Served<There>> {
       const served = here as Record<string, (argument: unknown, socket: unknown) => unknown>;
       this.#send({ id: message.id, result: await served[message.name](message.argument, socket) });
     });
-    line.once('disconnect', () => {
+    const onGone = (): void => {
       for (const id of this.#waiting.keys()) this.#settle(id, undefined);
-    });
+    };
+    line.once('disconnect', onGone);
+    line.once('close', onGone);
   }
 
   /** Resolves with the result, or with undefined when the other process is gone. `socket` belongs to that process from now on. */
@@ -46,17 +54,18 @@ export class RemoteCalls<There extends Served<There>> {
   ): Promise<Awaited<ReturnType<There[Name]>> | undefined> {
     const id = ++this.#lastId;
     return new Promise((resolve) => {
-      this.#waiting.set(id, resolve);
-      this.#send({ id, name, argument }, socket, () => {
+      this.#waiting.set(id, (result) => {
+        // Closes the descriptor of this process. The connection ends only if the other one has none.
         socket?.destroy();
-        this.#settle(id, undefined);
+        resolve(result);
       });
+      this.#send({ id, name, argument }, socket, () => this.#settle(id, undefined));
     });
   }
 
   #send(message: Message, socket?: Socket, failed: () => void = () => {}): void {
     if (!this.#line.connected) failed();
-    else this.#line.send?.(message, socket, undefined, (error) => error && failed());
+    else this.#line.send?.(message, socket, { keepOpen: true }, (error) => error && failed());
   }
 
   #settle(id: number, result: unknown): void {

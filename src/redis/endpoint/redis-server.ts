@@ -39,6 +39,7 @@ export class RedisServer {
   readonly #refused: Counter;
   readonly #scripts: ScriptQueue;
   #listener: Listener | undefined;
+  #onFinished: (() => void) | undefined;
   #nextId = 1;
   /** Of connections that are gone. */
   #commandsBefore = 0;
@@ -60,6 +61,7 @@ export class RedisServer {
       onAuthenticationFailed: () => failures.value++,
       onClosed: (session) => {
         if (this.#sessions.delete(session)) this.#commandsBefore += session.commands;
+        if (this.#sessions.size === 0) this.#onFinished?.();
       },
     };
   }
@@ -97,6 +99,14 @@ export class RedisServer {
   stopAccepting(): void {
     this.#listener?.close();
     this.#listener = undefined;
+  }
+
+  /** Closes each connection once what it has begun is answered, and calls `done` when there is none left. */
+  finish(done: () => void): void {
+    this.stopAccepting();
+    for (const session of this.#sessions.keys()) session.finish();
+    if (this.#sessions.size === 0) done();
+    else this.#onFinished = done;
   }
 
   /** Sends what was answered and closes every connection. */

@@ -177,6 +177,14 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     return new Promise((resolve) => this.#pushing.push(resolve));
   }
 
+  /** Begins no more commands, and closes when those that have begun are answered. */
+  finish(): void {
+    this.#reader.stop();
+    this.#isEnding = true;
+    this.#context.turn.wake();
+    this.#flushSoon();
+  }
+
   /** Says why it does not serve this client, and closes. */
   refuse(message: string): void {
     this.#endWith(new RedisError(message));

@@ -38,13 +38,20 @@ export interface ProcessCalls {
   health(nothing: undefined): ProcessHealth;
   metrics(nothing: undefined): Promise<string>;
   addScript(source: Uint8Array): void;
+  /** Resolves when its clients of Redis are answered and gone. */
+  finishRedis(nothing: undefined): Promise<void>;
   /** A client of Redis has connected. */
   accept(nothing: undefined, socket: Socket): void;
 }
 
-/** The configuration of one process of a server, from 1. Further ones find the cluster through the first too. */
-export function configOfProcess(config: MemDbConfig, process: number): MemDbConfig {
+/**
+ * The configuration of one process of a server, from 1. Further ones find the cluster through the first too. `known`: the processes
+ * that have data. A first one that has lost its own asks them, and founds no second cluster beside theirs.
+ */
+export function configOfProcess(config: MemDbConfig, process: number, known: readonly number[]): MemDbConfig {
   const { node, cluster } = config;
+  const isLost = process === 1 && !known.includes(1);
+  const before = isLost ? known.map((other) => addressOfProcess(node.advertise, other)) : [];
   const knowsFirst = process === 1 || cluster.seeds.map(formatAddress).includes(formatAddress(node.advertise));
   return {
     ...config,
@@ -53,6 +60,6 @@ export function configOfProcess(config: MemDbConfig, process: number): MemDbConf
       listen: addressOfProcess(node.listen, process),
       advertise: addressOfProcess(node.advertise, process),
     },
-    cluster: { ...cluster, seeds: knowsFirst ? cluster.seeds : [...cluster.seeds, node.advertise] },
+    cluster: { ...cluster, seeds: [...before, ...cluster.seeds, ...(knowsFirst ? [] : [node.advertise])] },
   };
 }

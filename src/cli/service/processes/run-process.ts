@@ -21,6 +21,7 @@ export async function runProcess(context: CliContext): Promise<ExitCode> {
     health: () => server?.health ?? { reason: 'the node is starting', isJoining: false },
     metrics: async () => (await server?.metricsText()) ?? '',
     addScript: (source) => server?.addScript(source),
+    finishRedis: async () => await server?.finishRedis(),
     accept: (_, socket) => redis.hand(socket),
   };
   const supervisor = new RemoteCalls<SupervisorCalls>(process, calls);

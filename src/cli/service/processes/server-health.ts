@@ -5,6 +5,10 @@ import type { SupervisedProcess } from './supervised-process.js';
 
 /** A process that has not answered by then stands still, or reads its log. */
 const ANSWER_MS = 2000;
+const NOT_RUNNING: Partial<Record<SupervisedProcess['phase'], string>> = {
+  starting: 'it reads its log',
+  ended: 'it has ended, and is started again',
+};
 
 export interface WatchedServer {
   /** The last start of each process that is part of the cluster, or is to be. */
@@ -34,9 +38,8 @@ export function serverHealth({ processes, reason, isFresh, timers }: WatchedServ
       }),
     ready: async () =>
       reason() ??
+      (await firstReason(async ({ phase }) => NOT_RUNNING[phase])) ??
       (await firstReason(async (each) => {
-        if (each.phase === 'starting') return 'it reads its log';
-        if (each.phase === 'ended') return 'it has ended, and is started again';
         const health = await healthOf(each);
         if (health === undefined) return 'it does not answer';
         return health.isJoining && each.number !== 1 && !isFresh ? undefined : health.reason;

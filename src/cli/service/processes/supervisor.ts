@@ -124,7 +124,10 @@ export class Supervisor {
       await each.started;
       const { failure, number } = each;
       if (failure === undefined || this.#isStopping()) return;
-      throw new CliError(failure.code, ExitCode.failed, `process ${number}: ${failure.message}`);
+      // It has not asked to join. Its part would have it started again after a return to fewer processes.
+      if (failure.code === 'cannot-listen' && !this.#known.includes(number)) this.#removePart(number);
+      const where = failure.code === 'log-damaged' ? ` (${partOf(this.#config.node.dataDir, number)})` : '';
+      throw new CliError(failure.code, ExitCode.failed, `process ${number}${where}: ${failure.message}`);
     });
     await Promise.all(starts);
   }
@@ -136,12 +139,13 @@ export class Supervisor {
       const dead = await this.#endOf(group);
       if (dead === undefined || this.#isStopping() || (group === first && dead.failure !== undefined)) return;
       if (this.#clock.monotonicMs() - beganMs > STEADY_MS) pauseMs = PAUSE_MS_MIN;
-      const why = dead.failure?.message ?? `it ended (${await dead.ended})`;
+      const why = dead.failure?.message ?? dead.departure?.message ?? `it ended (${await dead.ended})`;
       const message = `${why}; ${group.length > 1 ? 'all processes are' : 'it is'} started again in ${pauseMs / 1000} s`;
       this.#telemetry.log('error', 'process-died', { process: dead.number, pauseMs, message });
       await Promise.race([new Promise<void>((resolve) => this.#timers.start(pauseMs, resolve)), this.#stop.requested]);
       if (this.#isStopping()) return;
-      group = group.filter(({ departure }) => departure === undefined).map(({ number }) => this.#launch(number));
+      const again = group.filter((each) => each === dead || each.departure === undefined);
+      group = again.map(({ number }) => this.#launch(number));
     }
   }
 
@@ -150,7 +154,7 @@ export class Supervisor {
     let dead: SupervisedProcess | undefined;
     const ends = group.map(async (each) => {
       await each.ended;
-      if (each.departure !== undefined) this.#onDeparted(each.number, each.departure.isEmpty);
+      if (each.departure !== undefined && !this.#makesWay(each)) this.#announceServing();
       else if (dead === undefined && !this.#isStopping()) {
         dead = each;
         for (const other of group) other.signal('SIGTERM');
@@ -183,21 +187,31 @@ export class Supervisor {
   #assignment(process: number): Assignment {
     const config = this.#config;
     const part = { sibling: this.#sibling, process, processes: config.node.processes };
-    return { config: configOfProcess(config, process), part, warnings: this.#warnings };
+    return { config: configOfProcess(config, process, this.#known), part, warnings: this.#warnings };
   }
 
-  /** The part of the first process stays: it is what keeps a server that has left from joining again. */
-  #onDeparted(process: number, isEmpty: boolean): void {
+  /**
+   * Clears away after a process that is no longer part of the cluster. True when a new one is to take its place: it was still
+   * leaving when the server was configured with it again.
+   */
+  #makesWay({ number, departure }: SupervisedProcess): boolean {
+    if (departure?.isEmpty !== true || !this.#removePart(number)) return false;
+    return departure.isOrderly && departure.serverStays && number <= this.#config.node.processes;
+  }
+
+  /** False when it stays. That of the first process always does: it keeps a server that has left from joining again. */
+  #removePart(process: number): boolean {
     const { node, storage } = this.#config;
-    this.#announceServing();
-    if (process === 1 || !isEmpty || storage.durability === 'none') return;
+    if (process === 1 || storage.durability === 'none') return false;
     const directory = partOf(node.dataDir, process);
     try {
       removePart(node.dataDir, process);
       this.#telemetry.log('info', 'part-removed', { process, directory });
+      return true;
     } catch (error) {
       const message = `${directory} holds no data any more; remove it by hand (${String(error)})`;
       this.#telemetry.log('warn', 'part-kept', { process, message });
+      return false;
     }
   }
 
@@ -226,7 +240,9 @@ export class Supervisor {
     this.#phase = 'stopping';
     if (cause !== 'internal') this.#telemetry.log('info', 'stopping', { message: `${cause}: ending all processes` });
     this.#redis?.close();
-    this.#signalAll('SIGTERM');
+    // Processes pass commands of Redis on to each other, so none may end while another still waits for an answer.
+    const finished = this.#running().map(({ calls }) => inTime(calls.call('finishRedis', undefined), this.#timers));
+    void Promise.all(finished).then(() => this.#signalAll('SIGTERM'));
   }
 
   #signalAll(name: 'SIGTERM' | 'SIGKILL'): void {
