@@ -21,6 +21,7 @@ import { redisRows } from './rows/redis.js';
 import { restartRows } from './rows/restart.js';
 import { scaleRows } from './rows/scale.js';
 import { scanRows } from './rows/scan.js';
+import { sizeRows } from './rows/sizes.js';
 import { speedRows } from './rows/speed.js';
 import { watchRows } from './rows/watch.js';
 
@@ -33,6 +34,7 @@ const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   memory: memoryRows,
   restart: restartRows,
   client: clientRows,
+  sizes: sizeRows,
   java: javaRows,
   redis: redisRows,
   http: httpRows,

@@ -10,6 +10,7 @@ export const PARTS = [
   'memory',
   'restart',
   'client',
+  'sizes',
   'java',
   'redis',
   'http',

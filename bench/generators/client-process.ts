@@ -7,6 +7,7 @@ import type { Job, RunResult } from './jobs.js';
 import { keyText, randomOrder, valueText } from './key-space.js';
 import type { Operation } from './request-pool.js';
 import { serveJobs } from './serve-jobs.js';
+import { sizedValue, skewedOrder } from './skewed-keys.js';
 
 const POOL_REQUESTS = 131_072;
 const LEAD_MS = 100;
@@ -39,13 +40,22 @@ let cursor = 0;
 let operations = 0;
 let mismatches = 0;
 let running = false;
+let orderOf = randomOrder;
+let valueFor = valueText;
 
 function prepare(next: Operation, keyCount: number, seed: number): void {
-  const order = randomOrder(POOL_REQUESTS, keyCount, seed);
+  const order = orderOf(POOL_REQUESTS, keyCount, seed);
   operation = next;
   keys = Array.from(order, keyText);
-  values = Array.from(order, valueText);
+  values = Array.from(order, valueFor);
   cursor = 0;
+}
+
+/** Each value is made once, however often its key is drawn. */
+function skew(valueBytes: number): void {
+  const made: string[] = [];
+  orderOf = skewedOrder;
+  valueFor = (index) => (made[index] ??= sizedValue(index, valueBytes));
 }
 
 async function fill(first: number, count: number, depth: number): Promise<void> {
@@ -53,7 +63,7 @@ async function fill(first: number, count: number, depth: number): Promise<void> 
   const storer = async (): Promise<void> => {
     while (next < first + count) {
       const index = next++;
-      await library.set(keyText(index), valueText(index));
+      await library.set(keyText(index), valueFor(index));
     }
   };
   await Promise.all(Array.from({ length: depth }, () => storer()));
@@ -101,6 +111,7 @@ async function run(job: Job): Promise<RunResult | undefined> {
   if (job.kind === 'closed') return await measure(job);
   if (job.kind === 'fill') await fill(job.first, job.count, job.depth);
   else if (job.kind === 'prepare') prepare(job.operation, job.keyCount, job.seed);
+  else if (job.kind === 'skew') skew(job.valueBytes);
   else throw new Error(`a client library does not ${job.kind}`);
   return undefined;
 }

@@ -66,6 +66,7 @@ export class Generator {
       case 'open':
         return await this.openLoop(job.rate, job.seconds, job.serverPids);
       case 'chores':
+      case 'skew':
       case 'scan':
       case 'watch':
         throw new Error(`a generator does not ${job.kind}`);

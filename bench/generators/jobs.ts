@@ -26,6 +26,8 @@ export type Job =
       readonly depth: number;
       readonly among?: number;
     }
+  /** Of a client library: from now on values have so many bytes, and a few keys get most requests. */
+  | { readonly kind: 'skew'; readonly valueBytes: number }
   /** Encodes requests for uniformly random keys; with a placement each connection asks for those of its own node. */
   | {
       readonly kind: 'prepare';
