@@ -2,6 +2,8 @@ const PRIME_1 = 0x9e3779b1;
 const PRIME_2 = 0x85ebca77;
 const PRIME_3 = 0xc2b2ae3d;
 const PRIME_4 = 0x27d4eb2f;
+/** From so many bytes on, the runtime's copy and a pass that only reads are faster than one pass that does both. */
+const TWO_PASSES_BYTES = 2048;
 
 /**
  * XXH32 (Yann Collet, xxHash specification 0.1.1) with seed 0 over `view[start, end)`, where `end - start` is a multiple
@@ -39,6 +41,7 @@ export function contentHash(view: DataView, start: number, end: number): number 
  * there. Hot: once for each write, `test/micro/storage.ts` watches it.
  */
 export function copyHashed(view: DataView, start: number, source: DataView, from: number, length: number): number {
+  if (length >= TWO_PASSES_BYTES) return copyThenHash(view, start, source, from, length);
   let a = stirred((PRIME_1 + PRIME_2) | 0, view.getInt32(start, true));
   let b = stirred(PRIME_2 | 0, view.getInt32(start + 4, true));
   let c = stirred(0, view.getInt32(start + 8, true));
@@ -76,6 +79,14 @@ export function copyHashed(view: DataView, start: number, source: DataView, from
     if ((rest & 3) !== 0) hash = withWord(hash, copyRest(view, at, source, next, rest & 3));
   }
   return finished(hash);
+}
+
+function copyThenHash(view: DataView, start: number, source: DataView, from: number, length: number): number {
+  const padded = (length + 3) & ~3;
+  const target = new Uint8Array(view.buffer, view.byteOffset + start + 16, padded);
+  view.setInt32(start + 12 + padded, 0, true);
+  target.set(new Uint8Array(source.buffer, source.byteOffset + from, length));
+  return contentHash(view, start, start + 16 + padded);
 }
 
 function copyWord(view: DataView, at: number, source: DataView, from: number): number {
