@@ -61,6 +61,9 @@ test('a value of several MiB travels whole', async (t) => {
   const long = 'é'.repeat(1_000_000);
   await fake.settle(db.set('long', long, { timeoutMs: 30_000 }));
   t.is(await fake.settle(db.get('long', { timeoutMs: 30_000 })), long);
+  const ascii = 'plain text'.repeat(110_000);
+  await fake.settle(db.set('ascii', ascii, { timeoutMs: 30_000 }));
+  t.is(await fake.settle(db.get('ascii', { timeoutMs: 30_000 })), ascii);
 });
 
 test('bytes that were handed out are the caller’s own', async (t) => {

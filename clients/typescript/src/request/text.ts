@@ -1,13 +1,22 @@
-import { Buffer } from 'node:buffer';
+import { Buffer, isAscii } from 'node:buffer';
 
 /** The engine's own conversion in place; it takes any Uint8Array as receiver. */
 interface NativeText {
   utf8Slice(this: Uint8Array, start: number, end: number): string;
+  latin1Slice(this: Uint8Array, start: number, end: number): string;
 }
 const native: NativeText = Buffer.prototype as unknown as NativeText;
+/**
+ * From so many bytes on Node.js keeps a Latin-1 text outside the engine's heap, where memory is used again. In the heap each text of
+ * that size gets fresh pages, which takes three times as long.
+ */
+const OUTSIDE_HEAP_BYTES = 1_031_913;
 
 /** `bytes[start, end)` as text; bytes that are not UTF-8 become U+FFFD. Hot: 50 ns, TextDecoder takes 105. */
 export function readText(bytes: Uint8Array, start: number, end: number): string {
+  if (end - start >= OUTSIDE_HEAP_BYTES && isAscii(bytes.subarray(start, end))) {
+    return native.latin1Slice.call(bytes, start, end);
+  }
   return native.utf8Slice.call(bytes, start, end);
 }
 
