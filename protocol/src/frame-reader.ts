@@ -1,5 +1,6 @@
 import { ProtocolError } from './errors.js';
 import { FRAME_HEADER_BYTES, FRAME_LENGTH_OVERHEAD, PROTOCOL_VERSION } from './frame.js';
+import { spareBuffers } from './spare-buffers.js';
 
 /** Counters stay below 2^53, so the upper word of one stays below 2^21. */
 const COUNTER_HIGH_LIMIT = 2 ** 21;
@@ -37,7 +38,8 @@ export interface FrameReaderOptions {
  * Cuts a byte stream into frames. Whole frames are handed out where they arrived, nothing is copied. The cut frame at
  * the end of a chunk is kept and moved into the headroom in front of the next chunk (the transport port leaves some);
  * a frame that does not fit there, or needs several more chunks, is gathered in a buffer of its own, which grows with
- * the bytes that arrived: a peer that announces 8 MiB and sends 1 KiB holds 2 KiB. Hot: `bench -- node` watches it.
+ * the bytes that arrived: a peer that announces 8 MiB and sends 1 KiB holds 2 KiB. Large ones are used again
+ * (`SpareBuffers`). Hot: `bench -- node` and `bench -- sizes` watch it.
  */
 export class FrameReader {
   readonly #onFrame: FrameReaderOptions['onFrame'];
@@ -115,7 +117,7 @@ export class FrameReader {
     }
     if (at < end && !this.#stopped) {
       this.#refuse(view, at, end - at);
-      this.#keep(bytes, at, end);
+      this.#keep(bytes, at, end, end - at < 4 ? 0 : view.getUint32(at, true) + 4);
     }
   }
 
@@ -169,10 +171,10 @@ export class FrameReader {
     return at + skipped;
   }
 
-  /** Keeps the cut frame `bytes[at, end)`. */
-  #keep(bytes: Uint8Array, at: number, end: number): void {
+  /** Keeps the cut frame `bytes[at, end)`, which will have `frameBytes`; 0 when that is not known yet. */
+  #keep(bytes: Uint8Array, at: number, end: number, frameBytes: number): void {
     const count = end - at;
-    if (this.#partial.length < count) this.#allocate(Math.max(count, PARTIAL_START_BYTES));
+    if (this.#partial.length < count) this.#allocate(Math.max(count, PARTIAL_START_BYTES), frameBytes);
     this.#partial.set(bytes.subarray(at, end), 0);
     this.#partialBytes = count;
     this.#cutBytes += count;
@@ -185,7 +187,10 @@ export class FrameReader {
     if (held <= at && length <= held + (end - at)) {
       bytes.set(this.#partial.subarray(0, held), at - held);
       this.#partialBytes = 0;
-      if (this.#partial.length > PARTIAL_KEEP_BYTES_MAX) this.#release();
+      if (this.#partial.length > PARTIAL_KEEP_BYTES_MAX) {
+        spareBuffers.give(this.#partial);
+        this.#release();
+      }
       return at - held;
     }
     return this.#gather(bytes, at, end);
@@ -211,6 +216,7 @@ export class FrameReader {
     this.#partialBytes = 0;
     if (frame.length > PARTIAL_KEEP_BYTES_MAX) this.#release();
     this.#onFrame(frame, frameView, 0, length);
+    if (frame.length > PARTIAL_KEEP_BYTES_MAX) spareBuffers.give(frame);
     return from;
   }
 
@@ -219,8 +225,8 @@ export class FrameReader {
     const count = Math.min(target - this.#partialBytes, end - from);
     const needed = this.#partialBytes + count;
     if (needed > this.#partial.length) {
-      // Doubling keeps what is held below twice what arrived; no more than the whole frame is ever needed.
-      this.#allocate(Math.max(needed, Math.min(target, this.#partial.length * 2)));
+      // Doubling keeps fresh memory below twice what arrived; no more than the whole frame is ever needed.
+      this.#allocate(Math.max(needed, Math.min(target, this.#partialBytes * 2)), target);
     }
     this.#partial.set(bytes.subarray(from, from + count), this.#partialBytes);
     this.#partialBytes = needed;
@@ -228,9 +234,10 @@ export class FrameReader {
     return from + count;
   }
 
-  #allocate(capacity: number): void {
-    const partial = new Uint8Array(capacity);
+  #allocate(capacity: number, frameBytes: number): void {
+    const partial = spareBuffers.take(capacity, 2 * frameBytes);
     partial.set(this.#partial.subarray(0, this.#partialBytes));
+    spareBuffers.give(this.#partial);
     this.#partial = partial;
     this.#partialView = new DataView(partial.buffer);
   }

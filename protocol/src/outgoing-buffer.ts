@@ -1,10 +1,11 @@
 import { copyBytes } from './copy-bytes.js';
+import { spareBuffers } from './spare-buffers.js';
 
 /** Enough for a handshake, so that ten thousand idle connections hold 10 MB. */
 export const OUTGOING_START_BYTES = 1024;
 /** Enough for a turn's replies at full depth, 64 × 1 KiB; a buffer that grew up to here stays as it is. */
 const OUTGOING_STEADY_BYTES = 65_536;
-/** A buffer that grew beyond this for one large burst is let go at once. */
+/** A buffer that grew beyond this for one large burst becomes a spare one at once. */
 const OUTGOING_KEEP_BYTES_MAX = 1_048_576;
 /** So many flushes in a row that used less than a quarter let a grown buffer go. */
 const QUIET_FLUSHES_MAX = 16;
@@ -15,7 +16,7 @@ const MEASURED_TEXT_LENGTH = 1024;
 
 /** What `flushTo` needs of a connection; see the transport port's `Connection.write`. */
 export interface ByteSink {
-  write(bytes: Uint8Array, start: number, end: number): boolean;
+  write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean;
 }
 
 /**
@@ -93,7 +94,7 @@ export class OutgoingBuffer {
 
   /** Leaves the present buffer to whoever kept a reference to it, and begins a fresh one. */
   replace(): void {
-    this.bytes = new Uint8Array(Math.min(this.bytes.length, OUTGOING_STEADY_BYTES));
+    this.bytes = spareBuffers.take(Math.min(this.bytes.length, OUTGOING_STEADY_BYTES), OUTGOING_STEADY_BYTES);
     this.view = new DataView(this.bytes.buffer);
     this.#text = undefined;
     this.#quietFlushes = 0;
@@ -105,7 +106,11 @@ export class OutgoingBuffer {
     const capacity = this.bytes.length;
     if (capacity > OUTGOING_STEADY_BYTES) {
       if (this.end > capacity / 4 && capacity <= OUTGOING_KEEP_BYTES_MAX) this.#quietFlushes = 0;
-      else if (capacity > OUTGOING_KEEP_BYTES_MAX || ++this.#quietFlushes > QUIET_FLUSHES_MAX) this.replace();
+      else if (capacity > OUTGOING_KEEP_BYTES_MAX || ++this.#quietFlushes > QUIET_FLUSHES_MAX) {
+        const { bytes } = this;
+        this.replace();
+        spareBuffers.give(bytes);
+      }
     }
     this.end = 0;
   }
@@ -113,8 +118,9 @@ export class OutgoingBuffer {
   #grow(needed: number): void {
     let capacity = this.bytes.length * 2;
     while (capacity < needed) capacity *= 2;
-    const bytes = new Uint8Array(capacity);
+    const bytes = spareBuffers.take(capacity, Number.POSITIVE_INFINITY);
     bytes.set(this.bytes.subarray(0, this.end));
+    spareBuffers.give(this.bytes);
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer);
     this.#text = undefined;
@@ -124,8 +130,18 @@ export class OutgoingBuffer {
 /** Sends all of `out` and leaves it empty. Returns whether the bytes were taken (see `Connection.write`). */
 export function flushTo(out: OutgoingBuffer, connection: ByteSink): boolean {
   if (out.end === 0) return true;
-  const taken = connection.write(out.bytes, 0, out.end);
+  const { bytes, end } = out;
+  const taken = end < OUTGOING_STEADY_BYTES ? connection.write(bytes, 0, end) : lend(bytes, end, connection);
   if (taken) out.clearAndShrink();
   else out.replace();
   return taken;
+}
+
+/** Writes from a large buffer. If the connection keeps it, it becomes a spare one once its bytes have left. */
+function lend(bytes: Uint8Array, end: number, connection: ByteSink): boolean {
+  let isKept = false;
+  isKept = !connection.write(bytes, 0, end, () => {
+    if (isKept) spareBuffers.give(bytes);
+  });
+  return !isKept;
 }

@@ -45,10 +45,11 @@ export interface Connection {
   readonly remote: Address;
   /**
    * Sends `bytes[start, end)`. Returns true when the bytes were taken and the buffer may be used again at once;
-   * false when the connection keeps a reference to it: the caller must never write into that buffer again.
+   * false when the connection keeps a reference to it: the caller must not write into that buffer again before
+   * `onLeft` is called. That happens once at most, also for bytes that were taken, and may never happen.
    * After the connection closed it does nothing and returns true.
    */
-  write(bytes: Uint8Array, start: number, end: number): boolean;
+  write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean;
   /** Bytes accepted by `write` that the kernel has not taken yet. */
   retainedBytes(): number;
   /** Grows whenever the kernel takes some of what was written, also while the rest of one large write waits. */

@@ -58,10 +58,10 @@ export class SocketConnection implements Connection, ReceiveSink {
   }
 
   /** Hot: once per turn and connection. `bench -- node` watches it. */
-  write(bytes: Uint8Array, start: number, end: number): boolean {
+  write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean {
     const socket = this.#socket;
     if (socket === undefined || this.#ended || end === start) return true;
-    socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start));
+    socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start), onLeft);
     // A stream that has nothing to write handed it all to the kernel before `write` returned.
     if (socket.writableLength === 0) return true;
     if (!this.#drainPending) this.#awaitDrain(socket);

@@ -102,9 +102,9 @@ function wrap(socket: Socket, handler: ConnectionHandler): Connection {
   socket.on('drain', () => handler.onDrain?.());
   socket.once('close', () => handler.onClose(failure));
   return {
-    write(bytes: Uint8Array, start: number, end: number): boolean {
+    write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean {
       if (socket.destroyed) return true;
-      socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start));
+      socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start), onLeft);
       // Nothing is left in the stream: the kernel has taken all bytes, and the buffer may be used again.
       return socket.writableLength === 0;
     },
