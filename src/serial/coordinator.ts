@@ -66,6 +66,8 @@ import { type KeptPromise, RoundDriver, type RoundOptions, type SerialContext } 
 
 /** A power of two: keys with operations under way are found among so many lists. */
 const KEY_BUCKETS = 1024;
+/** Promises that are left when the oldest have made room. */
+const KEPT_AFTER_DROP: number = SERIAL_KEPT_PROMISES_MAX - 1024;
 
 export interface SerialCoordinatorOptions extends RoundOptions, QuestionsOptions {
   /** Operations that a key remembers at most. */
@@ -282,9 +284,10 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     this.#kept.delete(key.hash);
     this.#kept.set(key.hash, promise);
     if (this.#kept.size <= SERIAL_KEPT_PROMISES_MAX) return;
-    for (const [oldest] of this.#kept) {
+    // Many at once: to find its oldest entry, a map passes all places that it has emptied before it.
+    for (const oldest of this.#kept.keys()) {
       this.#kept.delete(oldest);
-      return;
+      if (this.#kept.size <= KEPT_AFTER_DROP) return;
     }
   }
 
