@@ -4,7 +4,7 @@ import { COUNTER_NAME } from '../generators/memdb-serial-wire.js';
 import type { Operation } from '../generators/request-pool.js';
 import type { MemdbPeer } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
-import { besideEtcd } from './beside-etcd.js';
+import { besideEtcd, untilCompiled } from './beside-etcd.js';
 import { placementOf, portOfCounter } from './placement.js';
 import { closedRounds, type Side } from './rounds.js';
 import { rowOfRounds, type Targets } from './row.js';
@@ -14,7 +14,7 @@ import { TARGETS } from './targets.js';
 const KEYS = 3000;
 const CLIENTS = 51;
 const ADDERS = 50;
-/** A few thousand rounds a second reach the compiler of the engine later than half a million gets do. */
+/** Each row has some code of its own, which a few thousand rounds a second bring to the compiler late. */
 const WARM_SECONDS = 10;
 
 /** Consensus on three nodes, beside three etcd members. */
@@ -50,6 +50,7 @@ async function casRow(
   }
   await ours.generator.ask({ kind: 'prepare', operation, keyCount: KEYS, seed: 0x6d656d64, placement });
   await theirs.generator.ask({ kind: 'prepare', operation: 'set', keyCount: KEYS, seed: 0x6d656d64 });
+  if (operation === 'cas') await untilCompiled(ours, 1);
   const rounds = await closedRounds(context, ours, theirs, 1, 1, WARM_SECONDS);
   context.rows.push(rowOfRounds(title, 'etcd', rounds, targets));
   for (const side of [ours, theirs]) await side.generator.stop();
