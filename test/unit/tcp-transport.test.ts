@@ -156,3 +156,29 @@ for (const where of ['onData', 'onOpen', 'accept', 'onClose', 'onDrain']) {
     t.true(String(run.stderr).includes(`invariant broken in ${where}`));
   });
 }
+
+test('a buffer that was kept may be written into once the connection says that its bytes have left', async (t) => {
+  const transport = new TcpTransport({ receive: 'shared' });
+  // More than the kernel takes at once.
+  const bytes = new Uint8Array(16_000_000).fill(1);
+  const received = await new Promise<Buffer>((resolve) => {
+    const accept = (connection: Connection): ConnectionHandler => {
+      const onLeft = (): void => {
+        bytes.fill(2);
+        connection.end();
+      };
+      return { onData: () => t.false(connection.write(bytes, 0, bytes.length, onLeft)), onClose() {} };
+    };
+    const listener = transport.listen(LOOPBACK, accept, (_error, bound) => {
+      const chunks: Buffer[] = [];
+      const socket = connect(bound.port, bound.host, () => socket.write('?'));
+      socket.on('data', (chunk: Buffer) => chunks.push(chunk));
+      socket.once('close', () => {
+        listener.close();
+        resolve(Buffer.concat(chunks));
+      });
+    });
+  });
+  t.is(received.length, bytes.length);
+  t.false(received.includes(2));
+});
