@@ -17,7 +17,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'serial-expiry': [1, 4],
   'serial-forgetting': [1, 2],
   'serial-moves': [253085646],
-  servers: [1],
+  // Processes were still leaving when their server was configured with them again.
+  servers: [1665973765],
   watch: [1, 2, 15],
   'watch-cuts': [1],
   'watch-moves': [1],

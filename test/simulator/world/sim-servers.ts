@@ -86,6 +86,7 @@ export class SimServers {
     const names = servers.flatMap((server) => this.namesOf(server));
     const { topology } = cluster;
     if (topology?.pending !== undefined || topology?.nodes.length !== names.length) return false;
+    if (topology.nodes.some(({ standing }) => standing !== 'member')) return false;
     const serves = (name: string): boolean =>
       cluster.node(name).ready() === undefined && cluster.node(name).topology?.epoch === topology.epoch;
     return names.every(serves) && servers.flatMap((server) => this.running(server)).length === names.length;
