@@ -1,15 +1,18 @@
+import { writeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import type { Address, Connection, ConnectionHandler } from '../../ports/transport.js';
 import type { ReceiveSink } from './shared-receive.js';
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** What the handle of a socket counts, as `Socket.setTimeout` looks at it too; the types of Node.js do not name it. */
-interface WriteCounts {
+/** What the handle of a socket has and counts, as `Socket.setTimeout` looks at it too; the types of Node.js do not name it. */
+interface Handle {
+  /** Below 0 where the system has no descriptors for sockets. */
+  readonly fd?: number;
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
   /** Below TLS, which hands on a whole write at once: the handle that counts what leaves. */
-  readonly _parent?: WriteCounts;
+  readonly _parent?: Handle;
 }
 
 /**
@@ -24,6 +27,10 @@ export class SocketConnection implements Connection, ReceiveSink {
   #ended = false;
   #drainPending = false;
   #error: Error | undefined;
+  /** Of a socket without TLS, once it is connected; -1: all goes through the stream. */
+  #descriptor = -1;
+  /** Bytes that went past the stream. */
+  #directBytes = 0;
 
   /** `lingerMs`: how long a connection that was ended may make no progress before it is destroyed. */
   constructor(remote: Address, lingerMs: number) {
@@ -40,6 +47,11 @@ export class SocketConnection implements Connection, ReceiveSink {
     });
     socket.once('end', () => this.#peerEnded(socket));
     socket.once('close', () => this.#closed());
+  }
+
+  /** The socket is connected and has no TLS: what is written may go past the stream. */
+  allowDirectWrites(): void {
+    if (this.#socket !== undefined) this.#descriptor = handleOf(this.#socket)?.fd ?? -1;
   }
 
   /** Everything that happens from now on goes to `handler`. Call in the same turn as `attach`. */
@@ -61,7 +73,9 @@ export class SocketConnection implements Connection, ReceiveSink {
   write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean {
     const socket = this.#socket;
     if (socket === undefined || this.#ended || end === start) return true;
-    socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start), onLeft);
+    const from = start + this.#writeDirectly(socket, bytes, start, end);
+    if (from === end) return true;
+    socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + from, end - from), onLeft);
     // A stream that has nothing to write handed it all to the kernel before `write` returned.
     if (socket.writableLength === 0) return true;
     if (!this.#drainPending) this.#awaitDrain(socket);
@@ -76,12 +90,12 @@ export class SocketConnection implements Connection, ReceiveSink {
   takenBytes(): number {
     const socket = this.#socket;
     if (socket === undefined) return 0;
-    const { _handle: own } = socket as unknown as { readonly _handle?: WriteCounts | null };
+    const own = handleOf(socket);
     const handle = own?._parent ?? own;
     if (handle?.bytesWritten === undefined || handle.writeQueueSize === undefined) {
-      return socket.bytesWritten - socket.writableLength;
+      return this.#directBytes + socket.bytesWritten - socket.writableLength;
     }
-    return handle.bytesWritten - handle.writeQueueSize;
+    return this.#directBytes + handle.bytesWritten - handle.writeQueueSize;
   }
 
   pause(): void {
@@ -115,6 +129,24 @@ export class SocketConnection implements Connection, ReceiveSink {
     this.#socket?.destroy();
   }
 
+  /**
+   * Hands the kernel what it takes at once, and returns how much that was. The objects and callbacks that the stream makes for
+   * each write are a tenth of what a single request costs. Hot.
+   */
+  #writeDirectly(socket: Socket, bytes: Uint8Array, start: number, end: number): number {
+    // Nothing overtakes what waits in the stream. And the descriptor of a socket that was destroyed may be another file's by now.
+    if (this.#descriptor < 0 || socket.writableLength > 0 || socket.destroyed) return 0;
+    try {
+      const written = writeSync(this.#descriptor, bytes, start, end - start);
+      this.#directBytes += written;
+      return written;
+    } catch (error) {
+      // The stream waits for room. Any other error ends the connection, as it does when the stream meets it.
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') socket.destroy(error as Error);
+      return 0;
+    }
+  }
+
   /** The stream tells when it has room again, not when it is empty; the callback of an empty write does. */
   #awaitDrain(socket: Socket): void {
     this.#drainPending = true;
@@ -129,6 +161,8 @@ export class SocketConnection implements Connection, ReceiveSink {
   /** The stream closes by itself once it has written what is left; a peer that takes none of it is not waited for. */
   #peerEnded(socket: Socket): void {
     if (this.#ended) return;
+    // Only what goes through the stream counts as progress for its timeout.
+    this.#descriptor = -1;
     socket.setTimeout(this.#lingerMs, () => socket.destroy());
     if (this.#handler?.onEnd === undefined) this.#ended = true;
     else this.#handler.onEnd();
@@ -140,4 +174,8 @@ export class SocketConnection implements Connection, ReceiveSink {
     this.#handler = undefined;
     handler?.onClose(this.#error);
   }
+}
+
+function handleOf(socket: Socket): Handle | null | undefined {
+  return (socket as unknown as { readonly _handle?: Handle | null })._handle;
 }

@@ -52,6 +52,7 @@ export class TcpTransport implements Transport {
     connection.deliverTo(handler);
     socket.once('connect', () => {
       socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
+      connection.allowDirectWrites();
       connection.opened();
     });
     try {
@@ -69,6 +70,7 @@ export class TcpTransport implements Transport {
     const connection = new SocketConnection(remote, this.#lingerMs);
     const adopted = this.#shared?.adopt(accepted, connection);
     connection.attach(adopted ?? accepted);
+    connection.allowDirectWrites();
     if (adopted === undefined) {
       receiveChunks(accepted, connection);
       accepted.resume();
