@@ -45,3 +45,14 @@ test('a few megabytes that are overwritten over and over take less than twice as
   t.true(logBytesOnDisk < 2 * liveBytes, `${logBytesOnDisk} bytes on disk for ${liveBytes} live`);
   t.true(accountedBytes < 2 * liveBytes, `${accountedBytes} bytes in memory for ${liveBytes} live`);
 });
+
+test('segments that were filled when there was less data are not copied for being small', (t) => {
+  const world = new StorageWorld(3, { durability: 'none', segmentBytes: 16 * 1024 * 1024 });
+  // Enough for segments of eight times the first size.
+  const value = 'x'.repeat(100_000);
+  for (let key = 1; key <= 1100; key++) world.set(`key-${key}`, value, key);
+  world.store.commit();
+  const { segments } = world.store.stats();
+  world.run(2000);
+  t.is(world.store.stats().segments, segments);
+});

@@ -5,8 +5,6 @@ import { COPY_OVERHEAD_BYTES } from './segment-copy.js';
 export const DEBT_LIVE_SHARE_MAX = 0.9;
 /** Without appends: at most 3 bytes move for each that is freed, so what is left is used to more than three quarters. */
 export const REST_LIVE_SHARE_MAX = 0.75;
-/** Segments below this part of a full one are put together though all in them is live: starts leave such behind. */
-const SMALL_PART = 4;
 /** A span of LSNs has 32 bits in the records of one segment. */
 const LSN_SPAN_MAX: number = 2 ** 32;
 
@@ -15,17 +13,19 @@ const LSN_SPAN_MAX: number = 2 ** 32;
  * all fits into one segment. Only neighbours are put together, so that segments stay in the order of their LSNs and a
  * cursor reads one after the other.
  *
- * `atRest` tells for each of `ordered` whether it may be copied. Empty when nothing is below `shareMax`.
+ * `atRest` tells for each of `ordered` whether it may be copied. Empty when nothing is below `shareMax`, and no two neighbours are
+ * below `smallBytes`: those are put together though all in them is live.
  */
 export function chooseSegments(
   ordered: readonly Segment[],
   atRest: readonly boolean[],
   shareMax: number,
   segmentBytes: number,
+  smallBytes: number,
 ): Segment[] {
   const shares = sharesOf(ordered, atRest);
   const seed = shares.indexOf(Math.min(...shares));
-  if (seed === -1 || shares[seed] >= shareMax) return smallNeighbours(ordered, atRest, segmentBytes);
+  if (seed === -1 || shares[seed] >= shareMax) return smallNeighbours(ordered, atRest, smallBytes);
   let first = seed;
   let last = seed;
   let bytes = COPY_OVERHEAD_BYTES + ordered[seed].keptBytes;
@@ -43,8 +43,8 @@ export function chooseSegments(
 }
 
 /** The first neighbours that are small, and together no more than a segment. */
-function smallNeighbours(ordered: readonly Segment[], atRest: readonly boolean[], segmentBytes: number): Segment[] {
-  const isSmall = (index: number): boolean => atRest[index] && ordered[index].tail < segmentBytes / SMALL_PART;
+function smallNeighbours(ordered: readonly Segment[], atRest: readonly boolean[], smallBytes: number): Segment[] {
+  const isSmall = (index: number): boolean => atRest[index] && ordered[index].tail < smallBytes;
   for (let first = 0; first + 1 < ordered.length; first++) {
     if (!isSmall(first) || !isSmall(first + 1) || !spanFits(ordered[first], ordered[first + 1])) continue;
     return ordered.slice(first, first + 2);

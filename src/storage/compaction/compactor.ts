@@ -41,6 +41,10 @@ const COPY_FILL_MIN = 0.75;
 const COPY_FILL_MIN_PRESSED = 0.97;
 /** Above this part of the memory bound room is made as fast as it can be. */
 const MEMORY_PRESSED_SHARE = 0.85;
+/** Segments below this part of a full one are put together though all in them is live: starts leave such behind. */
+const SMALL_PART = 4;
+/** Slots for segments are plenty until this part of them is in use. */
+const SLOTS_PLENTY_SHARE = 0.25;
 const MS_PER_SECOND = 1000;
 
 export interface CompactorOptions {
@@ -196,7 +200,8 @@ export class Compactor {
     const atRest = ordered.map((segment) => log.isAtRest(segment, readLsn));
     const shareMax = paced ? DEBT_LIVE_SHARE_MAX : REST_LIVE_SHARE_MAX;
     const damaged = ordered.find((segment, index) => segment.fileIsDamaged && atRest[index]);
-    const group = damaged === undefined ? chooseSegments(ordered, atRest, shareMax, sizes.bytes) : [damaged];
+    const group =
+      damaged === undefined ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#smallBytes()) : [damaged];
     if (group.length === 0) return false;
     const carries = (): boolean =>
       group.some((segment) => segment.mayHide) && !hidesNothing(directory.segments.ordered, group);
@@ -261,6 +266,16 @@ export class Compactor {
   #giveUp(job: SegmentCopy): void {
     this.#options.directory.segments.release(job.copy);
     this.#options.pool.give(job.copy.bytes);
+  }
+
+  /**
+   * Segments grow with the data, and those that were full when there was less of it are small beside later ones. Putting them
+   * together frees nothing but their slots, so it waits until slots are wanted.
+   */
+  #smallBytes(): number {
+    const { directory, sizes } = this.#options;
+    const { ordered, slotsMax } = directory.segments;
+    return (ordered.length < slotsMax * SLOTS_PLENTY_SHARE ? sizes.bytesMin : sizes.bytes) / SMALL_PART;
   }
 
   #liveShare(): number {
