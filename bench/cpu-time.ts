@@ -25,6 +25,16 @@ function threadNanoseconds(pid: number, thread: string): number {
   }
 }
 
+/** Clock ticks of all cores since the machine started: all, and those in which its host ran something else (proc(5), steal). */
+export function machineTicks(): { readonly all: number; readonly stolen: number } {
+  try {
+    const ticks = readFileSync('/proc/stat', 'latin1').split(/\s+/, 9).slice(1).map(Number);
+    return { all: ticks.reduce((sum, count) => sum + count, 0), stolen: ticks[7] };
+  } catch {
+    return { all: Number.NaN, stolen: Number.NaN };
+  }
+}
+
 /** Resident bytes of a process (`VmRSS`), or not-a-number. */
 export function residentBytes(pid: number): number {
   try {

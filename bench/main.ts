@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { Children } from './children.js';
 import type { Context } from './context.js';
+import { machineTicks } from './cpu-time.js';
 import { describeMachine } from './machine.js';
 import { type Options, type Part, parseOptions, USAGE } from './options.js';
 import { type Results, reportText } from './report.js';
@@ -48,6 +49,7 @@ const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
 
 async function measure(options: Options, children: Children): Promise<Results> {
   const machine = describeMachine(options.directory);
+  const before = machineTicks();
   const progress = (text: string): void => {
     process.stderr.write(`${text}\n`);
   };
@@ -66,6 +68,10 @@ async function measure(options: Options, children: Children): Promise<Results> {
     }
   }
   const { rows, notes, missing } = context;
+  const after = machineTicks();
+  const stolen = Math.round((100 * (after.stolen - before.stolen)) / (after.all - before.all));
+  if (stolen > 0)
+    notes.unshift(`warning: the host took ${stolen} % of this machine's time: rates and latencies are unsure`);
   return { machine, rounds: options.rounds, seconds: options.seconds, rows, notes, missing };
 }
 
