@@ -239,7 +239,6 @@ export class Store {
    */
   warm(hashes: Float64Array, count: number, values: boolean): void {
     this.#directory.index.warm(hashes, count, values);
-    if (!values) this.#directory.versions.warm(hashes, count);
   }
 
   /** Whether a record of `bytes` (header, key, deadline and value) can be appended now. Tombstones pass the memory bound. Hot. */
