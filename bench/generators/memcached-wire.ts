@@ -1,16 +1,19 @@
-import { KEY_BYTES, keyText, VALUE_BYTES, valueText } from './key-space.js';
+import { keyText, VALUE_BYTES, valueText } from './key-space.js';
 import type { LoadConnection, ReplyReader, Wire } from './load-connection.js';
 import { type Operation, RequestPool } from './request-pool.js';
 
 const LINE_FEED = 0x0a;
 /** The first four bytes of a reply that found a value, and of one that stored it. */
-const FOUND: number = Buffer.from('VALU').readUInt32LE();
-const STORED: number = Buffer.from('STOR').readUInt32LE();
-const VALUE_AT: number = `VALUE  0 ${VALUE_BYTES}\r\n`.length + KEY_BYTES;
-const FOUND_BYTES: number = VALUE_AT + VALUE_BYTES + '\r\nEND\r\n'.length;
-const STORED_BYTES: number = 'STORED\r\n'.length;
+const FOUND: number = Buffer.from('VA 1').readUInt32LE();
+const STORED: number = Buffer.from('HD\r\n').readUInt32LE();
+const VALUE_AT: number = `VA ${VALUE_BYTES}\r\n`.length;
+const FOUND_BYTES: number = VALUE_AT + VALUE_BYTES + '\r\n'.length;
+const STORED_BYTES: number = 'HD\r\n'.length;
 
-/** The text protocol of memcached, pipelined, one key a request: replies come in the order of the requests. */
+/**
+ * The meta commands of memcached, pipelined, one key a request: replies come in the order of the requests. Its classic `get` is
+ * several times slower at depth 64.
+ */
 export const memcachedWire: Wire = {
   pool,
   reader: (requests) => new MemcachedReader(requests),
@@ -21,8 +24,8 @@ export const memcachedWire: Wire = {
 function pool(operation: Operation, order: Uint32Array): RequestPool {
   if (operation !== 'get' && operation !== 'set') throw new Error(`memcached is not asked to ${operation}`);
   const request = (key: number): string =>
-    operation === 'get' ? `get ${keyText(key)}\r\n` : `set ${keyText(key)} 0 0 ${VALUE_BYTES}\r\n${valueText(key)}\r\n`;
-  return new RequestPool(operation, order, request(0).length, 'get '.length, (bytes, offset, _index, key) => {
+    operation === 'get' ? `mg ${keyText(key)} v\r\n` : `ms ${keyText(key)} ${VALUE_BYTES}\r\n${valueText(key)}\r\n`;
+  return new RequestPool(operation, order, request(0).length, 'mg '.length, (bytes, offset, _index, key) => {
     bytes.write(request(key), offset, 'latin1');
   });
 }
