@@ -22,7 +22,7 @@ import { QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.j
 import { TOO_MANY_READS } from '../replies/read-errors.js';
 import type { Asker, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
-import { KeyRead, type ReadRoom, recordKindOf, ToldVersion } from './read.js';
+import { KeyRead, type ReadRoom, recordKindOf, ToldVersion } from './read-state.js';
 import { type Replica, versionDeadline } from './replica.js';
 
 export interface KeyReadsOptions extends QuorumReadsOptions {

@@ -21,12 +21,12 @@ import { type ReplyError, refusal } from '../replies/replies.js';
 import type { Replication } from '../server/replication.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
-import { type ClusterRooms, joinCluster, memberNumber } from './cluster-rooms.js';
+import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
 import { departureOf } from './departure.js';
 import { NodeHandshakes } from './handshakes.js';
 import { ListenFailure } from './listen-failure.js';
 import type { NodeConfig, NodeOptions } from './options.js';
-import { type NodeRooms, recoverRooms } from './recovery.js';
+import { type NodeComponents, recoverComponents } from './recovery.js';
 import { makeRedisServer } from './redis.js';
 import { makeServer, type Serving } from './serving.js';
 import { NodeSettings } from './settings.js';
@@ -41,7 +41,7 @@ const DRAIN_POLL_MS = 10;
 const DISK_POLL_MS = 10;
 
 /**
- * One node: every room of the house, wired together.
+ * One node: all its components, wired together.
  *
  * @example
  * const node = createNode({ clock, timers, random, disk, transport, telemetry, config, keys, onFatal });
@@ -61,13 +61,13 @@ export class Node {
   readonly #handshakes: NodeHandshakes;
   #phase: Phase = 'new';
   /** Undefined until the data directory is recovered. */
-  #rooms: NodeRooms | undefined;
+  #components: NodeComponents | undefined;
   #serving: Serving | undefined;
   /** Undefined where no client of Redis can connect. */
   #redis: RedisServer | undefined;
   #founding: Founding | undefined;
   /** Undefined until the cluster is founded. */
-  #cluster: ClusterRooms | undefined;
+  #cluster: ClusterComponents | undefined;
   #topology: WireTopology | undefined;
   #number = 0;
   #address: Address;
@@ -100,7 +100,7 @@ export class Node {
   }
 
   get uuid(): string {
-    return this.#rooms?.identity.uuid ?? '';
+    return this.#components?.identity.uuid ?? '';
   }
 
   /** Number in the topology; 0 before the cluster is founded. */
@@ -109,7 +109,7 @@ export class Node {
   }
 
   get generation(): number {
-    return this.#rooms?.identity.generation ?? 0;
+    return this.#components?.identity.generation ?? 0;
   }
 
   get phase(): Phase {
@@ -117,11 +117,11 @@ export class Node {
   }
 
   get store(): Store | undefined {
-    return this.#rooms?.store;
+    return this.#components?.store;
   }
 
   get lamport(): LamportClock | undefined {
-    return this.#rooms?.lamport;
+    return this.#components?.lamport;
   }
 
   get topology(): WireTopology | undefined {
@@ -259,7 +259,7 @@ export class Node {
     server?.stopAccepting();
     this.#redis?.stopAccepting();
     this.#cluster?.watches.refuseAll(SHUTTING_DOWN);
-    for (const guest of server?.guests ?? []) this.#rooms?.replies.goodbye(guest, SHUTTING_DOWN);
+    for (const guest of server?.guests ?? []) this.#components?.replies.goodbye(guest, SHUTTING_DOWN);
     const { timers, clock } = this.#options;
     const beganMs = clock.monotonicMs();
     const poll = (): void => {
@@ -303,12 +303,12 @@ export class Node {
       this.#stopping = undefined;
       for (const stopped of stopping) stopped(error);
     };
-    if (this.#rooms === undefined) unlock();
-    else this.#rooms.store.close(unlock);
+    if (this.#components === undefined) unlock();
+    else this.#components.store.close(unlock);
   }
 
   #recover(): void {
-    this.#rooms = recoverRooms(this.#options, this.#turn, {
+    this.#components = recoverComponents(this.#options, this.#turn, {
       epoch: () => this.#topology?.epoch ?? 0,
       number: () => this.#number,
       readLsn: () => this.#cluster?.replication.readLsn ?? Number.POSITIVE_INFINITY,
@@ -328,7 +328,7 @@ export class Node {
     const serving: Serving = makeServer(this, {
       ports: this.#options,
       turn: this.#turn,
-      rooms: this.#recovered(),
+      components: this.#recovered(),
       founding,
       handshake: () => this.#handshakes.asServer(),
       limits: () => this.#settings.limits,
@@ -365,7 +365,7 @@ export class Node {
       ports: this.#options,
       redis,
       turn: this.#turn,
-      rooms: this.#recovered(),
+      components: this.#recovered(),
       operations,
       limits: () => this.#settings.limits,
     });
@@ -405,16 +405,16 @@ export class Node {
 
   #onFounded(topology: WireTopology, { operations }: Serving): void {
     const { telemetry, part } = this.#options;
-    const rooms = this.#recovered();
+    const components = this.#recovered();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
     this.#number = self.number;
     this.#use(topology);
-    rooms.store.configurePlacement(topology.partitions, topology.hashSeed);
+    components.store.configurePlacement(topology.partitions, topology.hashSeed);
     this.#cluster = joinCluster({
       ports: this.#options,
       config: this.#config,
-      rooms,
+      components,
       clock: this.#clock,
       turn: this.#turn,
       topology,
@@ -481,7 +481,7 @@ export class Node {
   }
 
   #onDurable(lsn: number): void {
-    this.#rooms?.held.onDurable(lsn);
+    this.#components?.held.onDurable(lsn);
     this.#cluster?.replication.onDurable(lsn);
     this.#cluster?.watches.pages.onDurable();
     this.#serving?.server.onDurable(lsn);
@@ -493,21 +493,21 @@ export class Node {
     this.#cluster?.replication.flush();
     this.#cluster?.membership.flush();
     this.#founding?.flush();
-    this.#rooms?.store.commit();
+    this.#components?.store.commit();
     this.#syncLease();
-    this.#rooms?.replies.flush();
+    this.#components?.replies.flush();
   }
 
   #syncLease(): void {
     const done = this.#leaseDone;
     if (done === undefined) return;
     this.#leaseDone = undefined;
-    this.#rooms?.store.syncNow(done);
+    this.#components?.store.syncNow(done);
   }
 
-  #recovered(): NodeRooms {
-    if (this.#rooms === undefined) throw new Error('the node has not recovered yet');
-    return this.#rooms;
+  #recovered(): NodeComponents {
+    if (this.#components === undefined) throw new Error('the node has not recovered yet');
+    return this.#components;
   }
 
   #linkContext(): PeerLinkContext {

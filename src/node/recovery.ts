@@ -13,7 +13,7 @@ import { type Identity, takeIdentity } from './identity.js';
 import type { NodeOptions } from './options.js';
 
 /** What a node has from its data directory alone, before it knows of a cluster. */
-export interface NodeRooms {
+export interface NodeComponents {
   readonly identity: Identity;
   readonly store: Store;
   readonly lamport: LamportClock;
@@ -22,7 +22,7 @@ export interface NodeRooms {
   readonly operationLog: OperationLog;
 }
 
-/** What the recovered rooms ask of the node and tell it. */
+/** What the recovered components ask of the node and tell it. */
 export interface RecoveryWiring {
   /** The epoch every reply carries; 0 before founding. */
   readonly epoch: () => number;
@@ -38,7 +38,7 @@ export interface RecoveryWiring {
  * Locks the data directory, counts the start, and recovers log and clock. Throws when the directory is in use, or
  * damaged where it was proven durable; the error names the file.
  */
-export function recoverRooms(options: NodeOptions, turn: Turn, wiring: RecoveryWiring): NodeRooms {
+export function recoverComponents(options: NodeOptions, turn: Turn, wiring: RecoveryWiring): NodeComponents {
   const { disk, random, telemetry, timers, clock, onFatal } = options;
   const { storage, cluster } = options.config;
   const unsure = disk?.lock();

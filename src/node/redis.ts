@@ -3,23 +3,23 @@ import { SERVER_FACTS } from '../redis/endpoint/connection-state.js';
 import { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { Operations } from '../server/operations.js';
 import type { NodeConfig, NodeOptions, RedisOptions } from './options.js';
-import type { NodeRooms } from './recovery.js';
+import type { NodeComponents } from './recovery.js';
 import type { NodeState } from './status.js';
 
 export interface RedisWiring {
   readonly ports: NodeOptions;
   readonly redis: RedisOptions;
   readonly turn: Turn;
-  readonly rooms: NodeRooms;
+  readonly components: NodeComponents;
   readonly operations: Operations;
   readonly limits: () => NodeConfig['limits'];
 }
 
 /** Makes the endpoint for clients of Redis; it does not listen yet. */
 export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServer {
-  const { ports, redis, turn, rooms, operations, limits } = wiring;
+  const { ports, redis, turn, components, operations, limits } = wiring;
   const { timers, telemetry } = ports;
-  const { store, lamport } = rooms;
+  const { store, lamport } = components;
   /** Keys are spread evenly over the partitions. */
   const keyCount = (): number => {
     const { topology, number } = node;

@@ -12,23 +12,23 @@ import { Operations } from '../server/operations.js';
 import { PeerRequests } from '../server/peer-requests.js';
 import { Server } from '../server/server.js';
 import { SnapshotSessions } from '../storage/snapshot-sessions.js';
-import { type ClusterRooms, memberNumber } from './cluster-rooms.js';
+import { type ClusterComponents, memberNumber } from './cluster-components.js';
 import type { NodeConfig, NodeOptions } from './options.js';
 import { previewOf } from './preview.js';
-import type { NodeRooms } from './recovery.js';
+import type { NodeComponents } from './recovery.js';
 import { type NodeState, nodeStatus } from './status.js';
 
 export interface ServingOptions {
   readonly ports: NodeOptions;
   readonly turn: Turn;
-  readonly rooms: NodeRooms;
+  readonly components: NodeComponents;
   readonly founding: Founding;
   readonly handshake: () => ServerHandshakeOptions;
   readonly limits: () => NodeConfig['limits'];
   /** Why no request is accepted any more; undefined while the node serves. */
   readonly closing: () => ReplyError | undefined;
   /** Undefined until the cluster is founded. */
-  readonly cluster: () => ClusterRooms | undefined;
+  readonly cluster: () => ClusterComponents | undefined;
 }
 
 /** What answers requests. */
@@ -40,11 +40,11 @@ export interface Serving {
 
 /** Makes all that answers requests of clients, administrators and other nodes; it does not listen yet. */
 export function makeServer(node: NodeState, options: ServingOptions): Serving {
-  const { ports, turn, rooms, founding, handshake, limits, closing, cluster } = options;
+  const { ports, turn, components, founding, handshake, limits, closing, cluster } = options;
   const { transport, timers, telemetry, random, clock, process } = ports;
-  const { identity, store, lamport, replies, held, operationLog } = rooms;
+  const { identity, store, lamport, replies, held, operationLog } = components;
   /** Nothing about data is answered before a majority has confirmed that this node is still itself. Hot. */
-  const admitted = (): ClusterRooms | undefined => {
+  const admitted = (): ClusterComponents | undefined => {
     const joined = cluster();
     return joined?.membership.admitted === true ? joined : undefined;
   };

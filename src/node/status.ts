@@ -11,7 +11,7 @@ import type { Replication } from '../server/replication.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 
-/** What `Node` shows of itself. The rooms are undefined until they are opened. */
+/** What `Node` shows of itself. The components are undefined until they are opened. */
 export interface NodeState {
   readonly uuid: string;
   readonly number: number;

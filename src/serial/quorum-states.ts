@@ -1,5 +1,5 @@
 import { compareBallots, compareStamps, SerialContent, type SerialState, type WireStamp } from '@memdb/protocol';
-import { kindOfContent } from '../model/serial-acceptor.js';
+import { kindOfContent } from '../model/acceptor-rules.js';
 import { compareVersions } from '../model/version-order.js';
 
 /**

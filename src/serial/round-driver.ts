@@ -29,7 +29,7 @@ import { Question } from '../replicas/questions.js';
 import type { ReplyError } from '../replies/replies.js';
 import type { Trace } from '../replies/trace.js';
 import { unavailable } from '../replies/write-errors.js';
-import { isReplyError, type SerialAcceptor } from './acceptor-requests.js';
+import { isReplyError, type SerialAcceptor } from './acceptor.js';
 import { adopt, applyAll, proposalOf } from './apply.js';
 import { isSerialWrite, type SerialName, type SerialOperation, type SerialResult } from './operation.js';
 import { agreedVersion, newestOf } from './quorum-states.js';

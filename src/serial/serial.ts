@@ -1,6 +1,6 @@
 import { Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { Request } from '../replies/request.js';
-import { SerialAcceptor } from './acceptor-requests.js';
+import { SerialAcceptor } from './acceptor.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from './coordinator.js';
 import { type SerialAsker, type SerialOperation, serialOperation } from './operation.js';
 import { SerialRouter, type SerialRouterOptions } from './router.js';

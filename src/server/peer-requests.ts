@@ -37,7 +37,7 @@ import { IncomingStream } from '../replicas/incoming-stream.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { type Replies, refusal } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
-import type { SerialAcceptor } from '../serial/acceptor-requests.js';
+import type { SerialAcceptor } from '../serial/acceptor.js';
 import type { Store } from '../storage/store.js';
 import type { LogPages } from '../watch/log-pages.js';
 import type { ClientRequests } from './client-requests.js';

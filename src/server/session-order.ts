@@ -1,4 +1,4 @@
-import type { KeyRead } from '../keys/read.js';
+import type { KeyRead } from '../keys/read-state.js';
 import type { KeyReads } from '../keys/reads.js';
 import type { KeyWrites } from '../keys/writes.js';
 import { HashChains } from '../model/hash-chains.js';

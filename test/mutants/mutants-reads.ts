@@ -69,7 +69,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: 'always-agreed',
     why: 'A quorumGet says that the replicas agree when they do not.',
-    file: 'dist/src/keys/read.js',
+    file: 'dist/src/keys/read-state.js',
     find: "agreed: responses.every((response) => response.kind === 'same' || response.kind === 'error'),",
     replace: 'agreed: true,',
   },

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutants.js';
 
-const ACCEPTOR = 'dist/src/serial/acceptor-requests.js';
-const RULES = 'dist/src/model/serial-acceptor.js';
+const ACCEPTOR = 'dist/src/serial/acceptor.js';
+const RULES = 'dist/src/model/acceptor-rules.js';
 const APPLY = 'dist/src/serial/apply.js';
 const KEY = 'dist/src/serial/round-driver.js';
 const STATES = 'dist/src/serial/quorum-states.js';

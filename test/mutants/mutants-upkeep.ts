@@ -66,7 +66,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     name: 'expired-value-comes-back',
     why: 'A quorum read returns a value whose deadline has passed.',
     workload: 'expiry',
-    file: 'dist/src/keys/read.js',
+    file: 'dist/src/keys/read-state.js',
     find: '(this.expiresAtMs === 0 || this.expiresAtMs > wallMs)',
     replace: 'true',
   },

@@ -1,7 +1,7 @@
 import { type Ballot, FRESH_SERIAL_STATE, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import test from 'ava';
 import type { Replies } from '../../src/replies/replies.js';
-import { SerialAcceptor } from '../../src/serial/acceptor-requests.js';
+import { SerialAcceptor } from '../../src/serial/acceptor.js';
 import { bytesOf, StorageWorld, viewOf } from '../support/storage-world.js';
 
 const KEY = bytesOf('k');

@@ -1,6 +1,6 @@
 import { VersionKind } from '@memdb/protocol';
 import test from 'ava';
-import { KeyRead, ToldVersion } from '../../src/keys/read.js';
+import { KeyRead, ToldVersion } from '../../src/keys/read-state.js';
 
 const SET = {
   index: 0,

@@ -7,9 +7,9 @@ import {
   SerialContent,
   type SerialState,
 } from '@memdb/protocol';
+import { accept, promise, relay, stream } from '../../src/model/acceptor-rules.js';
 import { contentHash } from '../../src/model/content-hash.js';
 import { ENTRY_ID_BYTES, RecordKind, recordBytes } from '../../src/model/record.js';
-import { accept, promise, relay, stream } from '../../src/model/serial-acceptor.js';
 import type { Disk } from '../../src/ports/disk.js';
 import { DiskError } from '../../src/ports/disk.js';
 import type { LogSnapshot } from '../../src/storage/log/log-snapshot.js';

@@ -12,7 +12,7 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import test from 'ava';
-import { accept, hasAccepted, promise } from '../../src/model/serial-acceptor.js';
+import { accept, hasAccepted, promise } from '../../src/model/acceptor-rules.js';
 import { bytesOf, StorageWorld, viewOf } from '../support/storage-world.js';
 
 const ONE = { partitions: 1 };

@@ -1,5 +1,5 @@
+import { type Holding, isNewer } from '../../model/acceptor-rules.js';
 import { SERIAL_LAGGING_KEYS_MAX } from '../../model/limits.js';
-import { type Holding, isNewer } from '../../model/serial-acceptor.js';
 import { viewOf } from '../../model/view-of.js';
 import type { SerialStates } from './serial-states.js';
 

@@ -1,4 +1,5 @@
 import { compareStamps, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
+import { isNewer, relay, stream, streamPlain } from '../../model/acceptor-rules.js';
 import { recordHash } from '../../model/counter-entry.js';
 import {
   isConsensus,
@@ -9,7 +10,6 @@ import {
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
-import { isNewer, relay, stream, streamPlain } from '../../model/serial-acceptor.js';
 import { viewOf } from '../../model/view-of.js';
 import type { KeyDirectory } from './key-directory.js';
 import { LaggingKeys } from './lagging-keys.js';

@@ -15,12 +15,12 @@ import {
 } from '@memdb/protocol';
 import { isEnough, quorumOf } from '../../../src/cluster/epochs/quorum.js';
 import type { ReplicaSets } from '../../../src/cluster/epochs/replica-sets.js';
+import { hasAccepted } from '../../../src/model/acceptor-rules.js';
 import { RecordKind } from '../../../src/model/record.js';
-import { hasAccepted } from '../../../src/model/serial-acceptor.js';
 import { viewOf } from '../../../src/model/view-of.js';
 import type { Node } from '../../../src/node/node.js';
 import type { ReplyError } from '../../../src/replies/replies.js';
-import { isReplyError, type OnAnswer } from '../../../src/serial/acceptor-requests.js';
+import { isReplyError, type OnAnswer } from '../../../src/serial/acceptor.js';
 import { RememberedOperations } from '../../../src/serial/remembered-operations.js';
 import { stateAt } from '../../../src/storage/index/serial-states.js';
 import type { Store } from '../../../src/storage/store.js';

@@ -19,8 +19,8 @@ import {
   SerialContent,
   type SerialState,
 } from '@memdb/protocol';
+import { accept, acceptAgain, hasAccepted, promise, toldAt } from '../model/acceptor-rules.js';
 import { RecordKind } from '../model/record.js';
-import { accept, acceptAgain, hasAccepted, promise, toldAt } from '../model/serial-acceptor.js';
 import { nameHash } from '../model/serial-name.js';
 import { viewOf } from '../model/view-of.js';
 import type { Turn } from '../ports/turn.js';

@@ -25,11 +25,11 @@ import { OperationsForWatches } from '../server/operations-for-watches.js';
 import { Replication } from '../server/replication.js';
 import { Watches } from '../watch/watches.js';
 import type { NodeConfig, NodePorts } from './options.js';
-import type { NodeRooms } from './recovery.js';
+import type { NodeComponents } from './recovery.js';
 import { StorageShare } from './share.js';
 
 /** What a node has once it belongs to a cluster. */
-export interface ClusterRooms {
+export interface ClusterComponents {
   readonly epochs: Epochs;
   readonly replica: Replica;
   readonly membership: Membership;
@@ -46,7 +46,7 @@ export interface ClusterRooms {
 export interface ClusterOptions {
   readonly ports: NodePorts;
   readonly config: NodeConfig;
-  readonly rooms: NodeRooms;
+  readonly components: NodeComponents;
   readonly clock: MajorityClock;
   readonly turn: Turn;
   readonly topology: WireTopology;
@@ -76,10 +76,10 @@ function placesOf({ nodes }: WireTopology): Place[] {
 }
 
 /** Takes part in the cluster of that topology: dials its members and coordinates requests among them. */
-export function joinCluster(options: ClusterOptions): ClusterRooms {
-  const { ports, config, rooms, turn, topology, number: self, link, part } = options;
+export function joinCluster(options: ClusterOptions): ClusterComponents {
+  const { ports, config, components, turn, topology, number: self, link, part } = options;
   const { timers, telemetry } = ports;
-  const { store, lamport, replies, held, identity } = rooms;
+  const { store, lamport, replies, held, identity } = components;
   store.entries.begin(self, identity.generation);
   const replica = new Replica(store, replies, held, topology.hashSeed);
   const records = new MemberRecords(store);
@@ -143,7 +143,7 @@ export function joinCluster(options: ClusterOptions): ClusterRooms {
     timers,
     telemetry,
     clock: ports.clock,
-    operationLog: rooms.operationLog,
+    operationLog: components.operationLog,
     eviction: config.storage.eviction === 'lru' ? store.bounds : undefined,
     random: ports.random,
     durability: config.storage.durability,
