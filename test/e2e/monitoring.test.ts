@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test from 'ava';
 import { registerTlsMetrics } from '../../src/cli/service/node-tls.js';
+import { joinMetrics } from '../../src/platform/telemetry/join-metrics.js';
 import { JsonTelemetry } from '../../src/platform/telemetry/json-telemetry.js';
 import { startDev, stopDev } from './dev-process.js';
 import { repository, temporaryDirectory } from './memdb-process.js';
@@ -128,6 +129,8 @@ test.serial(
     const withTls = new JsonTelemetry();
     registerTlsMetrics(withTls, { expiresMs: 0 }, () => 0);
     addTo(exported, await withTls.metricsText());
+    // And only servers of several processes this one.
+    addTo(exported, joinMetrics([{ process: 1, text: '' }]));
     t.log(`${exported.size} metrics`);
     t.true(exported.size > 80);
     for (const { title, targets = [] } of dashboard.panels) {

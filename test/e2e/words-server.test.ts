@@ -7,9 +7,10 @@ import { Program, repository, temporaryDirectory } from './memdb-process.js';
 
 test('two servers count the words of texts together, and tell how often each occurs', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t), { words: ['--nodes', '1'] });
-  const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
-  const words = [join(repository, 'examples/words-server.ts'), '--port', '0'];
-  const servers = [1, 2].map(() => new Program(t, tsx, words, { directory: dev.directory, group: true }));
+  // Not through the command of tsx, which kills a program that has not taken a signal within 60 ms.
+  const environment = { NODE_OPTIONS: `--import=${import.meta.resolve('tsx')}` };
+  const example = join(repository, 'examples/words-server.ts');
+  const servers = [1, 2].map(() => new Program(t, example, ['--port', '0'], { directory: dev.directory, environment }));
   const urls = await Promise.all(servers.map(async (one) => (await one.printed(/http:\S+/))[0]));
   const register = async (url: string, body: string): Promise<unknown> =>
     await (await fetch(`${url}/words/register`, { method: 'POST', body })).json();

@@ -1,9 +1,15 @@
 import type { ClusterTopology } from '@memdb/client';
 import test from 'ava';
 import { newUrlText } from '../../src/cli/changes/follow-change.js';
+import { testUuid } from '../support/test-keys.js';
 
 function of(...addresses: readonly string[]): ClusterTopology {
-  const nodes = addresses.map((address, index) => ({ number: index + 1, address, standing: 'member' }));
+  const nodes = addresses.map((address, index) => ({
+    number: index + 1,
+    uuid: testUuid(index),
+    address,
+    standing: 'member',
+  }));
   return { nodes } as unknown as ClusterTopology;
 }
 
