@@ -7,7 +7,8 @@ import { simulate } from '../simulator/run/simulate.js';
 const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 46 a node asks to join at the very end; in 4161076 a look at a floor finds the damage that took a key below it.
   // In 624370 a node that had stood still went by the clocks from before, until its next tick.
-  any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 624370, 4161076],
+  // In 1278819288 the look at a floor read a stamp in which a bit had flipped.
+  any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 624370, 4161076, 1278819288],
   counters: [1563891590, 1563891305, 1563891331],
   // What a node never sent a new owner; what came for a change that was aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],

@@ -146,7 +146,12 @@ function placeOf(name: string, partition: number): string {
 
 /** Whether a version, or a newer one, is held. */
 function knows(store: Store, { hash, bytes, view }: HashedKey, stamp: SeenStamp): boolean {
-  const isThere = unlessEnded(() => store.lookup(hash, view, 0, bytes.length));
+  const isThere = unlessEnded(() => {
+    const isFound = store.lookup(hash, view, 0, bytes.length);
+    // A node verifies a record before it tells its stamp, and so does this check: a bit of the stamp may have flipped.
+    if (isFound) store.found.verify();
+    return isFound;
+  });
   // Its log has what its memory has lost.
   return isThere === 'ended' || (isThere && order(store.found, stamp) >= 0);
 }
