@@ -184,8 +184,14 @@ test.serial('a watch misses nothing while each node in turn is killed and starte
   const db = await dev.connect();
   const watch = db.watch({ prefix: 'kill:', from: 'now' });
   const told: WatchEvent[] = await until(watch, ({ kind }) => kind === 'synced');
-  for (const [index, { pid }] of dev.cluster().nodes.entries()) {
+  for (const [index, { pid, number }] of dev.cluster().nodes.entries()) {
+    // A write that is sent before the client has noticed the death has an unknown outcome. It is connected once the node has answered.
+    await db.admin.status(number);
+    const noticed = new Promise<void>((resolve) => {
+      db.on('node', ({ node, state }) => node === number && state === 'down' && resolve());
+    });
     process.kill(pid ?? 0, 'SIGKILL');
+    await noticed;
     await dev.program.printed(new RegExp(`node${index + 1} died`));
     await db.set(`kill:${index}`, 'while it is away');
     told.push(...(await until(watch, ({ key }) => key === `kill:${index}`)));
