@@ -69,7 +69,7 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     limits,
     closing,
     status: () => nodeStatus(node),
-    backups: new BackupRequests(snapshots, replies, timers, identity.uuid),
+    backups: new BackupRequests(snapshots, replies, identity.uuid),
     changes: new ChangeRequests({
       replies,
       changes: () => cluster()?.changes,

@@ -9,29 +9,20 @@ import {
   ProtocolError,
   type WireSnapshot,
 } from '@memdb/protocol';
-import type { Timers } from '../ports/timers.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
 import { segmentCapacity } from '../storage/log/segment-header.js';
 import type { SnapshotSession, SnapshotSessions } from '../storage/snapshot-sessions.js';
-
-/** Several times what all backups that a node serves at once ask for; who asks for more is answered without a pause. */
-const WAITING_MAX = 64;
 
 /** Answers what a backup asks: a snapshot of this node's log, its chunks, and that it is done with it. */
 export class BackupRequests {
   readonly #sessions: SnapshotSessions;
   readonly #replies: Replies;
-  readonly #timers: Timers;
   readonly #node: string;
-  /** Chunks that were asked for, and wait for their turn. */
-  readonly #waiting: (() => void)[] = [];
-  #isDue = false;
 
   /** `node` is the UUID of this node. */
-  constructor(sessions: SnapshotSessions, replies: Replies, timers: Timers, node: string) {
+  constructor(sessions: SnapshotSessions, replies: Replies, node: string) {
     this.#sessions = sessions;
     this.#replies = replies;
-    this.#timers = timers;
     this.#node = node;
   }
 
@@ -48,42 +39,20 @@ export class BackupRequests {
       case Opcode.backupRead: {
         const { session, id, generation, offset, length } = decodeChunkRequest(bytes, view, body, end);
         if (length === 0) {
-          this.#answerAll();
           if (this.#sessions.letGo(session, id, generation))
             this.#replies.report(target, opcode, correlation, NO_BYTES);
           else this.#replies.error(target, opcode, correlation, NO_SESSION);
           return;
         }
-        this.#waiting.push(() => {
-          const chunk = this.#sessions.read(session, id, generation, offset, length);
-          if (chunk === undefined) this.#replies.error(target, opcode, correlation, NO_SESSION);
-          else this.#replies.report(target, opcode, correlation, chunk);
-        });
-        if (this.#waiting.length > WAITING_MAX) this.#answerAll();
-        else this.#answerSoon();
+        const chunk = this.#sessions.read(session, id, generation, offset, length);
+        if (chunk === undefined) this.#replies.error(target, opcode, correlation, NO_SESSION);
+        else this.#replies.report(target, opcode, correlation, chunk);
         return;
       }
       default:
-        this.#answerAll();
         this.#sessions.close(decodeSessionRequest(bytes, view, body, end));
         this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
     }
-  }
-
-  /** One chunk a turn: a backup asks for several at once, and other requests would wait for all of them. */
-  #answerSoon(): void {
-    if (this.#isDue || this.#waiting.length === 0) return;
-    this.#isDue = true;
-    this.#timers.endOfTurn(() => {
-      this.#isDue = false;
-      this.#waiting.shift()?.();
-      this.#answerSoon();
-    });
-  }
-
-  /** What was asked for is answered before its segment or its session is let go. */
-  #answerAll(): void {
-    for (const answer of this.#waiting.splice(0)) answer();
   }
 
   #open(target: ReplyTarget, correlation: number): void {

@@ -62,27 +62,18 @@ export interface SessionContext {
 
 /** Idle buffers kept: as many connections as answer in one turn under load. */
 const KEPT_MAX = 64;
-/** A buffer that has grown beyond this is let go after a few small replies (`OutgoingBuffer.clearAndShrink`). */
-const LARGE_BYTES: number = 64 * 1024;
 
-/**
- * Output buffers between uses, so that memory grows with the connections that talk and not with those that are open.
- * Large ones go back to connections that send much: among the others they would shrink, and have to grow again for each reply.
- */
+/** Output buffers between uses, so that memory grows with the connections that talk and not with those that are open. */
 export class OutgoingPool {
-  readonly #small: OutgoingBuffer[] = [];
-  readonly #large: OutgoingBuffer[] = [];
+  readonly #idle: OutgoingBuffer[] = [];
 
-  take(wantsLarge: boolean): OutgoingBuffer {
-    return (
-      (wantsLarge ? this.#large.pop() : undefined) ?? this.#small.pop() ?? this.#large.pop() ?? new OutgoingBuffer()
-    );
+  take(): OutgoingBuffer {
+    return this.#idle.pop() ?? new OutgoingBuffer();
   }
 
   /** Takes back an empty buffer. */
   give(buffer: OutgoingBuffer): void {
-    if (this.#small.length + this.#large.length === KEPT_MAX) return;
-    (buffer.bytes.length > LARGE_BYTES ? this.#large : this.#small).push(buffer);
+    if (this.#idle.length < KEPT_MAX) this.#idle.push(buffer);
   }
 }
 
@@ -106,8 +97,6 @@ export class Session implements ConnectionHandler, ReplyTarget {
   #hello: Uint8Array | undefined;
   #isGreeted = false;
   #out: OutgoingBuffer | undefined;
-  /** Whether what it sent last needed a large buffer. */
-  #sendsMuch = false;
   #paused = false;
   /** What the peer was seen to have taken or sent last, and for how many sweeps it has not moved. */
   #progress = 0;
@@ -145,7 +134,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
 
   /** Taken from the pool while something is to be sent: an idle connection holds no buffer. */
   get out(): OutgoingBuffer {
-    this.#out ??= this.#context.buffers.take(this.#sendsMuch);
+    this.#out ??= this.#context.buffers.take();
     return this.#out;
   }
 
@@ -195,7 +184,6 @@ export class Session implements ConnectionHandler, ReplyTarget {
 
   flush(): void {
     if (this.#out === undefined) return;
-    this.#sendsMuch = this.#out.end > LARGE_BYTES;
     if (this.closed) this.#out.clear();
     else flushTo(this.#out, this.#connection);
     this.#context.buffers.give(this.#out);

@@ -79,20 +79,6 @@ for (const durability of ['sync', 'none'] as const) {
   });
 }
 
-for (const count of [4, 200]) {
-  test(`${count} chunks that are asked for at once come, although the snapshot is closed right behind them`, async (t) => {
-    const { db, settle } = await running(3);
-    await settle(write(db, 0, 2));
-    const snapshot = await settle(db.openSnapshot(1));
-    const [segment] = snapshot.segments;
-    const whole = await settle(snapshot.read(segment, 0));
-    const reads = Promise.all(Array.from({ length: count }, (_, offset) => snapshot.read(segment, offset)));
-    const [chunks] = await settle(Promise.all([reads, snapshot.close()]));
-    t.true(chunks.every((chunk, offset) => Buffer.compare(chunk, whole.subarray(offset)) === 0));
-    await settle(db.close());
-  });
-}
-
 test('what one snapshot holds of a segment, later ones hold too', async (t) => {
   const { db, settle } = await running(2);
   await settle(write(db, 0, 20));
