@@ -1,5 +1,8 @@
 import type { Socket } from 'node:net';
 
+/** A connection that one process accepted and hands to another. Code outside the platform only passes it on. */
+export type HandedSocket = Socket;
+
 /** The line between a process and one that it started: `process` at one end, a `ChildProcess` at the other. */
 export interface Line {
   readonly connected: boolean;

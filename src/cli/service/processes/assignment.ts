@@ -1,9 +1,9 @@
-import type { Socket } from 'node:net';
 import type { ServerPart } from '@memdb/protocol';
 import { formatAddress } from '../../../config/address.js';
 import type { MemDbConfig } from '../../../config/config.js';
 import { addressOfProcess } from '../../../config/processes.js';
 import type { NodeReport } from '../../../platform/process/parent-channel.js';
+import type { HandedSocket } from '../../../platform/process/remote-calls.js';
 
 /** What a supervisor and its processes tell each other. Only the supervisor reads the configuration. */
 
@@ -41,7 +41,7 @@ export interface ProcessCalls {
   /** Resolves when its clients of Redis are answered and gone. */
   finishRedis(nothing: undefined): Promise<void>;
   /** A client of Redis has connected. */
-  accept(nothing: undefined, socket: Socket): void;
+  accept(nothing: undefined, socket: HandedSocket): void;
 }
 
 /**

@@ -1,4 +1,3 @@
-import type { Socket } from 'node:net';
 import { newNodeUuid, UUID_BYTES } from '@memdb/protocol';
 import type { Address } from '../../../config/address.js';
 import type { MemDbConfig } from '../../../config/config.js';
@@ -7,6 +6,7 @@ import { furtherParts, partOf, removePart } from '../../../platform/disk/data-pa
 import { HttpHealth } from '../../../platform/network/http-health.js';
 import { TcpListener } from '../../../platform/network/tcp-listener.js';
 import { onSignals } from '../../../platform/process/own-process.js';
+import type { HandedSocket } from '../../../platform/process/remote-calls.js';
 import { SystemRandom } from '../../../platform/process/system-random.js';
 import { SystemClock, SystemTimers } from '../../../platform/process/system-time.js';
 import { tellReady } from '../../../platform/service-manager.js';
@@ -46,8 +46,9 @@ export class Supervisor {
   readonly #telemetry: JsonTelemetry;
   readonly #stop: StopRequest;
   readonly #warnings: readonly string[];
-  /** The processes that had a node before this start, and the UUID of one of them, or a new one. */
+  /** The processes that had a node before this start. */
   readonly #known: readonly number[];
+  /** The UUID of one of those nodes, or a new one: new nodes take from it what says which server they belong to. */
   readonly #sibling: string;
   /** The last start of each, by its number. */
   readonly #processes: Map<number, SupervisedProcess> = new Map();
@@ -110,7 +111,8 @@ export class Supervisor {
     }
     if (this.#phase !== 'starting') return;
     if (redis.listen !== undefined) await this.#listenRedis(redis.listen);
-    this.#phase = this.#isStopping() ? 'stopping' : 'running';
+    if (this.#isStopping()) return;
+    this.#phase = 'running';
     tellReady();
     this.#announceServing();
   }
@@ -279,7 +281,7 @@ export class Supervisor {
   }
 
   /** Each process in its turn. One that does not serve yet, or is on its way out, gets none while another can. */
-  #handOver(socket: Socket): void {
+  #handOver(socket: HandedSocket): void {
     const running = this.#running();
     const serving = running.filter(({ number, phase }) => phase === 'serving' && number <= this.#config.node.processes);
     const takers = serving.length > 0 ? serving : running;
