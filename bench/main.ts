@@ -24,6 +24,7 @@ import { scaleRows } from './rows/scale.js';
 import { scanRows } from './rows/scan.js';
 import { sizeRows } from './rows/sizes.js';
 import { speedRows } from './rows/speed.js';
+import { versusRows } from './rows/versus.js';
 import { watchRows } from './rows/watch.js';
 
 const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
@@ -45,6 +46,7 @@ const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   watch: watchRows,
   background: backgroundRows,
   scale: scaleRows,
+  versus: versusRows,
 };
 
 async function measure(options: Options, children: Children): Promise<Results> {

@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
 export const PARTS = [
@@ -20,9 +22,11 @@ export const PARTS = [
   'watch',
   'background',
   'scale',
+  'versus',
 ] as const;
 export type Part = (typeof PARTS)[number];
 
+const OF_ALL: readonly Part[] = PARTS.filter((part) => part !== 'versus');
 /** What is left out of `node`: latency beside the work of others or none, and what takes many minutes. */
 const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>(['latency', 'scan', 'join', 'watch', 'scale']);
 
@@ -34,6 +38,8 @@ export interface Options {
   readonly seconds: number;
   /** The sizes of `scale`, in millions of keys. */
   readonly millions: readonly number[];
+  /** The built checkout that `versus` compares this one with. */
+  readonly otherCheckout: string | undefined;
   /** Where the results go as JSON. */
   readonly jsonFile: string | undefined;
   /** Where servers keep their files; rows that sync need a real disk here. */
@@ -46,12 +52,14 @@ export const USAGE: string = `npm run bench -- WHAT [options]
 
   node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client, background work
   all       the same, and latency under a set rate, without and with scans, while nodes join, beside watchers; many millions of keys
-  ${PARTS.join(' | ')}
+  ${OF_ALL.join(' | ')}
             one part of it
+  versus    the main rows of node, beside another checkout of MemDB
 
   --rounds N       rounds of each side, in alternation (5)
   --seconds S      length of a round (1)
   --millions LIST  the keys of a node in scale (10,50)
+  --other DIR      the other checkout of versus, built
   --json FILE      the results, for programs
   --directory DIR  where servers keep their files (${tmpdir()}); must be a disk for the rows that sync
   --profile DIR    leave V8 CPU profiles of the MemDB servers there (the figures are then lower)
@@ -66,16 +74,19 @@ export function parseOptions(args: readonly string[]): Options {
       rounds: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '1' },
       millions: { type: 'string', default: '10,50' },
+      other: { type: 'string' },
       json: { type: 'string' },
       directory: { type: 'string', default: tmpdir() },
       profile: { type: 'string' },
     },
   });
+  const parts = partsNamed(positionals);
   return {
-    parts: partsNamed(positionals),
+    parts,
     rounds: positive('--rounds', values.rounds, Number.isInteger),
     seconds: positive('--seconds', values.seconds, Number.isFinite),
     millions: values.millions.split(',').map((text) => positive('--millions', text, Number.isInteger)),
+    otherCheckout: parts.includes('versus') ? builtCheckout(values.other) : undefined,
     jsonFile: values.json,
     directory: values.directory,
     profileDirectory: values.profile,
@@ -84,14 +95,22 @@ export function parseOptions(args: readonly string[]): Options {
 
 function partsNamed(names: readonly string[]): readonly Part[] {
   const chosen = names.flatMap((name): readonly Part[] => {
-    if (name === 'all') return PARTS;
-    if (name === 'node') return PARTS.filter((part) => !NOT_OF_NODE.has(part));
+    if (name === 'all') return OF_ALL;
+    if (name === 'node') return OF_ALL.filter((part) => !NOT_OF_NODE.has(part));
     const part = PARTS.find((known) => known === name);
     if (part === undefined) throw new Error(`there is no benchmark "${name}"`);
     return [part];
   });
   if (chosen.length === 0) throw new Error('say what to measure');
   return PARTS.filter((part) => chosen.includes(part));
+}
+
+function builtCheckout(directory: string | undefined): string {
+  if (directory === undefined) throw new Error('versus needs --other DIR, a built checkout of MemDB');
+  if (!existsSync(join(directory, 'clients/typescript/dist/index.js'))) {
+    throw new Error(`${directory} is no built checkout of MemDB: run npm ci there`);
+  }
+  return resolve(directory);
 }
 
 function positive(option: string, text: string, acceptable: (value: number) => boolean): number {

@@ -21,8 +21,8 @@ interface Library {
 
 /** Loads only the library that is measured. */
 async function open(name: string | undefined, url: string): Promise<Library> {
-  if (name === 'memdb') {
-    const { connect } = await import('@memdb/client');
+  if (name === 'memdb' || name?.startsWith('file:')) {
+    const { connect }: typeof import('@memdb/client') = await import(name === 'memdb' ? '@memdb/client' : name);
     return await connect(url);
   }
   if (name !== 'ioredis') throw new Error(`no such library: ${name}`);

@@ -30,15 +30,20 @@ export function startGenerator(
   return new GeneratorHandle(children, `generator-${wire}`, [GENERATOR_FILE, wire], { core, env });
 }
 
-/** A process that calls a client library; `url` says where the server is. */
+/** A process that calls a client library, which is named or is the entry file of a checkout's client; `url` says where the server is. */
 export function startClient(
   children: Children,
-  library: 'memdb' | 'ioredis',
+  library: 'memdb' | 'ioredis' | URL,
   core: number | undefined,
   url: string,
 ): GeneratorHandle {
   const options = { core, env: { MEMDB_BENCH_URL: url } };
-  return new GeneratorHandle(children, `client-${library}`, [CLIENT_FILE, library], options);
+  return new GeneratorHandle(
+    children,
+    `client-${library instanceof URL ? 'memdb' : library}`,
+    [CLIENT_FILE, String(library)],
+    options,
+  );
 }
 
 /** A process whose clients all add to one key of etcd. */
@@ -85,7 +90,8 @@ export class GeneratorHandle {
   async measure(job: Measured): Promise<RunResult> {
     const result = await this.measureUnchecked(job);
     if (result.errors > 0 || result.mismatches > 0) {
-      throw new Error(`${this.child.name}: ${result.errors} error replies, ${result.mismatches} wrong values`);
+      const found = `${result.errors} error replies, ${result.mismatches} wrong values`;
+      throw new Error(`${this.child.name}: ${found}\n${logTail(this.child, 3)}`);
     }
     return result;
   }

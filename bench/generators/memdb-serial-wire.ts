@@ -134,6 +134,7 @@ class SerialReader implements ReplyReader {
    */
   private onError(bytes: Buffer, view: DataView, start: number, end: number): void {
     const { code, outcome } = decodeErrorBody(bytes, view, start, end);
-    if (code !== 'operation-forgotten' || outcome !== 'not-applied') this.errors++;
+    if (code === 'operation-forgotten' && outcome === 'not-applied') return;
+    if (this.errors++ === 0) process.stderr.write(`error reply: ${code}, ${outcome}\n`);
   }
 }

@@ -6,7 +6,8 @@ import { type Child, type Children, childrenOf, freePort, freePorts, SERVER_CORE
 import type { Credentials } from '../generators/jobs.js';
 import type { Peer } from './peer.js';
 
-const BIN = fileURLToPath(new URL('../../../bin/memdb.js', import.meta.url));
+/** The checkout that the benchmark belongs to. */
+export const CHECKOUT: string = fileURLToPath(new URL('../../..', import.meta.url));
 /** What a server finds: this very runtime under its name, and what `bin/memdb.js` sets when it is the one to be started. */
 export const ENVIRONMENT: Readonly<Record<string, string>> = {
   PATH: `${dirname(process.execPath)}${delimiter}${process.env.PATH}`,
@@ -27,6 +28,8 @@ export interface MemdbOptions {
   readonly processes?: number;
   /** Whether all run on one core; by default a single node does. */
   readonly isPinned?: boolean;
+  /** The built checkout whose server is started, if not this one. It may be too old for clients of Redis, so they get no port. */
+  readonly checkout?: string | undefined;
   readonly profileDirectory: string | undefined;
 }
 
@@ -76,11 +79,11 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
       'auth.keys_file': keysFile,
       'storage.durability': options.durability,
       'limits.max_inflight': INFLIGHT_MAX,
-      'redis.listen': `127.0.0.1:${redisPorts[index]}`,
+      ...(options.checkout === undefined ? { 'redis.listen': `127.0.0.1:${redisPorts[index]}` } : {}),
     };
     for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
     const core = isPinned ? SERVER_CORE : undefined;
-    const [command, ...words] = commandFor(options.profileDirectory);
+    const [command, ...words] = commandFor(options.profileDirectory, options.checkout);
     return children.start(`memdb${index}`, command, [...words, ...args], { core, env: ENVIRONMENT });
   };
   const running = Array.from({ length: options.nodes }, (_, index) => launch(index));
@@ -123,9 +126,13 @@ async function isReady(httpPort: number): Promise<boolean> {
 }
 
 /** As a user starts it; a profile is asked of the runtime, which then has to be started by name. */
-export function commandFor(profileDirectory: string | undefined): readonly [string, ...string[]] {
-  if (profileDirectory === undefined) return [BIN];
-  return [process.execPath, '--cpu-prof', `--cpu-prof-dir=${profileDirectory}`, BIN];
+export function commandFor(
+  profileDirectory: string | undefined,
+  checkout: string = CHECKOUT,
+): readonly [string, ...string[]] {
+  const bin = join(checkout, 'bin/memdb.js');
+  if (profileDirectory === undefined) return [bin];
+  return [process.execPath, '--cpu-prof', `--cpu-prof-dir=${profileDirectory}`, bin];
 }
 
 function newKey(): Credentials {

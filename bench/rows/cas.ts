@@ -6,12 +6,12 @@ import type { MemdbPeer } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
 import { besideEtcd, untilCompiled } from './beside-etcd.js';
 import { placementOf, portOfCounter } from './placement.js';
-import { closedRounds, type Side } from './rounds.js';
+import { closedRounds, SEED, type Side } from './rounds.js';
 import { rowOfRounds, type Targets } from './row.js';
 import { TARGETS } from './targets.js';
 
 /** Few enough that every node keeps the promises of all that it drives (`SERIAL_KEPT_PROMISES_MAX`). */
-const KEYS = 3000;
+export const SERIAL_KEYS = 3000;
 const CLIENTS = 51;
 const ADDERS = 50;
 /** Each row has some code of its own, which a few thousand rounds a second bring to the compiler late. */
@@ -45,11 +45,11 @@ async function casRow(
   if (operation === 'cas') {
     const filler = startGenerator(children, 'memdb', undefined, memdb.credentials);
     await filler.connect(memdb.ports, CLIENTS);
-    await filler.ask({ kind: 'fill', first: 0, count: KEYS, depth: 1 });
+    await filler.ask({ kind: 'fill', first: 0, count: SERIAL_KEYS, depth: 1 });
     await filler.stop();
   }
-  await ours.generator.ask({ kind: 'prepare', operation, keyCount: KEYS, seed: 0x6d656d64, placement });
-  await theirs.generator.ask({ kind: 'prepare', operation: 'set', keyCount: KEYS, seed: 0x6d656d64 });
+  await ours.generator.ask({ kind: 'prepare', operation, keyCount: SERIAL_KEYS, seed: SEED, placement });
+  await theirs.generator.ask({ kind: 'prepare', operation: 'set', keyCount: SERIAL_KEYS, seed: SEED });
   if (operation === 'cas') await untilCompiled(ours, 1);
   const rounds = await closedRounds(context, ours, theirs, 1, 1, WARM_SECONDS);
   context.rows.push(rowOfRounds(title, 'etcd', rounds, targets));

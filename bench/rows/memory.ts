@@ -23,17 +23,7 @@ export async function memoryRows(context: Context): Promise<void> {
   if (redisIsMissing(context)) return;
   const { children } = context;
   context.progress('memory of a million keys');
-  const memdb = await startMemdb(children, { durability: 'none', nodes: 1, profileDirectory: undefined });
-  const memdbGenerator = startGenerator(children, 'memdb', GENERATOR_CORE, memdb.credentials);
-  await memdbGenerator.connect(memdb.ports, CONNECTIONS);
-  const ours = await growth(
-    () => memdbGenerator.ask(FILL),
-    () => memdbMetric(memdb.httpPorts[0], 'memdb_accounted_bytes'),
-    memdb.pids[0],
-  );
-  await memdbGenerator.stop();
-  await memdb.stop();
-
+  const ours = await memdbFootprint(context);
   const redis = await startRedis(children, 'none');
   const redisGenerator = startGenerator(children, 'redis', GENERATOR_CORE);
   await redisGenerator.connect(redis.ports, CONNECTIONS);
@@ -48,6 +38,21 @@ export async function memoryRows(context: Context): Promise<void> {
   const { rows } = context;
   rows.push(rowOfBytes('1 million keys, accounted', 'Redis', ours.accounted, theirs.accounted, TARGETS.accountedBytes));
   rows.push(rowOfBytes('1 million keys, RSS growth', 'Redis', ours.resident, theirs.resident, TARGETS.residentBytes));
+}
+
+/** The footprint of a key in the server of `checkout`; by default, of this one. */
+export async function memdbFootprint({ children }: Context, checkout?: string): Promise<Footprint> {
+  const memdb = await startMemdb(children, { durability: 'none', nodes: 1, checkout, profileDirectory: undefined });
+  const memdbGenerator = startGenerator(children, 'memdb', GENERATOR_CORE, memdb.credentials);
+  await memdbGenerator.connect(memdb.ports, CONNECTIONS);
+  const ours = await growth(
+    () => memdbGenerator.ask(FILL),
+    () => memdbMetric(memdb.httpPorts[0], 'memdb_accounted_bytes'),
+    memdb.pids[0],
+  );
+  await memdbGenerator.stop();
+  await memdb.stop();
+  return ours;
 }
 
 /** Bytes per key that `fill` adds. */

@@ -8,6 +8,7 @@ import { launchRedis } from '../peers/redis.js';
 import { redisAnswers, redisGet } from '../peers/redis-command.js';
 import { ratios, spread } from '../statistics.js';
 import { CONNECTIONS, redisIsMissing } from './beside-redis.js';
+import type { Row, Targets } from './row.js';
 import { TARGETS } from './targets.js';
 
 const KEYS = 1_000_000;
@@ -22,22 +23,31 @@ export async function restartRows(context: Context): Promise<void> {
   if (redisIsMissing(context)) return;
   context.progress('restart with a million keys');
   const memdb = await filledMemdb(context);
-  const redis = await filledRedis(context);
+  context.rows.push(await restartRow(context, memdb, await filledRedis(context), 'Redis AOF', TARGETS.restart));
+}
+
+export async function restartRow(
+  context: Context,
+  memdb: Stopped,
+  other: Stopped,
+  peer: string,
+  targets: Targets,
+): Promise<Row> {
   const ours: number[] = [];
   const theirs: number[] = [];
   for (let restart = 0; restart < Math.min(RESTARTS_MAX, context.options.rounds); restart++) {
     ours.push(await secondsUntilServing(context, memdb.launch, memdb.read));
-    theirs.push(await secondsUntilServing(context, redis.launch, redis.read));
+    theirs.push(await secondsUntilServing(context, other.launch, other.read));
   }
-  context.rows.push({
+  return {
     title: 'restart with 1 million keys',
     unit: 'seconds',
-    peer: 'Redis AOF',
+    peer,
     memdb: spread(ours),
     theirs: spread(theirs),
     ratio: spread(ratios(ours, theirs)),
-    targets: TARGETS.restart,
-  });
+    targets,
+  };
 }
 
 /** A stopped server with its data. */
@@ -47,9 +57,9 @@ interface Stopped {
   read(): Promise<string | undefined>;
 }
 
-async function filledMemdb(context: Context): Promise<Stopped> {
+export async function filledMemdb(context: Context, checkout?: string): Promise<Stopped> {
   const { children } = context;
-  const memdb = await startMemdb(children, { durability: 'sync', nodes: 1, profileDirectory: undefined });
+  const memdb = await startMemdb(children, { durability: 'sync', nodes: 1, checkout, profileDirectory: undefined });
   const generator = startGenerator(children, 'memdb', GENERATOR_CORE, memdb.credentials);
   await generator.connect(memdb.ports, CONNECTIONS);
   await generator.ask(FILL);

@@ -17,10 +17,12 @@ type Measured = Job & { readonly kind: 'closed' | 'open' };
  * from then on, and files and memory are used again.
  */
 const WARM_SECONDS = 3;
+/** The seed of the random requests, the same for every side. */
+export const SEED = 0x6d656d64;
 
 /** Encodes the same random requests for both sides. */
 export async function prepare(sides: readonly Side[], operation: Operation, keyCount: number): Promise<void> {
-  for (const side of sides) await side.generator.ask({ kind: 'prepare', operation, keyCount, seed: 0x6d656d64 });
+  for (const side of sides) await side.generator.ask({ kind: 'prepare', operation, keyCount, seed: SEED });
 }
 
 /** A B A B …, after both were warmed up. Depths may differ where concurrency is what is compared. */
