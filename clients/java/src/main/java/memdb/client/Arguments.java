@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
 
-/** Checks of what programs pass, and text as bytes. Each check throws a MemDbException that says what to change. */
+/** Argument checks and UTF-8 conversion. Each check throws a MemDbException that says what to change. */
 final class Arguments {
   private static final Duration MILLISECOND = Duration.ofMillis(1);
 
@@ -48,7 +48,7 @@ final class Arguments {
     return value;
   }
 
-  /** Null stays null: a later check knows what that means, or what it is called. */
+  /** Null stays null; the caller's check accepts it or names the argument in its error. */
   static byte[] bytes(String text) {
     return text == null ? null : text.getBytes(UTF_8);
   }

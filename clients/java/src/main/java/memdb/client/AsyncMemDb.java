@@ -8,17 +8,16 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The calls of a {@link MemDb} as futures. No method waits. Calls that are made without waiting in between share
- * connections and writes, and those on one key take effect in the order of the calls. Scans and watches have
- * {@link Cursor#nextAsync}.
+ * The calls of a {@link MemDb} as futures. No method blocks. Concurrent calls share connections and socket writes, and
+ * calls on one key take effect in the order in which they were made. Scans and watches have {@link Cursor#nextAsync}.
  *
- * <p>A future fails with a {@link MemDbException}, also for arguments that cannot be. It is completed on a small pool
- * of the client, and never on a thread that reads a connection. A callback may call the client and wait for it. One
- * that blocks for anything else holds up other callbacks, so it belongs on an executor of the program.
+ * <p>A future fails with a {@link MemDbException}, also for invalid arguments. It is completed on a small pool of the
+ * client, and never on a thread that reads a connection. A callback may make blocking calls to the client. Run other
+ * blocking work on your own executor, or it delays other callbacks.
  *
  * <p>Cancelling a future aborts its call, and so does {@code orTimeout}. The cause of the {@link CancellationException}
- * says what became of the operation. A future whose call has ended already gets that result instead. That of a batch
- * gets its results, with {@link ErrorCode#ABORTED} for the keys that had none yet.
+ * has the outcome. If the call has ended already, the future gets its result instead. The future of a batch gets its
+ * results, with {@link ErrorCode#ABORTED} for the keys that had none yet.
  */
 public final class AsyncMemDb {
   private final Calls calls;
@@ -153,7 +152,7 @@ public final class AsyncMemDb {
     return Call.futureOf(() -> calls.setManyBytes(entries, options));
   }
 
-  /** As {@link MemDb#counter(String)}. A name that cannot be is refused at once, by an exception. */
+  /** As {@link MemDb#counter(String)}. An invalid name throws at once. */
   public AsyncCounter counter(String name) {
     return counter(Arguments.bytes(name));
   }

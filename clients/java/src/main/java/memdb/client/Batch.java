@@ -9,13 +9,13 @@ import java.util.function.Function;
 
 /** A call about many keys. It succeeds when every key has a result or an error of its own. */
 final class Batch<V> extends Call<List<KeyResult<V>>> {
-  /** One key, and what is known of it. */
+  /** One key of the batch and its progress. */
   static final class Item {
     final byte[] key;
     /** Null in a batch of reads. */
     final byte[] value;
     int hash;
-    /** The place of a write among all writes that were called; 0 before its first attempt. */
+    /** The write's number in {@link WriteOrder}; 0 before its first attempt. */
     long sequence;
     private int index;
 
@@ -28,7 +28,7 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
   final boolean isWrite;
   final Consistency consistency;
   final long ttlMs;
-  /** Those that carry keys of this batch. */
+  /** The operations that carry keys of this batch. */
   final Set<BatchOperation> operations = new LinkedHashSet<>();
   private final long timeoutMs;
   private final List<Item> items;
@@ -65,7 +65,7 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
     failWhere(item -> reason);
   }
 
-  /** {@code value} is null for a write, and for a key without one. */
+  /** {@code value} is null for a write, and for an absent key. */
   void succeedItem(Item item, byte[] value) {
     engine.counts.succeeded++;
     settle(item, new KeyResult<>(item.key, value == null ? null : convert.apply(value), null));

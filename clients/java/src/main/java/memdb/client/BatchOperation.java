@@ -10,9 +10,9 @@ import java.util.Map;
  * as many go together as one frame may carry.
  */
 final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
-  /** The bytes of a frame for its items. Consistency and count take 4, a time to live 8. */
+  /** Bytes that a frame has for items. Consistency and count take 4 bytes, a time to live 8. */
   private static final int ITEMS_BYTES_MAX = Wire.FRAME_BYTES_FLOOR - Wire.HEADER_BYTES - 4 - 8;
-  /** The lengths before an item of setMany. One of getMany needs less. */
+  /** Bytes of the length fields before an item of setMany. An item of getMany needs fewer. */
   private static final int ITEM_FIXED_BYTES = 8;
 
   /** Keys that are gathered for one frame. */
@@ -142,7 +142,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     return BatchRequests.setMany(level, keys, items.stream().map(item -> item.value).toList(), batch.ttlMs);
   }
 
-  /** An operation with the deadline and the history of this one. */
+  /** A new operation for some keys, with this one's deadline and earlier attempts. */
   private BatchOperation fork(List<Batch.Item> some, boolean goAlone) {
     BatchOperation fork = new BatchOperation(batch, timeoutMs, some, goAlone);
     fork.deadlineMs = deadlineMs;

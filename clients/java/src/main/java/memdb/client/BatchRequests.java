@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 
-/** The bytes of getMany and setMany, and of their replies. */
+/** Encodes getMany and setMany, and decodes their replies. */
 final class BatchRequests {
-  /** What one key was answered. The value is null for a write, and for a key without one. */
+  /** The answer for one key. The value is null for a write, and for an absent key. */
   record Answer(byte[] value, MemDbException error) {}
 
   private static final Answer NOTHING = new Answer(null, null);
@@ -37,7 +37,7 @@ final class BatchRequests {
     return alone(KeyRequests.getBytes(level, key), value -> new Answer(value.orElse(null), null));
   }
 
-  /** One key of a batch as a plain set, whose frame a node takes up to its limits. */
+  /** One key of a batch as a plain set, which may carry the longest value that the node allows. */
   static Request<List<Answer>> setAlone(int level, byte[] key, byte[] value, long ttlMs) {
     return alone(KeyRequests.set(level, key, value, ttlMs), done -> NOTHING);
   }

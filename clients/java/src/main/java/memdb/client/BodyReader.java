@@ -59,7 +59,7 @@ final class BodyReader {
     }
   }
 
-  /** Moves over so many bytes, and returns where they begin. */
+  /** Skips {@code count} bytes, and returns the offset at which they begin. */
   int skip(long count) {
     if (count < 0 || count > remaining()) {
       throw new MalformedException("a field of " + count + " bytes where " + remaining() + " are left");
@@ -69,7 +69,7 @@ final class BodyReader {
     return start;
   }
 
-  /** A copy. */
+  /** Returns a copy of the bytes. */
   byte[] bytes(long count) {
     int start = skip(count);
     return Arrays.copyOfRange(bytes, start, at);
@@ -79,7 +79,7 @@ final class BodyReader {
     return new String(bytes, skip(count), count, UTF_8);
   }
 
-  /** Text that ends up in logs and on terminals, and may come from a peer that has not authenticated. */
+  /** Text without control characters: it may come from an unauthenticated peer, and ends up in logs and terminals. */
   String sentence(int count) {
     return CONTROL.matcher(text(count)).replaceAll(" ");
   }
@@ -94,7 +94,7 @@ final class BodyReader {
     return stamp;
   }
 
-  /** An error body. What a later release may send is understood as far as it can be. */
+  /** Reads an error body. An unknown code, from a later release, becomes NOT_SUPPORTED. */
   MemDbException error() {
     int number = u16();
     Outcome outcome = u8() == 0 ? Outcome.NOT_APPLIED : Outcome.UNKNOWN;
@@ -110,7 +110,7 @@ final class BodyReader {
     return new MemDbException(ErrorCode.NOT_SUPPORTED, named, outcome, isRetryable, node, null);
   }
 
-  /** Returns what was read, if nothing follows it. */
+  /** Returns {@code read}, and throws if bytes are left over. */
   <T> T finish(T read) {
     if (at != end) throw new MalformedException(remaining() + " bytes too many");
     return read;

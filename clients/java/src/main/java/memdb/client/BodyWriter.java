@@ -1,6 +1,6 @@
 package memdb.client;
 
-/** Writes little-endian fields into an array whose length is known before. */
+/** Writes little-endian fields into an array whose length is known in advance. */
 final class BodyWriter {
   private final byte[] bytes;
   private int at;

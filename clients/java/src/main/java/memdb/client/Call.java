@@ -11,7 +11,7 @@ import java.util.function.Supplier;
  */
 abstract class Call<T> implements Receiver<T> {
   final Engine engine;
-  /** Tells the program that the call has ended. Null where the thread that ends the call does that itself. */
+  /** Tells the program that the call has ended. Null if the thread that ends the call does that itself. */
   private Runnable delivery;
   private boolean isEnded;
   private T value;
@@ -23,10 +23,10 @@ abstract class Call<T> implements Receiver<T> {
 
   abstract void start();
 
-  /** Ends the call within this step, since the program does not wait any more. It has started, and has not ended. */
+  /** Ends a running call within this step, because the program no longer waits for it. */
   abstract void abort();
 
-  /** Ends a call that is not even started. */
+  /** Fails a call that has not started. */
   void refuse(MemDbException reason) {
     fail(reason);
   }
@@ -43,7 +43,7 @@ abstract class Call<T> implements Receiver<T> {
     end();
   }
 
-  /** Waits for the result. An interrupt aborts the call, and leaves the flag of the thread set. */
+  /** Waits for the result. An interrupt aborts the call, and leaves the thread's interrupt flag set. */
   final T await() {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     delivery = () -> engine.loop.afterwards(() -> ended.complete(null));
@@ -54,7 +54,7 @@ abstract class Call<T> implements Receiver<T> {
     return value;
   }
 
-  /** The future is completed on a thread of the callbacks, since it runs code of the program then. */
+  /** The future is completed on the callback pool, since completing it runs the program's code. */
   final CompletableFuture<T> future() {
     Promise promise = new Promise();
     delivery = () -> engine.callbacks.run(promise::settle);
@@ -62,7 +62,7 @@ abstract class Call<T> implements Receiver<T> {
     return promise;
   }
 
-  /** Makes the call, and puts a refusal of its arguments into the future, too. */
+  /** Makes the call. An exception for invalid arguments also goes into the future. */
   static <T> CompletableFuture<T> futureOf(Supplier<Call<T>> call) {
     try {
       return call.get().future();
@@ -92,8 +92,8 @@ abstract class Call<T> implements Receiver<T> {
   }
 
   /**
-   * A program that completes this future itself aborts the call, as {@code cancel} and {@code orTimeout} do. A result
-   * that the call has already wins, so that neither the outcome of a write nor an event of a watch is lost.
+   * A program that completes this future itself aborts the call, as {@code cancel} and {@code orTimeout} do. If the
+   * call has a result already, that result wins, so that no outcome of a write and no event of a watch is lost.
    */
   private final class Promise extends CompletableFuture<T> {
     @Override
@@ -122,7 +122,7 @@ abstract class Call<T> implements Receiver<T> {
       else super.completeExceptionally(error);
     }
 
-    /** Whether the call was aborted. Otherwise this future has its result afterwards. */
+    /** Aborts the call. False if it had ended already; this future then has its result. */
     private boolean stop() {
       if (isDone()) return false;
       engine.loop.run(Call.this::abortUnlessEnded);

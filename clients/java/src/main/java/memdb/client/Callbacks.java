@@ -22,9 +22,9 @@ final class Callbacks {
    */
   private final ForkJoinPool pool = new ForkJoinPool(
       THREADS, Callbacks::newThread, null, true, 0, THREADS_MAX, 1, null, IDLE_SECONDS, TimeUnit.SECONDS);
-  /** Those of the step under way. */
+  /** The callbacks that the current step has queued. */
   private final List<Runnable> due = new ArrayList<>();
-  /** The first of them is being told. */
+  /** Events for the listener; the first one is being delivered. */
   private final ArrayDeque<Consumer<ClusterListener>> events = new ArrayDeque<>();
 
   /** The listener may be null. */
@@ -33,13 +33,13 @@ final class Callbacks {
     this.listener = listener;
   }
 
-  /** Is called in a step. */
+  /** Must be called in a step. */
   void run(Runnable callback) {
     if (due.isEmpty()) loop.soon(this::handOver);
     due.add(callback);
   }
 
-  /** Is called in a step. The listener hears of one event after the other. */
+  /** Must be called in a step. The listener gets the events one at a time. */
   void tell(Consumer<ClusterListener> event) {
     if (listener == null) return;
     events.add(event);
@@ -47,8 +47,8 @@ final class Callbacks {
   }
 
   /**
-   * All callbacks of a step go to the pool at once. One at a time, each would wake a thread that takes the core from
-   * the reader. In the pool each is a task of its own, so that one which blocks leaves the others to other threads.
+   * Submits all callbacks of a step at once; one by one, each would wake a thread that takes the core from the reader.
+   * In the pool each is a task of its own, so that a blocking callback leaves the others to other threads.
    */
   private void handOver() {
     List<Runnable> callbacks = List.copyOf(due);

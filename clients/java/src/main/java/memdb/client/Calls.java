@@ -8,8 +8,8 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * Turns what a program passed into a call that is not made yet. Arguments are checked and copied here, on the thread of
- * the program and without the lock. Every method throws MemDbException for arguments that cannot be.
+ * Builds a {@link Call} from a program's arguments, without starting it. Arguments are checked and copied here, on the
+ * program's thread and without the lock. Every method throws MemDbException for invalid arguments.
  */
 final class Calls {
   private final Engine engine;

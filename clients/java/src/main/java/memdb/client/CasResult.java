@@ -17,7 +17,7 @@ public final class CasResult {
     return applied;
   }
 
-  /** {@return what the key held instead of what was expected} Nothing where it had no value, or was changed. */
+  /** {@return the value that the key held instead of the expected one} Empty if it had none, or was changed. */
   public Optional<String> actual() {
     return found.value();
   }
@@ -32,7 +32,7 @@ public final class CasResult {
     return found.stamp();
   }
 
-  /** Shows all parts. */
+  /** Shows all fields. */
   @Override
   public String toString() {
     return "CasResult[applied=" + applied + ", actual=" + actual() + ", stamp=" + stamp() + "]";

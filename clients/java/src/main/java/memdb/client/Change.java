@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.time.Instant;
 
 /**
- * What {@link MemDb#change} does to a key in one step: an effect, a condition, and when the value is over. A change is
- * immutable, and each method returns a new one.
+ * An atomic change for {@link MemDb#change}: an effect, a condition, and an expiry. A change is immutable, and each
+ * method returns a new one.
  *
  * <pre>{@code
  * Change.set("me").ifAbsent().expireAfter(Duration.ofSeconds(30))
@@ -23,7 +23,7 @@ public final class Change {
   private static final int AT_DEADLINE = 2;
   private static final int UNLESS_SET = 16;
 
-  /** A kind of condition, effect or expiry by its number in the protocol, and the bytes that belong to it. */
+  /** A condition, effect or expiry: its number in the protocol, and its encoded arguments. */
   private record Part(int kind, byte[] bytes) {}
 
   private final Part effect;
@@ -59,7 +59,7 @@ public final class Change {
     return of(2, Arguments.value(value).clone(), NEVER);
   }
 
-  /** This is appended to the value; an absent value counts as empty. */
+  /** Appends {@code tail} to the value; an absent value counts as empty. */
   public static Change append(String tail) {
     return append(Arguments.bytes(tail));
   }
@@ -122,12 +122,12 @@ public final class Change {
     return when(5, new BodyWriter(Wire.STAMP_BYTES).u64(stamp.counter()).u16(stamp.node()).u16(0).finish());
   }
 
-  /** The value is over after this time, by the clocks of the nodes: from 1 ms to 3650 days. */
+  /** The value expires after this time, by the clocks of the nodes: from 1 ms to 3650 days. */
   public Change expireAfter(Duration ttl) {
     return new Change(effect, condition, new Part(AT_DEADLINE, new byte[8]), Arguments.ttlMs(ttl));
   }
 
-  /** The value is over at this moment. */
+  /** The value expires at this moment. */
   public Change expireAt(Instant deadline) {
     if (Arguments.given("deadline", deadline).isBefore(Instant.ofEpochMilli(1))
         || deadline.isAfter(Instant.ofEpochMilli(Wire.COUNTER_MAX))) {
@@ -148,7 +148,7 @@ public final class Change {
     return new Change(effect, condition, KEEP_EXPIRY, 0);
   }
 
-  /** The value stays for good. That is the default of {@code set}. */
+  /** The value never expires. That is the default of {@code set}. */
   public Change neverExpire() {
     return new Change(effect, condition, NEVER, 0);
   }
@@ -157,7 +157,7 @@ public final class Change {
     return effect.kind() == ADD;
   }
 
-  /** The value of the request (protocol/PROTOCOL.md#change). */
+  /** Encodes the change as the request's value field (protocol/PROTOCOL.md#change). */
   byte[] encode() {
     return new BodyWriter(4 + condition.bytes().length + expiry.bytes().length + effect.bytes().length)
         .u8(condition.kind()).u8(effect.kind()).u8(expiry.kind()).u8(isAdd() ? TELL_AFTER : TELL_BEFORE)

@@ -21,7 +21,7 @@ public final class ChangeResult {
     return applied;
   }
 
-  /** {@return what the key held before} Nothing where it had no value, and of an add that was made. */
+  /** {@return the previous value} Empty if the key had none, and after an applied add. */
   public Optional<String> before() {
     return before.value();
   }
@@ -31,12 +31,12 @@ public final class ChangeResult {
     return before.bytes();
   }
 
-  /** {@return what an add led to} Nothing of other changes, and of an add that was not made. */
+  /** {@return the new value after an applied add} Empty otherwise. */
   public OptionalLong sum() {
     return sum;
   }
 
-  /** {@return when the value is over that this result tells} Nothing where it stays. */
+  /** {@return when the value in this result expires} Empty if it never does. */
   public Optional<Instant> expiresAt() {
     return before.expiresAt();
   }
@@ -46,7 +46,7 @@ public final class ChangeResult {
     return before.stamp();
   }
 
-  /** Shows all parts. */
+  /** Shows all fields. */
   @Override
   public String toString() {
     return "ChangeResult[applied=" + applied + ", before=" + before() + ", sum=" + sum + ", expiresAt=" + expiresAt()

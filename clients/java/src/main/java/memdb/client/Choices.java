@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** The options of one call. What was not given is null or 0. */
+/** The options of one call. An option that was not given is null or 0. */
 final class Choices {
   static final Set<NamedOption.Name> TIMEOUT = taking();
   static final Set<NamedOption.Name> CONSISTENCY = taking(NamedOption.Name.CONSISTENCY);
@@ -17,11 +17,11 @@ final class Choices {
   private Consistency consistency;
   private long timeoutMs;
   long ttlMs;
-  /** As it travels: 0 asks for a majority. */
+  /** As on the wire: 0 asks for a majority. */
   int replies;
   String from;
 
-  /** Refuses an option that is not among those {@code taken}: what it asks for would silently not happen. */
+  /** Refuses an option that is not in {@code taken}, rather than ignoring it silently. */
   Choices(String call, Set<NamedOption.Name> taken, Option[] options) {
     for (Option option : Arguments.given("list of options", options)) {
       NamedOption named = Arguments.given("option", option) instanceof NamedOption one ? one : null;

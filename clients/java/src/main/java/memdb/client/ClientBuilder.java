@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 import javax.net.ssl.SSLContext;
 
-/** The settings of a client beside its URL; {@link MemDb#builder} makes one. What is set here wins over the URL. */
+/** Further settings of a client, which override those of its URL; {@link MemDb#builder} makes one. */
 public final class ClientBuilder {
   private static final int IN_FLIGHT_MAX = 32_768;
 
@@ -44,7 +44,7 @@ public final class ClientBuilder {
     return this;
   }
 
-  /** The {@link MemDb#token} of another client. Writes of this one are newer than all that the other had seen. */
+  /** The {@link MemDb#token} of another client. This client's writes are then newer than all that one had seen. */
   public ClientBuilder token(long sessionToken) {
     if (sessionToken < 0 || sessionToken > Wire.COUNTER_MAX) {
       throw Failures.badArgument("token must be what token() of a client gave, a number from 0 to 2^53 - 1.");
@@ -65,13 +65,13 @@ public final class ClientBuilder {
     return this;
   }
 
-  /** Connections use TLS, and trust whom this context trusts. The name in a certificate is checked all the same. */
+  /** Connections use TLS with the trust store of this context. The name in a certificate is still checked. */
   public ClientBuilder tls(SSLContext context) {
     sslContext = Arguments.given("SSLContext", context);
     return this;
   }
 
-  /** The name that the certificates of all nodes must have, in the place of the host that is dialed. */
+  /** The name that the certificates of all nodes must have, instead of the dialed host. */
   public ClientBuilder serverName(String name) {
     if (Arguments.given("server name", name).isBlank()) throw Failures.badArgument("The server name is empty.");
     serverName = name;
@@ -91,7 +91,7 @@ public final class ClientBuilder {
     return new MemDb(engine);
   }
 
-  /** Tests move time themselves. */
+  /** Replaces the clock, for tests. */
   ClientBuilder clock(LongSupplier monotonicNanoseconds) {
     nanoseconds = monotonicNanoseconds;
     return this;

@@ -1,9 +1,9 @@
 package memdb.client;
 
 /**
- * Is told what happens to the connections of a client; {@link ClientBuilder#listener} takes one. Its methods are called
- * one after the other, in the order of the events, and never on a thread that reads a connection. What they throw goes
- * to the handler of uncaught exceptions.
+ * Receives the events of a client's connections; {@link ClientBuilder#listener} takes one. Its methods are called one
+ * at a time, in the order of the events, and never on a thread that reads a connection. Their exceptions go to the
+ * uncaught-exception handler.
  */
 public interface ClusterListener {
   /** A connection to this node takes requests now. */
@@ -15,6 +15,6 @@ public interface ClusterListener {
   /** The client routes by this topology from now on. */
   default void onTopology(Topology topology) {}
 
-  /** A person has to solve this problem, such as a key that is not accepted any more. */
+  /** A problem that retrying cannot solve, such as a shared key that is no longer accepted. */
   default void onError(MemDbException error) {}
 }

@@ -15,11 +15,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** What a URL says (protocol/PROTOCOL.md#connection-url). No error of it repeats the secret. */
+/** A parsed connection URL (protocol/PROTOCOL.md#connection-url). Its error messages never contain the secret. */
 final class ConnectionUrl {
   private static final String FORM =
       "memdb://KEYID:SECRET@host:port,host:port/?timeout=2000&consistency=quorum&tls=true";
-  /** A secret in plain base64 has slashes. */
+  /** Allows slashes in the secret, since plain base64 has them. */
   private static final Pattern PARTS =
       Pattern.compile("memdb://([^@]*)@([^@/?#]*)/?(?:\\?([^#]*))?", Pattern.CASE_INSENSITIVE);
   private static final Pattern QUOTED = Pattern.compile("([\"'])(.*)\\1", Pattern.DOTALL);
@@ -107,7 +107,7 @@ final class ConnectionUrl {
     return Base64.getUrlDecoder().decode(text.replace('+', '-').replace('/', '_'));
   }
 
-  /** Shells, files of variables and stores of secrets leave blanks, line ends and quotes around a text. */
+  /** Strips the blanks, line ends and quotes that shells, env files and secret stores leave around a URL. */
   private static String unwrapped(String text) {
     Matcher quoted = QUOTED.matcher(text.strip());
     return (quoted.matches() ? quoted.group(2) : text).strip();
@@ -115,7 +115,7 @@ final class ConnectionUrl {
 
   private static String decoded(String text, String what) {
     try {
-      // The decoder is that of forms, in which a plus sign stands for a blank.
+      // URLDecoder decodes form data, in which a plus sign would stand for a blank.
       return URLDecoder.decode(text.replace("+", "%2B"), UTF_8);
     } catch (IllegalArgumentException repeatsTheText) {
       throw Failures.badArgument(

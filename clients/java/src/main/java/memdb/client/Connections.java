@@ -14,17 +14,14 @@ final class Connections implements Link.Owner {
    * How long connect waits for the other nodes after the first one answered, so that requests go straight to owners.
    */
   private static final int SETTLE_MS = 300;
-  /**
-   * A node that cannot be dialed may have moved. This is the pause between two requests for the topology because of
-   * that.
-   */
+  /** Pause between topology requests while a node cannot be dialed, since it may have moved. */
   private static final int REFRESH_PAUSE_MS = 1000;
 
   private final Engine engine;
   private final SeedSearch seeds;
   private final Heartbeat heartbeat;
   private final TopologyRequest request;
-  /** Is set from the first topology until the client is open. */
+  /** Runs from the first topology until the client is open. */
   private final Loop.Timer settleTimer;
   /** Connections to seeds, until the topology tells which nodes they are. */
   private final Set<Link> guests = new LinkedHashSet<>();
@@ -60,7 +57,7 @@ final class Connections implements Link.Owner {
     List.copyOf(guests).forEach(Link::drain);
   }
 
-  /** Connections that take requests. */
+  /** The number of connections that take requests. */
   int up() {
     return (int) nodes.values().stream().filter(node -> node.up != null).count();
   }
@@ -93,13 +90,13 @@ final class Connections implements Link.Owner {
     request.send(link);
   }
 
-  /** Every seed that answers refuses this client for a lasting reason. */
+  /** Every seed that answers refuses this client permanently. */
   void onHopeless(MemDbException error) {
     if (engine.dispatcher.routes == null) engine.onOpened(error);
     else engine.callbacks.tell(listener -> listener.onError(error));
   }
 
-  /** Is called for guests alone. */
+  /** Called only for the links in {@code guests}. */
   @Override
   public void onClosed(Link link, MemDbException error) {
     guests.remove(link);

@@ -22,7 +22,7 @@ final class ContactCheck implements Link.Owner {
   private final Engine engine;
   private final Link first;
   private final Placement placement;
-  /** Is told the right cluster, and the further connections to it that the check has made. */
+  /** Receives the right cluster's id, and the connections to that cluster that the check has made. */
   private final BiConsumer<UUID, List<Link>> onVerdict;
   private final Map<UUID, List<Address>> votes = new LinkedHashMap<>();
   private final Set<Link> dialing = new LinkedHashSet<>();
@@ -48,7 +48,7 @@ final class ContactCheck implements Link.Owner {
     else timer.after(ANSWER_MS);
   }
 
-  /** Gives up, and decides nothing. */
+  /** Ends the check without a verdict. */
   void stop() {
     timer.stop();
     List.copyOf(dialing).forEach(Link::drain);

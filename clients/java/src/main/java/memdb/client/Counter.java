@@ -1,11 +1,11 @@
 package memdb.client;
 
 /**
- * A signed number of 64 bits, by its name. A key of the same name is something else. A counter begins at 0 and is never
- * deleted. What would leave the range of a long fails with {@link ErrorCode#COUNTER_OVERFLOW}.
+ * A named, signed 64-bit number. Counters and keys have separate names. A counter begins at 0 and cannot be deleted.
+ * An add that would leave the range of a long fails with {@link ErrorCode#COUNTER_OVERFLOW}.
  *
- * <p>A counter is the sum of two parts. Serial adds go to its register, count exactly once and return the new value.
- * Plain adds are faster and need one replica only, but return nothing.
+ * <p>A counter is the sum of its serial and its plain adds. Serial adds count exactly once and return the new value.
+ * Plain adds are faster and need only one replica, but return nothing.
  */
 public final class Counter {
   private final Calls calls;
@@ -19,7 +19,7 @@ public final class Counter {
   /**
    * Adds serially: exactly once, however often the request had to be sent. It needs a majority of the replicas.
    *
-   * @return what the register holds after the add, which is the counter's value as long as no client adds plainly
+   * @return the new sum of all serial adds, which is the counter's value if it gets no plain adds
    */
   public long add(long amount, Option... options) {
     return calls.add(name, amount, false, options).await();
@@ -43,7 +43,7 @@ public final class Counter {
     calls.addPlain(name, amount, true, options).await();
   }
 
-  /** {@return the sum of all adds, serial and plain} At a quorum it has all that were acknowledged at one before. */
+  /** {@return the sum of all adds, serial and plain} A quorum read counts every add acknowledged by a quorum. */
   public long get(Option... options) {
     return calls.getCounter(name, options).await();
   }

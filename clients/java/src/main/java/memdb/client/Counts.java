@@ -1,6 +1,6 @@
 package memdb.client;
 
-/** What {@link Statistics} is made of. */
+/** The mutable totals behind {@link Statistics}. */
 final class Counts {
   long operations;
   long succeeded;

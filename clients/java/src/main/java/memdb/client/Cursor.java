@@ -12,9 +12,9 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * Items that come from the cluster a reply at a time: the keys of a scan, or the events of a {@link Watch}. A cursor
- * holds one reply, and asks for the next when the program has taken all of that. It serves one caller at a time, and
- * goes through its items once. After a failure or an interrupt the next call goes on where the cursor stood.
+ * Items that come from the cluster one reply at a time: the keys of a scan, or the events of a {@link Watch}. A cursor
+ * buffers one reply, and fetches the next when the program has consumed it. It serves one caller at a time, and can be
+ * iterated once. After a failure or an interrupt, the next call resumes at the same place.
  *
  * @param <T> the type of the items
  */
@@ -71,21 +71,21 @@ public abstract class Cursor<T> implements Iterable<T>, AutoCloseable {
   }
 
   /**
-   * Ends the cursor, and a call that waits for it in any thread. No node keeps anything for a cursor, so one for which
-   * no call waits need not be closed.
+   * Ends the cursor, and any call that is waiting on it. Nodes keep no state for a cursor, so an idle one need not be
+   * closed.
    */
   @Override
   public final void close() {
     engine.loop.run(this::end);
   }
 
-  /** Asks for more, and calls {@link #onItems} or {@link #onFailure} in the end. */
+  /** Requests more items, and later calls {@link #onItems} or {@link #onFailure}. */
   abstract void fetch();
 
-  /** Gives up the fetch that is under way. Neither of the two is called for it. */
+  /** Abandons the running fetch; neither {@link #onItems} nor {@link #onFailure} is called for it. */
   abstract void stopFetch();
 
-  /** The program is given this item. */
+  /** Called when the program is given this item. */
   void onTaken(T item) {}
 
   /** Whether the cursor ends without a failure when its client is closed. */

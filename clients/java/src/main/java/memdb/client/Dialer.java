@@ -16,7 +16,7 @@ final class Dialer implements Link.Owner {
   int failures;
   private final Engine engine;
   private final Loop.Timer timer;
-  /** The connection from its dial to its end, and whether it has taken requests. */
+  /** The connection from its dial to its end; {@code hasServed} says whether it has taken requests. */
   private Link link;
   private boolean hasServed;
   private boolean wasEverUp;
@@ -46,7 +46,7 @@ final class Dialer implements Link.Owner {
     link = new Link(engine, address, this);
   }
 
-  /** Dials no more. The connection closes once the replies that are due have come. */
+  /** Stops dialing. The connection closes once its pending replies have come. */
   void stop() {
     isStopped = true;
     timer.stop();

@@ -5,7 +5,7 @@ import java.util.List;
 /**
  * Decides what happens to an operation between its start and its end: whether it is tried again after a failure, and
  * when it is given up. The rule that nothing here may break: <b>a plain write that was sent is never sent again, unless
- * it was answered not-applied</b>. A late first copy could replace a newer write of another client.
+ * it was answered not-applied</b>. A late first attempt could replace a newer write of another client.
  */
 final class Dispatcher {
   final Operations operations;
@@ -23,7 +23,7 @@ final class Dispatcher {
     dispatch(operation);
   }
 
-  /** Sends a request of the client's own on this very connection. */
+  /** Sends an internal request of the client on exactly this connection. */
   <T> void ask(Link link, Request<T> request, long timeoutMs, Receiver<T> receiver) {
     Operation<T> operation = new SingleOperation<>(engine, request, timeoutMs, receiver);
     operation.follow();
@@ -36,7 +36,7 @@ final class Dispatcher {
     operation.route(routes);
   }
 
-  /** A connection takes requests now. */
+  /** Routes the parked operations, now that a connection takes requests. */
   void unpark() {
     operations.takeAll(operations.parked).forEach(this::dispatch);
   }
@@ -47,7 +47,7 @@ final class Dispatcher {
     operations.fail(operation, Failures.aborted(operation.kind, isSent));
   }
 
-  /** {@code sent} waited for replies on the link. What waits in its queue was not sent. */
+  /** {@code sent} are the operations that awaited replies on the link. Those in its queue were never sent. */
   void onConnectionLost(Link link, List<Operation<?>> sent, MemDbException error) {
     List<Operation<?>> unsent = operations.takeAll(link.queue);
     // All are unbound first: a write that is routed again must not follow one that is still bound to this connection.
@@ -75,7 +75,7 @@ final class Dispatcher {
     else retry(operation, error, delayMs);
   }
 
-  /** Is called at the deadline, at the end of a back-off, and when the node may have gone silent. */
+  /** Called at the deadline, at the end of a back-off, and when the node may have gone silent. */
   void onDue(Operation<?> operation) {
     if (engine.loop.nowMs() >= operation.deadlineMs) expire(operation);
     else if (operation.state == Operation.State.BACKING_OFF) start(operation);
@@ -87,7 +87,7 @@ final class Dispatcher {
 
   private void leaveIfSilent(Operation<?> operation, Link link) {
     boolean isQueued = operation.state == Operation.State.QUEUED;
-    // Pings show whether a node is there that is to hold a request.
+    // These expect no prompt reply of their own, so pings and other requests show whether the node is silent.
     boolean goesByOthers = isQueued || operation.kind == Request.Kind.HELD;
     if (goesByOthers ? !link.isSilent : link.chunks != operation.heardAt) return;
     link.isSilent = true;

@@ -8,9 +8,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
-/**
- * The parts of one client, its opening and its end. Everything here but the final fields needs the lock of the loop.
- */
+/** Holds the parts of one client, and opens and closes it. All but the final fields need the loop's lock. */
 final class Engine {
   final Settings settings;
   final SecureRandom random = new SecureRandom();
@@ -30,7 +28,7 @@ final class Engine {
   UUID clusterId = Handshake.NO_CLUSTER;
   boolean isClosing;
   private final Loop.Timer connectTimer;
-  /** Brings null, or why the client could not be opened. */
+  /** Completes with null, or with the reason why the client could not be opened. */
   private final CompletableFuture<MemDbException> opened = new CompletableFuture<>();
   private final CompletableFuture<Void> closed = new CompletableFuture<>();
   private boolean isOpening = true;
@@ -123,7 +121,7 @@ final class Engine {
     goOnClosing();
   }
 
-  /** Calls end first, each by its time limit at the latest. The connections end after them, and the timers last. */
+  /** Waits for the calls, each until its timeout at most; then ends the connections, and last the timers. */
   private void goOnClosing() {
     if (calls > 0) return;
     if (!isDisconnecting) {

@@ -4,7 +4,7 @@ package memdb.client;
 public enum ErrorCode {
   /** An argument, a URL or a request cannot be understood. */
   BAD_REQUEST(1, false),
-  /** The id or the secret of the key is wrong, or the key is not a client's. */
+  /** The id or the secret of the shared key is wrong, or its role is not client. */
   AUTHENTICATION_FAILED(2, false),
   /** The role of the key may not do this. */
   NOT_PERMITTED(3, false),
@@ -24,15 +24,15 @@ public enum ErrorCode {
   BATCH_TOO_LARGE(13, false),
   /** No node could be reached, or too few replicas for this consistency. */
   UNAVAILABLE(20, true),
-  /** More was asked than the node can do. */
+  /** The cluster has more requests than it can handle. */
   OVERLOADED(21, true),
   /** No answer came in time. */
   TIMEOUT(22, true),
   /** The connection ended before the answer came. */
   CONNECTION_LOST(23, true),
-  /** Client and node use different topologies, and could not settle that in time. */
+  /** Client and node use different topologies, and did not agree on one in time. */
   WRONG_EPOCH(24, true),
-  /** The node waits for others, to form the cluster or to confirm it at a start. */
+  /** The node waits for other nodes, to found the cluster or to be admitted after a restart. */
   NOT_FOUNDED(25, true),
   /** The node is stopping. */
   SHUTTING_DOWN(26, true),
@@ -48,13 +48,13 @@ public enum ErrorCode {
   STORAGE_FAILED(31, true),
   /** The value of the counter would leave the range of a long, or has left it. */
   COUNTER_OVERFLOW(32, false),
-  /** A change was to add to a value that is no whole number of 64 bits. */
+  /** A change tried to add to a value that is not a 64-bit integer. */
   NO_NUMBER(33, false),
-  /** The key takes serial operations alone. */
+  /** The key takes only serial operations. */
   SERIAL_KEY(40, false),
   /** This release or configuration of the node cannot do the operation. */
   NOT_SUPPORTED(41, false),
-  /** The key does not remember what became of a serial operation that is so old. */
+  /** The key no longer remembers the outcome of this serial operation. */
   OPERATION_FORGOTTEN(42, false),
   /** The node belongs to another cluster. */
   WRONG_CLUSTER(50, false),
@@ -70,7 +70,7 @@ public enum ErrorCode {
   QUEUE_FULL(62, true);
 
   final int number;
-  /** Counts where nothing more is known. The error body of a node says it for itself. */
+  /** The default. An error that a node sends has its own flag. */
   final boolean isRetryable;
 
   ErrorCode(int number, boolean isRetryable) {
@@ -78,7 +78,7 @@ public enum ErrorCode {
     this.isRetryable = isRetryable;
   }
 
-  /** Null for a number of a later release. */
+  /** Null for an unknown number, from a later release. */
   static ErrorCode of(int number) {
     for (ErrorCode code : values()) {
       if (code.number == number) return code;

@@ -8,7 +8,7 @@ import java.util.Set;
 /** The failures that the client itself reports: code, outcome, and what a person can do. */
 final class Failures {
   private static final String NO_EFFECT = "It had no effect.";
-  /** These stay the same however often the client tries: a person has to correct a key, a URL or a release. */
+  /** Codes that retrying cannot cure: a person has to correct a key, a URL or a release. */
   private static final Set<ErrorCode> LASTING = EnumSet.of(
       ErrorCode.AUTHENTICATION_FAILED, ErrorCode.NOT_PERMITTED, ErrorCode.TLS_FAILED, ErrorCode.UNSUPPORTED_VERSION,
       ErrorCode.WRONG_CLUSTER);
@@ -50,12 +50,12 @@ final class Failures {
     return aborted(Request.Kind.READ, false);
   }
 
-  /** The loss of a connection as it concerns one request that was sent on it. */
+  /** The error for one request that was sent on a connection that is now lost. */
   static MemDbException lostRequest(Request.Kind kind, MemDbException lost) {
     return interrupted(lost.code(), lost.getMessage(), kind, true, lost.node().orElse(null), lost.getCause());
   }
 
-  /** Every attempt was refused until the time was over, so nothing was applied. */
+  /** Every attempt was refused until the deadline, so nothing was applied. */
   static MemDbException gaveUp(MemDbException last, int attempts, long timeoutMs) {
     String tries = attempts <= 1 ? "once" : attempts + " times";
     String message = last.getMessage() + " (tried " + tries + " within " + timeoutMs + " ms)";
@@ -90,7 +90,7 @@ final class Failures {
     return at(node, ErrorCode.NOT_SUPPORTED, message, refusal);
   }
 
-  /** A node of another cluster answers at an address of this one now. Other failures stay as they are. */
+  /** Rewords the error if a node of another cluster now answers at this address; returns other errors as they are. */
   static MemDbException ofDial(Address address, MemDbException error) {
     if (error.code() != ErrorCode.WRONG_CLUSTER) return error;
     String message = "The node at " + address + " is of another cluster, and is left alone: nothing is read or written"

@@ -17,7 +17,7 @@ final class FrameInput {
     this.stream = stream;
   }
 
-  /** The other side has proved who it is, and may send long frames. */
+  /** Allows long frames, once the other side has authenticated. */
   void trust() {
     frameBytesMax = Wire.REPLY_BYTES_MAX;
   }

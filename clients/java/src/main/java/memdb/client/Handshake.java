@@ -26,7 +26,7 @@ final class Handshake {
   private static final int WELCOME_BYTES_WITHOUT_PROOF = 116;
   private static final byte[] BASE_POINT = Arrays.copyOf(new byte[] {9}, KEY_BYTES);
 
-  /** The node that proved itself. Its number is 0, and its cluster is NO_CLUSTER, while the cluster is not founded. */
+  /** The authenticated node. Its number is 0, and its cluster is NO_CLUSTER, while the cluster is not founded. */
   record Peer(int number, int features, UUID clusterId) {}
 
   /** What each side sends to show that it knows the secret. */
@@ -58,7 +58,7 @@ final class Handshake {
         .finish();
   }
 
-  /** Takes the body of the welcome. Throws MemDbException for a node that this client must not go on with. */
+  /** Takes the body of the welcome. Throws MemDbException if the client must not use this node. */
   Welcomed onWelcome(byte[] welcome) {
     BodyReader body = new BodyReader(welcome, 0, welcome.length);
     int version = body.u8();
@@ -85,7 +85,7 @@ final class Handshake {
     return new Welcomed(peer, proofs.client());
   }
 
-  /** The body of a frame of the handshake. Throws the node's refusal, which had no effect whatever it says. */
+  /** The body of a handshake frame. Throws the node's refusal, always as not applied. */
   static byte[] bodyOf(Frame frame, int opcode) {
     if (frame.has(Wire.FLAG_ERROR)) {
       MemDbException said = frame.body().error();
@@ -98,7 +98,7 @@ final class Handshake {
     return frame.body().bytes(frame.body().remaining());
   }
 
-  /** Tells the node for its log why this side does not go on. */
+  /** The frame that tells the node, for its log, why the client ends the handshake. */
   static OutgoingFrame refusal(ErrorCode code) {
     byte[] message = "The dialing side refused the handshake.".getBytes(US_ASCII);
     byte[] body =

@@ -3,8 +3,8 @@ package memdb.client;
 import java.util.List;
 
 /**
- * Closes connections whose other end is gone without a word, as when a machine loses power or a cable is cut. A node
- * that says nothing is sent a ping, and has to answer it, or at least to take what is sent.
+ * Closes connections whose other end has vanished, as when a machine loses power or a cable is cut. A silent node is
+ * sent a ping, and must answer it, or at least keep receiving bytes.
  */
 final class Heartbeat {
   private static final int BEAT_MS = 1000;
@@ -12,7 +12,7 @@ final class Heartbeat {
   private static final Request<Void> PING =
       new Request<>(Wire.PING, Request.Kind.OWN, new byte[0], null, frame -> null);
 
-  /** What was heard of a connection up to the last beat. */
+  /** A connection's activity as of the last beat. */
   static final class Pulse {
     private long chunks = -1;
     private long pushedBytes;
@@ -54,7 +54,7 @@ final class Heartbeat {
       String why = "it said nothing for " + pulse.silentBeats * BEAT_MS + " ms";
       link.destroy(Failures.connectionLost(link.address, why, null));
     } else if (pulse.silentBeats == 1 && link.takesPing()) {
-      // The answer counts as bytes that arrived, so nothing waits for it.
+      // Any bytes that arrive count as a sign of life, so the reply itself is ignored.
       engine.dispatcher.ask(link, PING, SILENT_BEATS_MAX * BEAT_MS,
           Receiver.soon(engine.loop, pong -> {}, error -> {}));
     }

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** The bytes of plain requests about one key or counter, and of their replies. */
+/** Encodes plain requests about one key or counter, and decodes their replies. */
 final class KeyRequests {
   private KeyRequests() {}
 
@@ -54,7 +54,7 @@ final class KeyRequests {
         frame -> frame.body().finish(frame.body().i64()));
   }
 
-  /** What every request about one key begins with. The body has room for {@code moreBytes} behind it. */
+  /** Writes the fields that begin every request about one key, and leaves room for {@code moreBytes}. */
   static BodyWriter head(int level, int options, byte[] key, int moreBytes) {
     return new BodyWriter(4 + key.length + moreBytes).u8(level).u8(options).u16(key.length).bytes(key);
   }
@@ -64,15 +64,13 @@ final class KeyRequests {
     return head(level, options | Wire.OPTION_TTL, key, 8 + moreBytes).u64(ttlMs);
   }
 
-  /**
-   * The amount travels as a sign and an unsigned number. So the least long, which is its own absolute value, is right.
-   */
+  /** The amount travels as a sign and an unsigned number, so Math.abs gives the right bits for Long.MIN_VALUE too. */
   static BodyWriter headWithAmount(int level, int options, byte[] name, long amount, boolean subtracts, int moreBytes) {
     int sign = amount != 0 && (amount < 0) != subtracts ? Wire.OPTION_SUBTRACT : 0;
     return head(level, options | sign, name, 8 + moreBytes).u64(Math.abs(amount));
   }
 
-  /** For replies that are a stamp alone. */
+  /** Reads a reply that has only a stamp. */
   static Void confirmed(Frame frame) {
     frame.body().stamp();
     return frame.body().finish(null);
@@ -106,7 +104,7 @@ final class KeyRequests {
     Stamp stamp = body.stamp();
     byte[] winner = body.bytes(body.u32());
     if (isAbsent && winner.length > 0) throw new MalformedException("an absent winner with a value");
-    // The deadline of the winner stands behind the responses that refer to it.
+    // The newest version's deadline comes after the responses that refer to it.
     List<Function<Version, QuorumResult.Response>> responses = new ArrayList<>();
     for (int read = 0; read < count; read++) responses.add(response(body));
     Version newest = new Version(isAbsent ? null : winner, stamp, frame.has(Wire.FLAG_EXPIRES) ? body.u53() : 0);

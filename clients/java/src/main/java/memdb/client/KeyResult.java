@@ -3,7 +3,7 @@ package memdb.client;
 import java.util.Optional;
 
 /**
- * What became of one key of a batch.
+ * The result for one key of a batch.
  *
  * @param <V> the type of values; {@code Void} in a batch of writes
  */

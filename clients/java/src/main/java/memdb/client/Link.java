@@ -14,7 +14,7 @@ final class Link {
   /** The connection is closed when the node owes so many replies for which no caller waits any more. */
   private static final int ABANDONED_MAX = 32_768;
 
-  /** What made a connection, and is told when its state changes. */
+  /** The creator of a connection, which is told when its state changes. */
   interface Owner {
     default void onReady(Link link) {}
 
@@ -45,7 +45,7 @@ final class Link {
   Owner owner;
   /** Null until the connection is ready. */
   Handshake.Peer peer;
-  /** How often bytes have arrived. While the number stays the same, the node says nothing. */
+  /** How many reads have brought bytes. While the number stays the same, the node is silent. */
   long chunks;
   /** The node said nothing while an answer was due. The next bytes clear this. */
   boolean isSilent;
@@ -57,17 +57,17 @@ final class Link {
   private final Map<Integer, Owed> owed = new LinkedHashMap<>();
   private final Loop.Timer dialTimer;
   private final Loop.Timer closeTimer;
-  /** Is set while nothing is sent because the node is overloaded. */
+  /** Runs while sending is paused because the node is overloaded. */
   private final Loop.Timer restTimer;
   private State state = State.DIALING;
   private boolean isReached;
   private int lastCorrelation;
-  /** Requests whose callers wait, and those among them that the node holds. */
+  /** Requests whose callers wait; {@code held} counts the long polls of watches among them. */
   private int inFlight;
   private int held;
   /** How often the node refused a request as overloaded since its last success. */
   private int refusals;
-  /** What the node's goodbye said. */
+  /** The error in the node's goodbye frame. */
   private MemDbException goodbye;
 
   /** Dials at once. */
@@ -122,7 +122,7 @@ final class Link {
     operation.state = Operation.State.SENT;
     operation.correlation = lastCorrelation;
     operation.heardAt = chunks;
-    // At least 1: 0 would mean that the request may take for ever.
+    // At least 1, since 0 would mean that the request has no deadline.
     long deadlineMs = Math.max(1, Math.round(operation.deadlineMs - engine.loop.nowMs()));
     Session session = engine.session;
     byte[] body = request.bodyFor(peer.features());
@@ -130,7 +130,7 @@ final class Link {
         new OutgoingFrame(request.opcode(), 0, lastCorrelation, deadlineMs, session.counter, session.epoch, body));
   }
 
-  /** The node refused a request as overloaded. It is sent less; if it refused its only request, nothing for a while. */
+  /** Shrinks the window after an overloaded refusal. If no other request is in flight, sending also pauses. */
   void onOverloaded() {
     window.onOverloaded(inFlight - held);
     if (inFlight == held && !restTimer.isSet()) restTimer.after(Retry.backoffMs(refusals++));
@@ -147,7 +147,7 @@ final class Link {
     endWhenIdle();
   }
 
-  /** Takes no more requests, waits for the replies that are due, then closes. Closes at once if it is not ready yet. */
+  /** Takes no more requests, waits for the pending replies, then closes. Closes at once if it is not ready yet. */
   void drain() {
     if (state == State.DIALING) hangUp();
     if (state != State.READY) return;
@@ -230,7 +230,7 @@ final class Link {
     else onReply(frame, reply, reply.operation);
   }
 
-  /** The operation stays owed until its reply is understood, so that a broken reply loses it with the connection. */
+  /** The operation stays in {@code owed} until its reply is parsed, so a malformed reply fails it as lost. */
   private <T> void onReply(Frame frame, Owed reply, Operation<T> operation) {
     if (frame.opcode() != operation.request.opcode() || !frame.has(Wire.FLAG_REPLY)) {
       throw new MalformedException("a reply of another kind than the request");

@@ -10,8 +10,8 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * The one lock of a client, and its timers. All state is changed in steps under this lock, so that the rules read as
- * those of the TypeScript client, which has one thread. No step does I/O, waits, or calls code of the program.
+ * The one lock of a client, and its timers. All state changes in <i>steps</i>, which run under this lock, so the logic
+ * matches that of the single-threaded TypeScript client. No step does I/O, waits, or calls code of the program.
  */
 final class Loop {
   private static final double NEVER = Double.POSITIVE_INFINITY;
@@ -50,7 +50,7 @@ final class Loop {
     LockSupport.unpark(timerThread);
   }
 
-  /** Takes one step. Steps do not nest. */
+  /** Runs one step. Steps do not nest. */
   void run(Runnable step) {
     lock.lock();
     try {
@@ -69,12 +69,12 @@ final class Loop {
     }
   }
 
-  /** Runs at the end of this step, under the lock: for what must not begin in the middle of another change. */
+  /** Runs the action at the end of this step, under the lock, so that it does not begin amid another change. */
   void soon(Runnable action) {
     soon.add(action);
   }
 
-  /** Runs once the lock is free: a thread that is woken earlier would only wait for the lock. */
+  /** Runs the action once the lock is free, since a thread that is woken earlier would only wait for the lock. */
   void afterwards(Runnable action) {
     afterwards.add(action);
   }
@@ -107,9 +107,9 @@ final class Loop {
     while (!isStopped) {
       try {
         fireTimers();
-        // A thread that something has interrupted would not park any more.
+        // Clears the interrupt flag, since parking would return at once while it is set.
         Thread.interrupted();
-        // Both fields are read anew: waiting for any lock may have used up the permit that was to tell of a change.
+        // Read both fields anew: waiting for a lock may have consumed the unpark that announced a change.
         if (!isStopped) LockSupport.parkNanos((long) ((wakeAtMs - clockMs()) * 1e6));
       } catch (RuntimeException | Error failure) {
         // Without this thread no call would ever time out.

@@ -1,6 +1,6 @@
 package memdb.client;
 
-/** Bytes that are no frame or no reply of the protocol. The connection that they came on cannot go on. */
+/** The received bytes violate the protocol, so their connection must be closed. */
 final class MalformedException extends RuntimeException {
   private static final long serialVersionUID = 1;
 

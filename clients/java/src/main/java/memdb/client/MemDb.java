@@ -6,8 +6,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A cluster, as a program sees it. A program makes one client, and all its threads share it. Each call here waits for
- * its result; {@link #async} has the same calls as futures.
+ * The client of a cluster. A program makes one, and all its threads share it. Each call here blocks until its result
+ * is there; {@link #async} has the same calls as futures.
  *
  * <pre>{@code
  * try (MemDb db = MemDb.connect("memdb://app:SECRET@10.0.0.1:10000,10.0.0.2:10000/")) {
@@ -20,7 +20,7 @@ import java.util.Optional;
  * within the time limit, and only where that is safe: a plain write that was sent is sent again only if it was answered
  * as not applied. A serial operation may be sent several times under one id, and has its effect once.
  *
- * <p>An interrupt ends a call with {@link ErrorCode#ABORTED}, and the flag of the thread stays set. Arrays that are
+ * <p>An interrupt ends a call with {@link ErrorCode#ABORTED}, and the interrupt flag stays set. Arrays that are
  * passed are copied before the call begins. Every call that asks a node takes {@link Option#timeout}.
  */
 public final class MemDb implements AutoCloseable {
@@ -38,14 +38,14 @@ public final class MemDb implements AutoCloseable {
    * Connects to a cluster. One of the hosts has to answer, and the client learns the other nodes from it.
    *
    * @param url {@code memdb://KEYID:SECRET@host:port,host:port/?timeout=2000&consistency=quorum&tls=true&ca=FILE}
-   * @throws MemDbException {@code BAD_REQUEST} for a URL that cannot be, {@code AUTHENTICATION_FAILED} or
-   *     {@code TLS_FAILED} where the nodes refuse the client, {@code UNAVAILABLE} where none answered in 5 seconds
+   * @throws MemDbException {@code BAD_REQUEST} for an invalid URL, {@code AUTHENTICATION_FAILED} or {@code TLS_FAILED}
+   *     if the nodes refuse the client, {@code UNAVAILABLE} if none answered in 5 seconds
    */
   public static MemDb connect(String url) {
     return builder(url).connect();
   }
 
-  /** Begins a client that has more settings than {@link #connect} takes in its URL. */
+  /** Returns a builder, for settings that the URL does not have. */
   public static ClientBuilder builder(String url) {
     return new ClientBuilder(url);
   }
@@ -91,8 +91,8 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
-   * A question to the replicas of the key, whose result tells what each of them holds and which version is the newest.
-   * Nothing is asked before a method of the question is called. It takes {@link Option#replies}.
+   * Prepares a read that returns each replica's version of the key, and the newest one. Nothing is sent until a method
+   * of the result is called. It takes {@link Option#replies}.
    */
   public QuorumGet quorumGet(String key, Option... options) {
     return quorumGet(Arguments.bytes(key), options);
@@ -121,7 +121,7 @@ public final class MemDb implements AutoCloseable {
     calls.set(key, value, options).await();
   }
 
-  /** Deletes the key. Deleting what is absent is no failure. */
+  /** Deletes the key. An absent key is no failure. */
   public void delete(String key, Option... options) {
     delete(Arguments.bytes(key), options);
   }
@@ -206,8 +206,8 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
-   * {@return the keys that begin with the prefix, in no particular order} The empty prefix asks for all. A key that is
-   * there throughout comes once. One that is written or deleted meanwhile may come or not.
+   * {@return the keys that begin with the prefix, in no particular order} The empty prefix asks for all. A key that
+   * exists throughout the scan is listed once. One that is written or deleted meanwhile may be missing.
    */
   public Cursor<String> keys(String prefix, Option... options) {
     return new Scan<>(engine, Wire.SCAN, Arguments.bytes(prefix), options, Arguments::text);
@@ -218,7 +218,7 @@ public final class MemDb implements AutoCloseable {
     return new Scan<>(engine, Wire.SCAN, prefix, options, key -> key);
   }
 
-  /** {@return the counter of this name} Nothing is asked yet. */
+  /** {@return the counter of this name} No request is sent yet. */
   public Counter counter(String name) {
     return counter(Arguments.bytes(name));
   }
@@ -228,9 +228,7 @@ public final class MemDb implements AutoCloseable {
     return new Counter(calls, name);
   }
 
-  /**
-   * {@return the names of the counters that begin with the prefix} Each comes once a majority of its replicas knows it.
-   */
+  /** {@return the names of the counters that begin with the prefix, and that a majority of their replicas knows} */
   public Cursor<String> counters(String prefix, Option... options) {
     return new Scan<>(engine, Wire.COUNTER_SCAN, Arguments.bytes(prefix), options, Arguments::text);
   }
@@ -241,9 +239,9 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
-   * Tells of every key with the prefix that changes. Several changes of a key may come as the last one. The watch
-   * begins when its first event is asked for: with a gap and all keys that exist, unless {@link Option#from} or
-   * {@link Option#fromNow} is given.
+   * Reports every change to the keys with the prefix. Several changes of a key may arrive as the last one only. The
+   * watch starts when its first event is requested. It begins with a gap and all existing keys, unless
+   * {@link Option#from} or {@link Option#fromNow} is given.
    */
   public Watch watch(String prefix, Option... options) {
     return watch(Arguments.bytes(prefix), options);
@@ -264,7 +262,7 @@ public final class MemDb implements AutoCloseable {
     return new Watch(engine, true, prefix, options);
   }
 
-  /** {@return what this client has seen} {@link ClientBuilder#token} carries it to another process. It only grows. */
+  /** {@return the session's logical time, which only grows} {@link ClientBuilder#token} continues the session. */
   public long token() {
     return engine.loop.get(() -> engine.session.counter);
   }
@@ -274,7 +272,7 @@ public final class MemDb implements AutoCloseable {
     return engine.loop.get(() -> engine.dispatcher.routes.topology);
   }
 
-  /** {@return counts since the client was made, and how things stand now} */
+  /** {@return totals since the client was made, and its current load} */
   public Statistics statistics() {
     return engine.statistics();
   }

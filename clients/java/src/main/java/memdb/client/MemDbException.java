@@ -3,8 +3,8 @@ package memdb.client;
 import java.util.Optional;
 
 /**
- * An expected failure. Programs go by {@link #code()} and {@link #outcome()}. The message tells a person what to do,
- * and may change with any release.
+ * An expected failure. Programs should branch on {@link #code()} and {@link #outcome()}. The message tells a person
+ * what to do, and may change with any release.
  */
 public final class MemDbException extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -20,7 +20,7 @@ public final class MemDbException extends RuntimeException {
     this(code, message, Outcome.NOT_APPLIED, code.isRetryable, null, null);
   }
 
-  /** Has no stack trace: that of a thread of the client would tell a program nothing. */
+  /** Records no stack trace, since that of a client thread would tell a program nothing. */
   MemDbException(ErrorCode code, String message, Outcome outcome, boolean isRetryable, String node, Throwable cause) {
     super(message, cause, true, false);
     this.code = code;
@@ -49,7 +49,7 @@ public final class MemDbException extends RuntimeException {
     return outcome;
   }
 
-  /** {@return whether the same call may succeed later} Whether it is safe to repeat is what the outcome says. */
+  /** {@return whether the same call may succeed later} {@link #outcome} says whether repeating it is safe. */
   public boolean isRetryable() {
     return isRetryable;
   }
@@ -59,7 +59,7 @@ public final class MemDbException extends RuntimeException {
     return Optional.ofNullable(node);
   }
 
-  /** {@return what {@link MemDb#resolve} takes} Every serial operation of unknown outcome has it. */
+  /** {@return the id to pass to {@link MemDb#resolve}} Every serial operation of unknown outcome has one. */
   public Optional<String> operationId() {
     return Optional.ofNullable(operationId);
   }

@@ -16,14 +16,14 @@ abstract class Operation<T> {
   final long timeoutMs;
   /** Fires at the deadline, at the end of a back-off, and when the node may have gone silent. */
   final Loop.Timer timer;
-  /** Of a batch it is null until its keys have a connection. */
+  /** For a batch, null until its keys have a connection. */
   Request<T> request;
   State state = State.NEW;
   double deadlineMs;
   /** The connection that it was sent on, or waits for. */
   Link link;
   int correlation;
-  /** The chunks of the link when it was sent. The same number later means that the node is silent, not just slow. */
+  /** The link's {@code chunks} at sending. The same number later means that the node is silent, not just slow. */
   long heardAt;
   /** Failed attempts so far; also which replica of the preference list comes next. */
   int attempts;
@@ -44,7 +44,7 @@ abstract class Operation<T> {
   /** Finds a connection, and is sent or queued there. Parks itself while there is none. */
   abstract void route(Routes routes);
 
-  /** The node has done what it was asked to. */
+  /** Called with a successful reply. */
   abstract void onAnswer(T answer, Link from);
 
   /** Tells the caller of the failure. The operation is retired already. */
@@ -53,7 +53,7 @@ abstract class Operation<T> {
   /** A write leaves its connection, so that later writes to its keys need not follow it there. */
   abstract void leaveOrder();
 
-  /** Whether the operation deals with this refusal in a way of its own. */
+  /** Whether the operation handles this refusal itself, instead of the dispatcher. */
   boolean overcomes(MemDbException refusal) {
     return false;
   }

@@ -1,6 +1,6 @@
 package memdb.client;
 
-/** A queue that is linked through its operations, so that one which runs out of time leaves from the middle at once. */
+/** An intrusive linked queue, so that an operation that times out is removed from the middle in constant time. */
 final class OperationList {
   private Operation<?> first;
   private Operation<?> last;

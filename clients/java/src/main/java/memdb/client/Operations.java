@@ -3,12 +3,9 @@ package memdb.client;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Where operations wait, and what is released when one ends. Where an operation goes, and whether it is tried again, is
- * up to the dispatcher.
- */
+/** The queues of waiting operations, and the cleanup when one ends. The dispatcher decides on routes and retries. */
 final class Operations {
-  /** How long an operation waits before it is told that too many wait before it. */
+  /** Delay before an operation is refused because the queue is too long. */
   private static final int TURNED_AWAY_MS = 4;
 
   final WriteOrder order = new WriteOrder();
@@ -34,7 +31,7 @@ final class Operations {
     else awaitRoom(operation, link);
   }
 
-  /** Sends what waits for room on the link. */
+  /** Sends the link's queued operations while it has room. */
   void pump(Link link) {
     while (link.queue.size() > 0 && link.hasRoom()) {
       Operation<?> operation = link.queue.first();
@@ -86,9 +83,8 @@ final class Operations {
   }
 
   /**
-   * Queues an operation if room will come within half of its time, and turns it away otherwise. The caller hears of
-   * that a little later, since one that tries again at once would keep the lock from all others. There may be room by
-   * then.
+   * Queues an operation if room is expected within half of its timeout, and refuses it otherwise. The refusal is
+   * delayed, since a caller that retries at once would monopolize the lock. There may be room by then.
    */
   private void awaitRoom(Operation<?> operation, Link link) {
     int waiting = link.queue.size();

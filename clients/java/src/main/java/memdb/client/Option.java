@@ -3,8 +3,8 @@ package memdb.client;
 import java.time.Duration;
 
 /**
- * What a call may take behind its arguments: a {@link Consistency}, or what the methods here make. A call refuses an
- * option that it has no use for with {@link ErrorCode#BAD_REQUEST}.
+ * An optional last argument of a call: a {@link Consistency}, or the result of a method here. A call refuses an option
+ * that does not apply to it with {@link ErrorCode#BAD_REQUEST}.
  *
  * <pre>{@code
  * db.set("session:9", token, Consistency.ALL, Option.ttl(Duration.ofMinutes(30)));
@@ -12,14 +12,14 @@ import java.time.Duration;
  */
 public sealed interface Option permits Consistency, NamedOption {
   /**
-   * How long the operation may take, retries included: from 1 ms to 24 days. It counts for each page of a scan. A watch
-   * fails once no node has answered for so long, and without this option it tries on for ever.
+   * How long the operation may take, retries included: from 1 ms to 24 days. It applies to each page of a scan. A watch
+   * fails when no node has answered for this long, and without this option it retries for ever.
    */
   static Option timeout(Duration timeout) {
     return new NamedOption(NamedOption.Name.TIMEOUT, Arguments.timeoutMs("timeout", timeout), null);
   }
 
-  /** How long the value that is set lives: from 1 ms to 3650 days. Without this option the value stays. */
+  /** The time to live of the value that is set: from 1 ms to 3650 days. By default the value never expires. */
   static Option ttl(Duration ttl) {
     return new NamedOption(NamedOption.Name.TTL, Arguments.ttlMs(ttl), null);
   }
@@ -34,7 +34,7 @@ public sealed interface Option permits Consistency, NamedOption {
     return new NamedOption(NamedOption.Name.REPLIES, Wire.ALL_REPLIES, null);
   }
 
-  /** A watch goes on behind the event that had this token. Tokens of the TypeScript client work, too. */
+  /** A watch resumes after the event that had this token. Tokens of the TypeScript client work, too. */
   static Option from(String token) {
     return new NamedOption(NamedOption.Name.FROM, 0, Arguments.given("token", token));
   }

@@ -2,7 +2,7 @@ package memdb.client;
 
 /** A frame that is to be sent. The body is not changed any more, so the writing thread needs no copy of it. */
 record OutgoingFrame(int opcode, int flags, int correlation, long deadlineMs, long counter, long epoch, byte[] body) {
-  /** Frames of the handshake have no other fields than these. */
+  /** A handshake frame, whose other fields are 0. */
   OutgoingFrame(int opcode, int flags, byte[] body) {
     this(opcode, flags, 0, 0, 0, 0, body);
   }

@@ -7,14 +7,14 @@ import java.util.Map;
 import java.util.UUID;
 
 /**
- * What a client needs of a topology (protocol/PROTOCOL.md#topology). {@code addresses} are those of the nodes, in their
- * order, and {@code owners} are the preference lists of all partitions as places in that order.
+ * The part of a topology that a client needs (protocol/PROTOCOL.md#topology). {@code addresses} has one entry for each
+ * node, and {@code owners} has the preference lists of all partitions, as indexes into it.
  */
 record Placement(Topology topology, List<Address> addresses, int hashSeed, int[] owners) {
   static final Request<Placement> REQUEST =
       new Request<>(Wire.TOPOLOGY, Request.Kind.OWN, new byte[0], null, frame -> read(frame.body()));
 
-  /** Refuses a topology that contradicts itself. What stands behind the owners concerns nodes alone. */
+  /** Refuses an inconsistent topology. Ignores the fields after the owners, which only nodes need. */
   private static Placement read(BodyReader body) {
     long epoch = body.u32();
     UUID clusterId = body.uuid();

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Optional;
 
-/** A question to the replicas of one key, which {@link MemDb#quorumGet} makes. Each of its methods asks them anew. */
+/** A prepared read of one key's replicas, from {@link MemDb#quorumGet}. Each method call asks them anew. */
 public final class QuorumGet {
   private final Calls calls;
   private final byte[] key;
@@ -17,7 +17,7 @@ public final class QuorumGet {
   }
 
   /**
-   * Asks the replicas, and waits for so long until enough of them have answered.
+   * Asks the replicas, and waits up to {@code timeout} for enough of them to answer.
    *
    * @return their answers, or nothing where too few answered in time; {@link #await} tells why
    * @throws MemDbException for every failure that is not {@link ErrorCode#TIMEOUT} or {@link ErrorCode#UNAVAILABLE}

@@ -2,7 +2,7 @@ package memdb.client;
 
 import java.util.function.Consumer;
 
-/** Is told once, in a step of the loop, how an operation ended. */
+/** Receives the result of an operation, once, in a step of the loop. */
 interface Receiver<T> {
   void succeed(T value);
 

@@ -12,15 +12,15 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
     READ,
     /** A plain write of keys. It keeps its place among the writes to its keys. */
     WRITE,
-    /** Any other request without an effect, which may be repeated. */
+    /** Any other request without an effect. It may be repeated. */
     QUESTION,
     /** A plain add to a counter. */
     ADD,
-    /** One copy of a serial operation. */
+    /** One attempt of a serial operation. */
     SERIAL,
-    /** A request of a watch. The node may hold it for seconds, which is no silence and takes no room. */
+    /** The long poll of a watch. It may take seconds, and counts neither as silence nor towards maxInFlight. */
     HELD,
-    /** The client asks for itself, on one connection. Such a request is never tried again. */
+    /** An internal request of the client, bound to one connection. It is never retried. */
     OWN;
 
     /** Whether it changes something. Once sent, such a request is sent again only if it was answered not-applied. */
@@ -28,13 +28,13 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
       return this == WRITE || this == ADD || this == SERIAL;
     }
 
-    /** Whether the client fits its number to what a node can do. */
+    /** Whether the client's overload control applies to it. */
     boolean isPlain() {
       return this == READ || this == WRITE;
     }
   }
 
-  /** The owners of a key or counter, or those of a partition where the name is null. {@code skip} were asked before. */
+  /** The owners of a key or counter, or of a partition if the name is null. Routing skips the first {@code skip}. */
   record Target(byte[] name, boolean isCounter, int partition, int skip) {
     static Target key(byte[] key) {
       return new Target(key.clone(), false, 0, 0);

@@ -4,7 +4,7 @@ package memdb.client;
 public enum Resolution {
   /** The operation had its effect, once. */
   APPLIED,
-  /** The operation had no effect, and no late copy of it will have one. */
+  /** The operation had no effect, and no late attempt of it will have one. */
   NOT_APPLIED,
   /** The key has forgotten the operation. */
   UNKNOWN

@@ -37,7 +37,7 @@ final class Scan<T> extends Cursor<T> {
   }
 
   private void onPage(ScanPlace.Page page) {
-    // A scan only moves on, so that a faulty node cannot keep it going for ever.
+    // Each page must advance, so that a faulty node cannot keep the scan going for ever.
     if (page.next() != null && !page.next().isBehind(place)) {
       String message = "A node answered a scan with a place that is not behind the one asked for.";
       onFailure(new MemDbException(ErrorCode.BAD_REQUEST, message));

@@ -13,7 +13,7 @@ final class SeedSearch implements Link.Owner {
   private static final int NEXT_SEED_MS = 200;
   private static final int ROUND_FIRST_MS = 50;
   private static final int ROUND_MAX_MS = 1000;
-  /** After so many rounds in which all seeds that answered refused this client, the others are not waited for. */
+  /** After this many rounds in which every answering seed refused the client, the other seeds are not waited for. */
   private static final int REFUSED_ROUNDS = 3;
 
   private final Engine engine;
@@ -22,13 +22,10 @@ final class SeedSearch implements Link.Owner {
   private final Set<Link> dialing = new LinkedHashSet<>();
   private final Loop.Timer timer;
   private MemDbException lastFailure;
-  /** Why a seed refused this client for good. That says more than the failure of an unreachable seed. */
+  /** Why a seed refused this client permanently. It is more informative than the error of an unreachable seed. */
   private MemDbException refusal;
   private boolean isRunning;
-  /**
-   * Rounds begin at another seed with every search, so that one which answers but cannot help is not the only one
-   * asked.
-   */
+  /** Each search begins at another seed, so that a seed that answers but cannot help is not the only one asked. */
   private int first;
   /** Seeds that were dialed in this round, and those among them that refused. */
   private int tried;

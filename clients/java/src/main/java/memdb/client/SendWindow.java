@@ -7,20 +7,18 @@ package memdb.client;
  */
 final class SendWindow {
   private static final double FIRST_BYTES = 1024 * 1024;
-  /** More than is on its way at 100 MB/s to a node that is 40 ms away. */
+  /** More than is in flight at 100 MB/s to a node that is 40 ms away. */
   private static final double MOST_BYTES = 4 * 1024 * 1024;
   /** The smallest window has room for one request at a time. */
   private static final double LEAST_BYTES = 1;
-  /** Counted for each request beside its bytes and those of its answer. */
+  /** Fixed cost of each request, added to its bytes and those of its answer. */
   private static final double REQUEST_BYTES = 256;
-  /**
-   * How long an answer to a read is taken to be before there was one, and the part by which each answer corrects that.
-   */
+  /** The initial estimate of a read's answer, and the weight of each real answer in its moving average. */
   private static final double FIRST_ANSWER_BYTES = 512;
   private static final double ANSWER_PART = 0.1;
-  /** The part of the window that is left after a refusal. */
+  /** The fraction of the window that is left after a refusal. */
   private static final double KEPT_PART = 0.7;
-  /** The window grows with each round trip by this part of it, and by so many bytes. */
+  /** With each round trip the window grows by this fraction, plus STEP_BYTES. */
   private static final double STEP_PART = 0.04;
   private static final double STEP_BYTES = 1024;
   /** How long operations are counted to measure their pace, and the weight of each new measurement. */
@@ -41,7 +39,7 @@ final class SendWindow {
     return unanswered < bytes;
   }
 
-  /** Returns the cost that {@link #onAnswer} is to be told. */
+  /** Returns the request's cost, to be passed to {@link #onAnswer}. */
   long onRequest(int requestBytes, boolean isRead) {
     long cost = (long) (requestBytes + REQUEST_BYTES + (isRead ? answerBytes : 0));
     unanswered += cost;
@@ -59,7 +57,7 @@ final class SendWindow {
     answerBytes += (replyBytes - answerBytes) * ANSWER_PART;
   }
 
-  /** {@code inFlight} requests are not answered yet. */
+  /** Shrinks the window. {@code inFlight} is the number of unanswered requests. */
   void onOverloaded(int inFlight) {
     if (outdated > 0 || bytes <= LEAST_BYTES) return;
     outdated = inFlight;
@@ -75,7 +73,7 @@ final class SendWindow {
 
   /** An operation that waited is sent. */
   void onBegun(double nowMs) {
-    // The first one marks the beginning: the round trip before it is no part of the pace.
+    // The measurement starts with the first operation, since the round trip before it says nothing of the pace.
     if (sinceMs < 0) {
       sinceMs = nowMs;
       return;
@@ -88,7 +86,7 @@ final class SendWindow {
     begun = 0;
   }
 
-  /** How long an operation will wait behind so many others; 0 while the pace is not known. */
+  /** Estimated wait behind {@code count} queued operations; 0 while the pace is unknown. */
   double waitMs(int count) {
     return count * msEach;
   }

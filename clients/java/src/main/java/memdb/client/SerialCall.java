@@ -1,13 +1,11 @@
 package memdb.client;
 
 /**
- * Gives a serial operation its id, and sends copies of it until one is answered. Nodes recognize the copies by the id,
+ * Gives a serial operation its id, and sends attempts ("copies") until one is answered. Nodes recognize them by the id,
  * so that the operation has its effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once).
  */
 final class SerialCall<T> extends Call<T> {
-  /**
-   * The next copy is sent when this part of the remaining time has passed without an answer, but not earlier than this.
-   */
+  /** An unanswered copy is repeated after this fraction of the remaining time, and COPY_MS_MIN at the earliest. */
   private static final double COPY_PART = 0.4;
   private static final double COPY_MS_MIN = 100;
   /**
@@ -59,7 +57,7 @@ final class SerialCall<T> extends Call<T> {
   }
 
   private void onFailure(MemDbException error) {
-    // The second copy leaves at once. Without a majority each further one is refused at once, too.
+    // The second copy is sent at once. Later ones back off, since without a majority each is refused at once.
     double pauseMs = copies == 1 ? 0 : Retry.backoffMs(copies - 2);
     boolean isOver = endMs - engine.loop.nowMs() < Math.max(1, pauseMs);
     if (error.code() == ErrorCode.OPERATION_FORGOTTEN && error.outcome() == Outcome.NOT_APPLIED && !isRepeated) {

@@ -5,7 +5,7 @@ import java.util.Base64;
 import java.util.OptionalLong;
 import java.util.function.Function;
 
-/** The bytes of a serial operation and of its reply. The body has a gap at {@code idAt}, which each copy fills. */
+/** An encoded serial operation and its reply reader. Each copy writes the id into the body at {@code idAt}. */
 record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt, Function<Frame, T> reader) {
   private static final int SERIAL = Consistency.SERIAL.level;
   private static final int ID_BYTES = Wire.OPERATION_ID_BYTES;
@@ -40,9 +40,7 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     });
   }
 
-  /**
-   * Asks what became of the operation that {@link #operationId} named. That changes no value, so it may be repeated.
-   */
+  /** Asks for the outcome of the operation with this id. That changes no value, so it may be repeated. */
   static Request<Resolution> resolve(String operationId) {
     byte[] named = operationId.matches("[\\w-]+") && operationId.length() % 4 != 1
         ? Base64.getUrlDecoder().decode(operationId)
@@ -60,7 +58,7 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return new Request<>(Wire.RESOLVE, Request.Kind.QUESTION, body, target, SerialRequest::resolution);
   }
 
-  /** Copy number {@code copy}, which begins at another owner than the one before. */
+  /** The request for attempt number {@code copy}. Each attempt goes to the next owner. */
   Request<T> copy(byte[] id, boolean isRepeated, int copy) {
     byte[] filled = body.clone();
     System.arraycopy(id, 0, filled, idAt, ID_BYTES);
@@ -68,9 +66,7 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return new Request<>(opcode, Request.Kind.SERIAL, filled, target.skipping(copy), reader);
   }
 
-  /**
-   * Id, namespace and key as text. The TypeScript client writes the same, so either can resolve what the other began.
-   */
+  /** Id, namespace and key as text. The TypeScript client uses the same format, so either can resolve it. */
   String operationId(byte[] id) {
     byte[] name = target.name();
     int namespace = target.isCounter() ? 1 : 0;

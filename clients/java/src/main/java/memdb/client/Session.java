@@ -8,7 +8,7 @@ final class Session {
   private final long serialSession;
   /** The highest Lamport counter of any frame. */
   long counter;
-  /** Of the topology that requests are routed by; 0 before the first. */
+  /** The epoch of the topology that requests are routed by; 0 before the first. */
   long epoch;
 
   Session(long token, long random) {
@@ -21,7 +21,7 @@ final class Session {
     counter = Math.max(counter, seen);
   }
 
-  /** Above all counters seen, so that no key has forgotten ids of this age; and never the same one twice. */
+  /** A unique id above all Lamport counters seen, so that keys do not take it for one that they have forgotten. */
   byte[] nextOperationId() {
     return new BodyWriter(Wire.OPERATION_ID_BYTES).u64(++counter).u64(serialSession).finish();
   }

@@ -4,7 +4,7 @@ package memdb.client;
 final class SingleOperation<T> extends Operation<T> {
   private final Receiver<T> receiver;
   private int hash;
-  /** The place of a write among all writes that were called; 0 before its first attempt. */
+  /** The write's number in {@link WriteOrder}; 0 before its first attempt. */
   private long sequence;
 
   SingleOperation(Engine engine, Request<T> request, long timeoutMs, Receiver<T> receiver) {

@@ -1,8 +1,8 @@
 package memdb.client;
 
 /**
- * Counts since the client was made, and how things stand now. Each key of a batch counts as an operation, and so does
- * each copy of a serial operation, each page of a scan and each request of a watch.
+ * Totals since the client was made, and its current load. Each key of a batch counts as an operation, and so does
+ * each attempt of a serial operation, each page of a scan and each request of a watch.
  *
  * @param operations operations that were begun
  * @param succeeded operations that succeeded

@@ -24,7 +24,7 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 
-/** Whom connections trust, and TLS over a socket that is connected. The threads of all connections share it. */
+/** Holds the trusted certificates, and starts TLS on connected sockets. The threads of all connections share it. */
 final class Tls {
   private record Trust(byte[] pem, SSLContext context) {}
 
@@ -74,7 +74,7 @@ final class Tls {
       byte[] pem = Files.readAllBytes(caFile);
       if (!Arrays.equals(pem, trust.pem())) trust = trusting(pem);
     } catch (IOException | GeneralSecurityException halfWritten) {
-      // A file that is being replaced leaves those trusted that it named before.
+      // The file may be half written, so the certificates that it had before stay trusted.
     }
     return trust.context();
   }
@@ -94,7 +94,7 @@ final class Tls {
     return new Trust(pem, context);
   }
 
-  /** Goes by the types of the causes. Their texts differ between releases of Java. */
+  /** Chooses the advice by the types of the causes, since their messages differ between Java releases. */
   private static String advice(Address address, SSLException failure) {
     String certificate = "The certificate of " + address;
     if (has(failure, CertificateExpiredException.class)) {

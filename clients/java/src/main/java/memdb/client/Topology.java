@@ -7,8 +7,8 @@ import java.util.UUID;
  * The cluster as the client last learned it.
  *
  * @param epoch grows with each change of the cluster
- * @param clusterId the same for all nodes of a cluster, and for good
- * @param partitions into how many parts the keys are divided
+ * @param clusterId the permanent id of the cluster
+ * @param partitions the number of partitions into which the keys are divided
  * @param replicas how many nodes own each partition
  * @param nodes all nodes, also those that join or leave
  */

@@ -5,7 +5,7 @@ import java.util.function.BiConsumer;
 /** Asks a node for the topology, one request at a time. */
 final class TopologyRequest {
   private static final int TIMEOUT_MS = 1000;
-  /** Between two requests. Nodes may still answer with the old topology, or have none before they are founded. */
+  /** Pause between requests, since a node may still answer with the old topology, or have none before founding. */
   private static final int PAUSE_MS = 100;
 
   /** Why the last request failed; null once one succeeded. */
@@ -52,7 +52,7 @@ final class TopologyRequest {
   }
 
   private void goOn() {
-    // Without a topology nothing can be routed, and this node could not tell it: the search goes on.
+    // Nothing can be routed without a topology. Closing this link makes the seed search continue.
     if (lastError != null && engine.dispatcher.routes == null) asked.destroy(lastError);
     Link next = wanted;
     asked = null;

@@ -19,19 +19,19 @@ import java.util.concurrent.atomic.AtomicLong;
  * never touch a socket, so a node that does not read cannot block them, and an interrupt cannot close a connection.
  */
 final class Transport {
-  /** Long values are written in such pieces, so that their progress shows. */
+  /** Long values are written in pieces of this size, so that the heartbeat sees their progress. */
   private static final int PIECE_BYTES = 65_536;
-  /** Nothing is written after this. */
+  /** Marks the end of the outgoing queue. */
   private static final OutgoingFrame END = new OutgoingFrame(0, 0, new byte[0]);
 
   private final Engine engine;
   private final Link link;
   private final Address address;
   private final UUID clusterId;
-  /** The window of the link bounds what waits here. */
+  /** The link's send window bounds this queue. */
   private final BlockingQueue<OutgoingFrame> outgoing = new LinkedBlockingQueue<>();
   private final AtomicLong writtenBytes = new AtomicLong();
-  /** Closing this one never waits. Closing the socket of TLS above it would wait for a write that is blocked. */
+  /** The TCP socket. Closing it never blocks, while closing the TLS socket above it would wait for a blocked write. */
   private volatile Socket plain;
   private volatile boolean isDestroyed;
   private volatile boolean isWriting;
@@ -51,7 +51,7 @@ final class Transport {
     outgoing.add(frame);
   }
 
-  /** Writes what waits, and then tells the node that nothing follows. */
+  /** Writes the queued frames, and then tells the node that nothing follows. */
   void end() {
     outgoing.add(END);
   }
@@ -64,13 +64,13 @@ final class Transport {
     try {
       if (plain != null) plain.close();
     } catch (IOException alreadyBroken) {
-      // The descriptor is released all the same, and the link has its reason already.
+      // The descriptor is released anyway, and the link has its error already.
     }
   }
 
   /**
-   * Bytes that the kernel has taken, or 0 while none wait for it. While others wait, a growing number shows that the
-   * node receives. Into an empty buffer the kernel would also take bytes for a machine that is gone.
+   * Total bytes that the kernel has taken, or 0 while no write is in progress. Only growth during a write shows that
+   * the node receives: an empty socket buffer would also take bytes for a machine that is gone.
    */
   long pushedBytes() {
     return isWriting ? writtenBytes.get() : 0;
@@ -80,7 +80,7 @@ final class Transport {
     void run() throws IOException, InterruptedException;
   }
 
-  /** Whatever ends one of the two threads before its time ends the connection. */
+  /** Runs the work of one of the two threads. Any failure of it ends the connection. */
   private void guard(Work work) {
     try {
       work.run();

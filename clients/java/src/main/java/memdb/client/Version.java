@@ -8,7 +8,7 @@ import java.util.Optional;
 public final class Version {
   /** Null where the key has no value. */
   final byte[] content;
-  /** Unix milliseconds; 0 for a value that stays. */
+  /** Unix milliseconds; 0 for a value that never expires. */
   final long expiresAtMs;
   private final Stamp stamp;
 
@@ -33,7 +33,7 @@ public final class Version {
     return stamp;
   }
 
-  /** {@return when the value is over} Nothing where it stays, or the node is of a release that does not tell. */
+  /** {@return when the value expires} Empty if it never does, or if the node's release does not report it. */
   public Optional<Instant> expiresAt() {
     return expiresAtMs == 0 ? Optional.empty() : Optional.of(Instant.ofEpochMilli(expiresAtMs));
   }
@@ -47,7 +47,7 @@ public final class Version {
         && Arrays.equals(content, version.content);
   }
 
-  /** Goes by the stamp. */
+  /** Hashes the stamp only. */
   @Override
   public int hashCode() {
     return stamp.hashCode();

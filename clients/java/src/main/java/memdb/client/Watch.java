@@ -12,15 +12,15 @@ package memdb.client;
  * }</pre>
  */
 public final class Watch extends Cursor<WatchEvent> {
-  /** While so many wait, no new watch begins. One that has begun goes on. */
+  /** No new watch begins while this many are waiting. Running ones continue. */
   static final int WAITING_MAX = 2048;
-  /** How long a node may take beyond the time that it is to wait. */
+  /** How long a reply may take beyond the wait time that the request names. */
   private static final int ANSWER_MS = 5000;
   private static final int PAUSE_FIRST_MS = 20;
   private static final int PAUSE_MAX_MS = 1000;
 
   private final WatchState state;
-  /** 0 for a watch that tries on for ever. */
+  /** 0 for a watch that retries for ever. */
   private final long timeoutMs;
   private final Loop.Timer pause;
   /** Chooses the node. Watches of one prefix go to the same one, which reads each key once for all of them. */

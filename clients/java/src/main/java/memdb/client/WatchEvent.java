@@ -1,8 +1,8 @@
 package memdb.client;
 
-/** One thing that a {@link Watch} tells. */
+/** One event of a {@link Watch}. */
 public final class WatchEvent {
-  /** What an event says. */
+  /** The kinds of events. */
   public enum Kind {
     /** The key holds this value now. */
     PUT,
@@ -10,7 +10,7 @@ public final class WatchEvent {
     DELETE,
     /** Changes may have been missed. A put of every key that exists follows. */
     GAP,
-    /** Those puts have all come. A key that was not named since the gap does not exist. */
+    /** The listing after a gap is complete. A key that was not named since the gap does not exist. */
     SYNCED
   }
 
@@ -27,12 +27,12 @@ public final class WatchEvent {
     this.token = token;
   }
 
-  /** {@return what the event says} */
+  /** {@return the kind of this event} */
   public Kind kind() {
     return kind;
   }
 
-  /** {@return what {@link Option#from} takes for a watch that goes on behind this event} */
+  /** {@return the token to pass to {@link Option#from}, to resume after this event} */
   public String token() {
     return token;
   }

@@ -5,7 +5,7 @@ import java.util.List;
 
 /** The bytes of a watch's request and of its reply (protocol/PROTOCOL.md#watch). */
 final class WatchMessages {
-  /** {@code due} are keys whose values should have expired. The node tells them, changed or not. */
+  /** {@code due} are keys whose values should have expired. The node reports them, changed or not. */
   record Ask(boolean isCounters, boolean isFromNow, byte[] prefix, byte[] token, List<byte[]> due, long waitMs) {}
 
   record Entry(byte[] key, Version version) {}

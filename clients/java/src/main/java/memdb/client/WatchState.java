@@ -11,32 +11,30 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * The client's side of a watch, without any I/O: what to ask next, and what a reply tells. Nodes keep nothing of a
- * watch between two requests, so each may go to any of them, and may be repeated (docs/design/watch.md).
+ * The client's side of a watch, without any I/O: builds the next request, and turns replies into events. Nodes keep no
+ * state between requests, so each may go to any node, and may be repeated (docs/design/watch.md).
  */
 final class WatchState {
-  /** The token of a watch that begins with a gap and lists what is there, and that of one which leaves both out. */
+  /** Special tokens: "start" begins with a gap and lists all keys, and "now" skips both. */
   static final String FROM_START = "start";
   static final String FROM_NOW = "now";
   /** The longest token of a cluster has 11,000 characters. */
   private static final Pattern TOKEN = Pattern.compile("[\\w-]{1,12000}");
-  /** A quiet watch asks so often, which keeps its token far younger than the minute for which nodes keep deletions. */
+  /** An idle watch polls this often, so its token stays far younger than the minute for which nodes keep deletions. */
   private static final int WAIT_MS = 10_000;
-  /** The stamps of so many keys are remembered at least: all owners name one change, and may do so in two replies. */
+  /** Stamps of at least this many keys are remembered, since every owner logs a change and two replies may have it. */
   private static final int TOLD_KEYS = 4096;
-  /** Deadlines that are remembered, in bytes: each takes 64 and its key. */
+  /** Memory for remembered deadlines, in bytes. Each takes 64 plus its key. */
   private static final int DEADLINES_BYTES_MAX = 4 * 1024 * 1024;
   private static final int DEADLINE_BYTES = 64;
-  /** Deadlines are looked through at most so often. */
+  /** Shortest interval between two searches for due deadlines. */
   private static final int DUE_EVERY_MS = 200;
-  /**
-   * Keys that one request names as due, and their bytes once reached: it stays below the 64 KiB that every node takes.
-   */
+  /** Limits on the due keys of one request, which keep it below the 64 KiB that every node accepts. */
   private static final int DUE_MAX = 1024;
   private static final int DUE_BYTES = 16 * 1024;
 
   private record Told(Stamp stamp, boolean hasValue) {
-    /** At equal stamps a deletion is the newer one: an eviction, or the end of the value. */
+    /** At equal stamps a deletion is newer, since it is the eviction or expiry of that value. */
     boolean isNewerThan(Told other) {
       int order = stamp.compareTo(other.stamp);
       return order > 0 || order == 0 && other.hasValue && !hasValue;
@@ -48,7 +46,7 @@ final class WatchState {
   private byte[] token = {};
   private boolean isFromNow;
   private boolean isListing;
-  /** The last version of keys that were told lately, and of those that were told before them. Keys are Latin-1. */
+  /** The last reported version of recent keys, in two generations. Keys are their bytes as Latin-1. */
   private Map<String, Told> told = new HashMap<>();
   private Map<String, Told> toldBefore = new HashMap<>();
   /** An expiry writes no record, so the watch asks for keys again whose deadlines have come. */
@@ -56,7 +54,7 @@ final class WatchState {
   private int deadlinesBytes;
   private long nextDueMs = Long.MAX_VALUE;
   private List<byte[]> due = List.of();
-  /** By the clock of the last node that answered. */
+  /** The time on the clock of the last node that answered. */
   private long nowMs;
 
   /** {@code from} is a token, "start" or "now". Null and blank text stand for "start". */
@@ -66,7 +64,7 @@ final class WatchState {
     String given = from == null || from.isBlank() ? FROM_START : from.strip();
     isFromNow = given.equals(FROM_NOW);
     if (isFromNow || given.equals(FROM_START)) return;
-    // No bytes have a base64 of such a length.
+    // No valid base64 has a length of 4n + 1.
     if (!TOKEN.matcher(given).matches() || given.length() % 4 == 1) {
       throw Failures.badArgument("from is the token of an event, \"start\" or \"now\"; this one is none of them.");
     }
@@ -74,8 +72,8 @@ final class WatchState {
   }
 
   /**
-   * From where another watch goes on once all that {@link #take} gave is dealt with. Between a gap and synced it begins
-   * again, since its program would not know which keys were named before.
+   * The token to resume from, once all events from {@link #take} are handled. Between a gap and synced it is "start",
+   * since a resumed program would not know which keys were listed before.
    */
   String token() {
     if (isFromNow) return FROM_NOW;
@@ -87,7 +85,7 @@ final class WatchState {
     return new WatchMessages.Ask(isCounters, isFromNow, prefix, token, due, waitMs);
   }
 
-  /** What a reply tells that is new, in its order. */
+  /** The events of a reply that were not reported before, in order. */
   List<WatchEvent> take(WatchMessages.Reply reply) {
     boolean isSynced = (isListing || isFromNow || reply.isGap()) && !reply.isListing();
     String before = reply.isGap() ? FROM_START : token();
@@ -112,13 +110,13 @@ final class WatchState {
       events.add(new WatchEvent(kind, entry.key(), version, before));
     }
     if (isSynced) events.add(new WatchEvent(WatchEvent.Kind.SYNCED, null, null, before));
-    // The new token speaks of the whole reply.
+    // Only the last event gets the new token, which covers the whole reply.
     if (!events.isEmpty()) events.add(events.remove(events.size() - 1).withToken(token()));
     findDue();
     return events;
   }
 
-  /** Null for a version that was told before. */
+  /** Null for a version that was reported before. */
   private Version newsOf(String name, Version version) {
     long deadlineMs = noteDeadline(name, version.expiresAtMs);
     Told last = told.getOrDefault(name, toldBefore.get(name));
@@ -157,7 +155,7 @@ final class WatchState {
     nextDueMs = Math.max(soonestMs, nowMs + DUE_EVERY_MS);
   }
 
-  /** All that exists is told again. */
+  /** Forgets what was reported, since all existing keys follow a gap. */
   private void forget() {
     told.clear();
     toldBefore.clear();

@@ -1,6 +1,6 @@
 package memdb.client;
 
-/** The numbers of protocol/PROTOCOL.md. */
+/** The constants of protocol/PROTOCOL.md. */
 final class Wire {
   static final int VERSION = 1;
   static final int HEADER_BYTES = 28;
@@ -63,14 +63,14 @@ final class Wire {
   static final int HANDSHAKE_FRAME_BYTES_MAX = 576;
   /** Every node takes a frame of this length, whatever its limits are. */
   static final int FRAME_BYTES_FLOOR = 65_536;
-  /** A quorumGet in which every replica holds another version of the longest value. */
+  /** The longest reply: a quorumGet in which every replica holds a different version of the longest value. */
   static final int REPLY_BYTES_MAX = HEADER_BYTES + 20 + REPLICAS_MAX * (20 + VALUE_BYTES_MAX);
   static final long TTL_MS_MAX = 315_360_000_000L;
   static final long COUNTER_MAX = (1L << 53) - 1;
 
   private Wire() {}
 
-  /** The feature that a request needs as a whole; 0 where the first release has the operation. */
+  /** The feature bit that a node needs for this opcode; 0 if the first release has it. */
   static int featureOf(int opcode) {
     return switch (opcode) {
       case CHANGE -> FEATURE_CHANGE;

@@ -6,9 +6,9 @@ package memdb.client;
  * once a later one to its key was called, since it would overwrite what came after it.
  */
 final class WriteOrder {
-  /** Buckets of key hashes. A shared bucket costs a detour or a closer look, and never the order. */
+  /** Buckets of key hashes. A collision costs a detour or a search of {@code log}, and never breaks the order. */
   private static final int BUCKETS = 16_384;
-  /** Writes that a closer look goes back. */
+  /** How many of the latest writes {@code log} holds. */
   private static final int LOG_LENGTH = 65_536;
 
   private final int[] underWay = new int[BUCKETS];
