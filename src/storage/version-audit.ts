@@ -2,14 +2,11 @@ import { compareStamps, keyHash, Namespace, SerialContent, serialContent, serial
 import {
   isConsensus,
   kindOf,
-  lengthOf,
-  paddedRecordBytes,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordCounter,
   recordKeyLength,
   recordKindLength,
-  recordLsnLow,
   recordNode,
 } from '../model/record.js';
 import { serialBodyAt } from '../model/serial-record.js';
@@ -72,8 +69,7 @@ export class VersionAudit {
     const { index, segments } = this.#directory;
     const location = index.find(hash, view, keyStart, keyLength, Namespace.key);
     if (location === 0) return false;
-    const held = recordKindLength(segments.segmentAt(location).view, segments.offsetAt(location));
-    if (kindOf(held) !== RecordKind.tombstone) return false;
+    if (segments.segmentAt(location).kindAt(segments.offsetAt(location)) !== RecordKind.tombstone) return false;
     this.#directory.erase(hash, location);
     return true;
   }
@@ -125,8 +121,8 @@ export class VersionAudit {
       const released = isRecordPurgedBy(other, view, offset);
       if (released || isRecordPurgedBy(own, view, offset)) {
         // It came in below the own floor: the other may lack it, and take in what is older.
-        if (!released) this.comparableLsn = Math.min(this.comparableLsn, lsnAt(segment, offset) - 1);
-        toggle(table, 0, hash, kindOf(recordKindLength(view, offset)), view, offset);
+        if (!released) this.comparableLsn = Math.min(this.comparableLsn, segment.lsnAt(offset) - 1);
+        toggle(table, 0, hash, segment.kindAt(offset), view, offset);
       }
     });
     return table;
@@ -142,7 +138,7 @@ export class VersionAudit {
       if (bucketOfHash(hash) !== bucket) return;
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
-      const kind = kindOf(recordKindLength(segment.view, offset));
+      const kind = segment.kindAt(offset);
       toggle(table, 0, hash, kind, segment.view, offset);
       // The table says neither which plain version lies under a bare promise, nor which entry of a counter it is.
       const isBare = isConsensus(kind) && recordCounter(segment.view, offset) === 0;
@@ -183,7 +179,7 @@ export class VersionAudit {
     index.each(partition, (hash, location) => {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
-      if (kindOf(recordKindLength(segment.view, offset)) !== RecordKind.counterEntry) return;
+      if (segment.kindAt(offset) !== RecordKind.counterEntry) return;
       visit(this.#listed(hash, segment, offset), segment, offset);
     });
   }
@@ -249,7 +245,7 @@ export class VersionAudit {
     }
     for (const { segment, offset } of found) {
       verifyRecord(segment, offset);
-      if (!onRecord(segment, offset, paddedRecordBytes(lengthOf(recordKindLength(segment.view, offset))))) return;
+      if (!onRecord(segment, offset, segment.sizeAt(offset))) return;
     }
   }
 }
@@ -286,8 +282,4 @@ export function listedVersion(
     node: recordNode(view, offset),
     kind,
   };
-}
-
-function lsnAt(segment: Segment, offset: number): number {
-  return segment.lsnOf(recordLsnLow(segment.view, offset));
 }

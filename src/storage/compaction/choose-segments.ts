@@ -1,12 +1,11 @@
+import { COPY_OVERHEAD_BYTES } from '../log/copied-segment.js';
 import type { Segment } from '../log/segment.js';
-import { COPY_OVERHEAD_BYTES } from './segment-copy.js';
+import { LSN_SPAN_MAX } from '../log/segment.js';
 
 /** A segment that is live to more than this is never worth copying: 9 bytes would move for each that is freed. */
 export const DEBT_LIVE_SHARE_MAX = 0.9;
 /** Without appends: at most 3 bytes move for each that is freed, so what is left is used to more than three quarters. */
 export const REST_LIVE_SHARE_MAX = 0.75;
-/** A span of LSNs has 32 bits in the records of one segment. */
-const LSN_SPAN_MAX: number = 2 ** 32;
 
 /**
  * The segments to compact next: the one that is live to the smallest part, and its neighbours as long as what is kept of

@@ -4,6 +4,7 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { KeyDirectory } from '../index/key-directory.js';
 import type { ActiveLog } from '../log/active-log.js';
 import type { BufferPool } from '../log/buffer-pool.js';
+import { sealCopy } from '../log/copied-segment.js';
 import type { SealedFiles } from '../log/sealed-files.js';
 import type { Segment } from '../log/segment.js';
 import { copyGeneration } from '../log/segment-header.js';
@@ -237,7 +238,7 @@ export class Compactor {
       files?.drop(group);
       this.#freed.value += usedBytes;
     } else {
-      job.seal();
+      sealCopy(copy);
       log.replace(group, copy);
       this.#copied.value += copy.tail;
       this.#freed.value += usedBytes - copy.tail;

@@ -1,25 +1,12 @@
 import { copyBytes } from '@memdb/protocol';
 import { copyHashed } from '../../model/content-hash.js';
-import {
-  kindOf,
-  lengthOf,
-  paddedRecordBytes,
-  RECORD_HEADER_BYTES,
-  RecordKind,
-  recordChecksum,
-  recordKindLength,
-  recordLsnLow,
-  recordSalt,
-} from '../../model/record.js';
+import { RECORD_HEADER_BYTES, RecordKind, recordChecksum, recordLsnLow, recordSalt } from '../../model/record.js';
 import { Fate, type KeyDirectory } from '../index/key-directory.js';
-import { BATCH_HEADER_BYTES, completeBatchHeader, reserveBatchHeader } from '../log/batch-header.js';
-import { Segment } from '../log/segment.js';
-import { SEGMENT_HEADER_BYTES, writeSegmentHeader } from '../log/segment-header.js';
+import { addCopiedRecord, beginCopy, COPY_OVERHEAD_BYTES } from '../log/copied-segment.js';
+import type { Segment } from '../log/segment.js';
+import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 import { damagedMemory, verifyRecord } from '../log/verify-record.js';
 import { CopyLookahead } from './copy-lookahead.js';
-
-/** What a copy needs beside its records. */
-export const COPY_OVERHEAD_BYTES: number = SEGMENT_HEADER_BYTES + BATCH_HEADER_BYTES;
 
 /**
  * Work of one slice: a record passed over counts 1 where all are looked at, one copied 3 and 1 more for each KiB. About 100 ns each on the
@@ -68,14 +55,9 @@ export class SegmentCopy {
     this.group = group;
     this.#carries = carries;
     this.#lookahead = new CopyLookahead(directory);
-    const { firstLsn } = group[0];
-    this.copy = new Segment(id, generation, memory, firstLsn);
+    this.copy = beginCopy(id, generation, memory, group[0].firstLsn);
     this.copy.touchedBytes = memory.byteLength;
     directory.segments.reserve(this.copy);
-    reserveBatchHeader(this.copy.view, SEGMENT_HEADER_BYTES, firstLsn);
-    completeBatchHeader(this.copy.view, SEGMENT_HEADER_BYTES, this.copy.generation, 0, 0);
-    this.copy.tail += BATCH_HEADER_BYTES;
-    this.copy.headerBytes = BATCH_HEADER_BYTES;
   }
 
   /** Whether anything was kept. */
@@ -109,30 +91,13 @@ export class SegmentCopy {
     return true;
   }
 
-  /** The copy is complete: gives it its header. */
-  seal(): void {
-    const { copy } = this;
-    writeSegmentHeader(copy.view, {
-      id: copy.id,
-      generation: copy.generation,
-      firstLsn: copy.firstLsn,
-      capacity: copy.tail,
-      previousId: 0,
-      previousEnd: 0,
-      keysHint: 0,
-    });
-    copy.sealed = true;
-    copy.fileBytes = copy.tail;
-  }
-
   /** Goes past one record, or one piece of it; returns the work that it took. */
   #pass(segment: Segment, carries: boolean): number {
     const offset = this.#next;
     if (this.#piece === 0) verifyRecord(segment, offset);
-    const kindLength = recordKindLength(segment.view, offset);
-    const fate = kindOf(kindLength) === RecordKind.batchHeader ? Fate.drop : this.#directory.fate(segment, offset);
+    const fate = segment.kindAt(offset) === RecordKind.batchHeader ? Fate.drop : this.#directory.fate(segment, offset);
     if (fate === Fate.drop || (fate === Fate.carry && !carries)) {
-      this.#next += paddedRecordBytes(lengthOf(kindLength));
+      this.#next += segment.sizeAt(offset);
       this.#piece = 0;
       return 1;
     }
@@ -150,7 +115,7 @@ export class SegmentCopy {
     }
     const found = this.#lookahead.found(segment, unit);
     if (found !== 0) {
-      const bytes = paddedRecordBytes(lengthOf(recordKindLength(segment.view, found)));
+      const bytes = segment.sizeAt(found);
       if (bytes <= PIECE_BYTES) return units + this.#take(segment, found, bytes);
     }
     const offset = this.#directory.liveAt(segment, unit);
@@ -185,7 +150,7 @@ export class SegmentCopy {
 
   #move(segment: Segment, offset: number, fate: number): number {
     const { copy } = this;
-    const size = paddedRecordBytes(lengthOf(recordKindLength(segment.view, offset)));
+    const size = segment.sizeAt(offset);
     // Room was counted by lengths: a bit had flipped in one when its record was replaced.
     if (size > copy.capacity - copy.tail) throw damagedMemory(segment, offset);
     const bytes = Math.min(PIECE_BYTES, size - this.#piece);
@@ -200,11 +165,7 @@ export class SegmentCopy {
   #settle(segment: Segment, offset: number, size: number, fate: number): void {
     const { copy } = this;
     const to = copy.tail;
-    const lsnLow = recordLsnLow(segment.view, offset);
-    const content = recordChecksum(segment.view, offset) - recordSalt(segment.generation, offset, lsnLow);
-    copy.view.setInt32(to + 4, (content + recordSalt(copy.generation, to, lsnLow)) | 0, true);
-    copy.tail += size;
-    copy.lastLsn = segment.lsnOf(lsnLow);
+    addCopiedRecord(copy, segment, offset, size);
     if (fate === Fate.move) this.#directory.relocate(segment, offset, copy, to);
     else this.#directory.noteHiding(copy, to);
     this.#next += size;

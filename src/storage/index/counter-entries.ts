@@ -7,7 +7,7 @@ import {
   serialValueOffset,
   writeCounter,
 } from '@memdb/protocol';
-import { entryGeneration, recordHash, writeEntryId } from '../../model/counter-entry.js';
+import { entryGeneration, writeEntryId } from '../../model/counter-entry.js';
 import {
   ENTRY_ID_BYTES,
   ENTRY_NAMESPACE,
@@ -21,7 +21,6 @@ import {
   recordCounter,
   recordKeyLength,
   recordKindLength,
-  recordLsnLow,
   recordNode,
 } from '../../model/record.js';
 import { sameBytes } from '../../model/same-bytes.js';
@@ -139,7 +138,7 @@ export class CounterEntries {
     const offset = segments.offsetAt(location);
     const { view } = segment;
     verifyRecord(segment, offset);
-    const kind = kindOf(recordKindLength(view, offset));
+    const kind = segment.kindAt(offset);
     if (kind < RecordKind.counterEntry) return;
     const keyLength = recordKeyLength(view, offset);
     const keyStart = offset + RECORD_HEADER_BYTES;
@@ -160,8 +159,7 @@ export class CounterEntries {
       view.getUint32(sums + 12, true),
       view.getUint32(sums + 8, true),
     );
-    const lsn = segment.lsnOf(recordLsnLow(view, offset));
-    if (lsn > this.lastLsn) this.lastLsn = lsn;
+    this.lastLsn = Math.max(this.lastLsn, segment.lsnAt(offset));
   };
 
   /** A promise alone is no value. */
@@ -173,8 +171,7 @@ export class CounterEntries {
     this.hasRegister = true;
     this.registerLow = view.getUint32(value, true);
     this.registerHigh = view.getInt32(value + 4, true);
-    const lsn = segment.lsnOf(recordLsnLow(view, offset));
-    if (lsn > this.lastLsn) this.lastLsn = lsn;
+    this.lastLsn = Math.max(this.lastLsn, segment.lsnAt(offset));
   }
 
   /** Bytes of the record of an entry: asked of `Store.room`. */
@@ -272,10 +269,9 @@ export class CounterEntries {
       const kindLength = recordKindLength(view, at);
       size = paddedRecordBytes(lengthOf(kindLength));
       if (kindOf(kindLength) !== RecordKind.counterEntry) continue;
-      const keyStart = at + RECORD_HEADER_BYTES;
+      const hash = this.#directory.hashAt({ bytes, view }, at);
       const keyLength = recordKeyLength(view, at);
-      const hash = recordHash(RecordKind.counterEntry, bytes, view, keyStart, keyLength, this.#directory.hashSeed);
-      this.#judge(hash, view, keyStart, keyLength, recordCounter(view, at), recordNode(view, at));
+      this.#judge(hash, view, at + RECORD_HEADER_BYTES, keyLength, recordCounter(view, at), recordNode(view, at));
     }
   }
 

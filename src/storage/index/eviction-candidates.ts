@@ -1,14 +1,5 @@
 import { entriesSlack } from '../../model/limits.js';
-import {
-  kindOf,
-  RECORD_HEADER_BYTES,
-  RecordKind,
-  recordCounter,
-  recordKeyLength,
-  recordKindLength,
-  recordLsnLow,
-  recordNode,
-} from '../../model/record.js';
+import { RECORD_HEADER_BYTES, RecordKind, recordCounter, recordKeyLength, recordNode } from '../../model/record.js';
 import type { StorageBounds, StoreOptions } from '../log/options.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
@@ -82,7 +73,7 @@ export class EvictionCandidates {
       const { view } = segment;
       // A flipped bit would delete another key, on every owner.
       verifyRecord(segment, offset);
-      if (kindOf(recordKindLength(view, offset)) !== RecordKind.value) {
+      if (segment.kindAt(offset) !== RecordKind.value) {
         index.passOver(partition);
         continue;
       }
@@ -92,7 +83,7 @@ export class EvictionCandidates {
       this.keyLength = recordKeyLength(view, offset);
       this.counter = recordCounter(view, offset);
       this.node = recordNode(view, offset);
-      this.lsn = segment.lsnOf(recordLsnLow(view, offset));
+      this.lsn = segment.lsnAt(offset);
       return true;
     }
     return false;

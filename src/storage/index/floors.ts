@@ -8,6 +8,7 @@ import {
   recordKindLength,
   recordNode,
 } from '../../model/record.js';
+import { viewOf } from '../../model/view-of.js';
 
 /**
  * How far a partition is purged (docs/design/copies.md#purging-deletions): tombstones with a stamp at or below it are
@@ -116,7 +117,7 @@ export function encodeFloor(floor: KeptFloor): Uint8Array {
 
 export function decodeFloor(bytes: Uint8Array): KeptFloor {
   if (bytes.length !== FLOOR_META_BYTES) throw new Error(`a floor of ${bytes.length} bytes is not understood`);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const view = viewOf(bytes);
   return {
     counter: stampCounter(view, 0),
     node: stampNode(view, 0),

@@ -13,7 +13,6 @@ import {
   recordFlags,
   recordKeyLength,
   recordKindLength,
-  recordLsnLow,
   recordNode,
 } from '../../model/record.js';
 import { compareSerialRecords, recordHasValue, serialBodyAt } from '../../model/serial-record.js';
@@ -227,7 +226,7 @@ export class KeyDirectory {
     const keyStart = offset + RECORD_HEADER_BYTES;
     if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), Namespace.key) !== 0) return Fate.drop;
     // What was dropped with its partition, a start leaves out, and all older versions with it.
-    if (segment.lsnOf(recordLsnLow(view, offset)) <= this.dropped[this.index.foundPartition]) return Fate.drop;
+    if (segment.lsnAt(offset) <= this.dropped[this.index.foundPartition]) return Fate.drop;
     if (kind === RecordKind.tombstone) return Fate.carry;
     // An expired value that was purged hides older versions too. One that no floor covers must not come back itself.
     return isRecordPurgedBy(this.floors.of(this.index.foundPartition), view, offset) ? Fate.carry : Fate.drop;
@@ -297,7 +296,7 @@ export class KeyDirectory {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
       if (!isRecordPurgedBy(floor, segment.view, offset)) return;
-      if (segment.lsnOf(recordLsnLow(segment.view, offset)) <= floor.lsn) purged.push({ hash, location });
+      if (segment.lsnAt(offset) <= floor.lsn) purged.push({ hash, location });
       else this.versions.late[partition] = 1;
     });
     for (const { hash, location } of purged) this.erase(hash, location);
@@ -381,7 +380,7 @@ export class KeyDirectory {
 
   /** The record is not the newest of its key from the start: compaction must know of it. */
   #noteRefused(segment: Segment, offset: number): void {
-    if (kindOf(recordKindLength(segment.view, offset)) !== RecordKind.tombstone) segment.late = true;
+    if (segment.kindAt(offset) !== RecordKind.tombstone) segment.late = true;
     this.#noteHiding(segment, offset, 1);
   }
 

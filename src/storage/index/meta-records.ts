@@ -1,10 +1,4 @@
-import {
-  lengthOf,
-  paddedRecordBytes,
-  RECORD_HEADER_BYTES,
-  recordKeyLength,
-  recordKindLength,
-} from '../../model/record.js';
+import { lengthOf, RECORD_HEADER_BYTES, recordKeyLength, recordKindLength } from '../../model/record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 
@@ -29,9 +23,9 @@ export class MetaRecords {
     const name = nameAt(segment, offset);
     const held = this.#entries.get(name);
     if (held !== undefined && held.lsn > lsn) return name;
-    held?.segment.loseLive(held.offset, sizeAt(held.segment, held.offset));
+    held?.segment.loseLive(held.offset, held.segment.sizeAt(held.offset));
     this.#entries.set(name, { segment, offset, lsn });
-    segment.gainLive(offset, sizeAt(segment, offset));
+    segment.gainLive(offset, segment.sizeAt(offset));
     return name;
   }
 
@@ -70,8 +64,4 @@ export class MetaRecords {
 function nameAt({ bytes, view }: Segment, offset: number): string {
   const start = offset + RECORD_HEADER_BYTES;
   return UTF_8.decode(bytes.subarray(start, start + recordKeyLength(view, offset)));
-}
-
-function sizeAt({ view }: Segment, offset: number): number {
-  return paddedRecordBytes(lengthOf(recordKindLength(view, offset)));
 }

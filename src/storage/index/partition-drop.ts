@@ -1,5 +1,4 @@
 import { readCounter, writeCounter } from '@memdb/protocol';
-import { recordLsnLow } from '../../model/record.js';
 import { viewOf } from '../../model/view-of.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { hashOfMixed, type IndexWindow } from './hash-table.js';
@@ -41,9 +40,8 @@ export function eraseDropped(directory: KeyDirectory, partition: number, from: n
   const dropped: { readonly hash: number; readonly location: number }[] = [];
   const window: IndexWindow = {
     add: (mixed, location) => {
-      const segment = segments.segmentAt(location);
-      const lsnLow = recordLsnLow(segment.view, segments.offsetAt(location));
-      if (segment.lsnOf(lsnLow) <= droppedLsn) dropped.push({ hash: hashOfMixed(mixed), location });
+      const lsn = segments.segmentAt(location).lsnAt(segments.offsetAt(location));
+      if (lsn <= droppedLsn) dropped.push({ hash: hashOfMixed(mixed), location });
     },
   };
   const end = index.window(partition, from, slots, window);

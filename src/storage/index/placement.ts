@@ -1,3 +1,5 @@
+import { viewOf } from '../../model/view-of.js';
+
 /** How keys are divided into partitions. It is chosen once, when the cluster is founded. */
 export interface Placement {
   /** A power of two. */
@@ -20,6 +22,6 @@ export function encodePlacement(placement: Placement): Uint8Array {
 
 export function decodePlacement(bytes: Uint8Array | undefined): Placement | undefined {
   if (bytes === undefined || bytes.length !== PLACEMENT_BYTES) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const view = viewOf(bytes);
   return { partitions: view.getUint32(0, true), hashSeed: view.getUint32(4, true) };
 }

@@ -1,13 +1,5 @@
 import { compareStamps } from '@memdb/protocol';
-import {
-  kindOf,
-  RecordKind,
-  recordCounter,
-  recordExpiresAtMs,
-  recordKindLength,
-  recordLsnLow,
-  recordNode,
-} from '../../model/record.js';
+import { RecordKind, recordCounter, recordExpiresAtMs, recordNode } from '../../model/record.js';
 import { verifyRecord } from '../log/verify-record.js';
 import { floorMetaName, type KeptFloor } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
@@ -49,7 +41,7 @@ export function planPurge(
     const { view } = segment;
     let isOver = true;
     // What a serial key is stays, deleted or expired: `recordExpiresAtMs` is 0 for it.
-    if (kindOf(recordKindLength(view, offset)) !== RecordKind.tombstone) {
+    if (segment.kindAt(offset) !== RecordKind.tombstone) {
       const expiresAtMs = recordExpiresAtMs(view, offset);
       if (expiresAtMs === 0 || expiresAtMs > cutoff) return;
       isOver = expiresAtMs <= cutoffMs;
@@ -59,7 +51,7 @@ export function planPurge(
     const counter = recordCounter(view, offset);
     const node = recordNode(view, offset);
     const isBelow = compareStamps(counter, node, current.counter, current.node) <= 0;
-    const isKnown = segment.lsnOf(recordLsnLow(view, offset)) <= evidenceLsn;
+    const isKnown = segment.lsnAt(offset) <= evidenceLsn;
     if (isKnown && (isOver || isBelow)) stamps.push({ counter, node });
     else if (isBelow) return;
     else if (compareStamps(counter, node, limit, limitNode) < 0) {

@@ -1,12 +1,4 @@
-import {
-  isData,
-  kindOf,
-  lengthOf,
-  paddedRecordBytes,
-  RecordKind,
-  recordKindLength,
-  recordLsnLow,
-} from '../../model/record.js';
+import { isData, RecordKind } from '../../model/record.js';
 import type { Segment } from '../log/segment.js';
 import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 import { decodeFloor, partitionOfFloorMeta } from './floors.js';
@@ -26,14 +18,10 @@ export function rebuild(directory: KeyDirectory): void {
 }
 
 function admitAll(directory: KeyDirectory, segment: Segment): void {
-  const { view } = segment;
-  let size = 0;
-  for (let offset = SEGMENT_HEADER_BYTES; offset < segment.tail; offset += size) {
-    const kindLength = recordKindLength(view, offset);
-    const kind = kindOf(kindLength);
-    size = paddedRecordBytes(lengthOf(kindLength));
+  for (let offset = SEGMENT_HEADER_BYTES; offset < segment.tail; offset += segment.sizeAt(offset)) {
+    const kind = segment.kindAt(offset);
     if (kind === RecordKind.meta) {
-      applyDrop(directory, directory.metas.admit(segment, offset, segment.lsnOf(recordLsnLow(view, offset))));
+      applyDrop(directory, directory.metas.admit(segment, offset, segment.lsnAt(offset)));
     } else if (isData(kind)) {
       directory.admit(segment, offset, directory.hashAt(segment, offset));
     }

@@ -1,6 +1,5 @@
 import { compareStamps, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { isNewer, relay, stream, streamPlain } from '../../model/acceptor-rules.js';
-import { recordHash } from '../../model/counter-entry.js';
 import {
   isConsensus,
   kindOf,
@@ -44,10 +43,9 @@ export class SerialIntake {
    * False for a plain version that is not taken, since the key is serial.
    */
   take(bytes: Uint8Array, view: DataView, at: number, isJoining: boolean): boolean {
-    const { keyStart, keyLength, hash } = this.#keyAt(bytes, view, at);
+    const hash = this.#directory.hashAt({ bytes, view }, at);
     const namespace = namespaceOf(kindOf(recordKindLength(view, at)));
-    const state = stateAt({ bytes, view }, at);
-    return this.takeState(namespace, hash, bytes.subarray(keyStart, keyStart + keyLength), state, isJoining);
+    return this.takeState(namespace, hash, recordKey(bytes, view, at), stateAt({ bytes, view }, at), isJoining);
   }
 
   /** As `take`, of a state that travels alone. */
@@ -74,9 +72,7 @@ export class SerialIntake {
   onPlainRefused(hash: number, bytes: Uint8Array, view: DataView, at: number): void {
     const own = this.#lookAt(bytes, view, at);
     if (own.accepted.counter !== 0) return;
-    const keyStart = at + RECORD_HEADER_BYTES;
-    const key = bytes.subarray(keyStart, keyStart + recordKeyLength(view, at));
-    this.#noteRefused(Namespace.key, hash, key, own, stateAt({ bytes, view }, at));
+    this.#noteRefused(Namespace.key, hash, recordKey(bytes, view, at), own, stateAt({ bytes, view }, at));
   }
 
   #noteRefused(namespace: number, hash: number, key: Uint8Array, own: SerialState, copy: SerialState): void {
@@ -85,17 +81,14 @@ export class SerialIntake {
 
   /** What is held here of the key of the record at `at`. */
   #lookAt(bytes: Uint8Array, view: DataView, at: number): SerialState {
-    const { keyStart, keyLength, hash } = this.#keyAt(bytes, view, at);
-    return this.#states.look(Namespace.key, hash, view, keyStart, keyLength);
+    const hash = this.#directory.hashAt({ bytes, view }, at);
+    return this.#states.look(Namespace.key, hash, view, at + RECORD_HEADER_BYTES, recordKeyLength(view, at));
   }
+}
 
-  #keyAt(bytes: Uint8Array, view: DataView, at: number): { keyStart: number; keyLength: number; hash: number } {
-    const keyStart = at + RECORD_HEADER_BYTES;
-    const keyLength = recordKeyLength(view, at);
-    const kind = kindOf(recordKindLength(view, at));
-    const hash = recordHash(kind, bytes, view, keyStart, keyLength, this.#directory.hashSeed);
-    return { keyStart, keyLength, hash };
-  }
+function recordKey(bytes: Uint8Array, view: DataView, at: number): Uint8Array {
+  const keyStart = at + RECORD_HEADER_BYTES;
+  return bytes.subarray(keyStart, keyStart + recordKeyLength(view, at));
 }
 
 /** Whether a plain version is newer than what is held of a key that is not serial here. An absent key counts as deleted at the floor. */

@@ -2,13 +2,10 @@ import { type Ballot, NO_BALLOT, SerialContent, serialContent, serialOperations 
 import { recordHash } from '../../model/counter-entry.js';
 import {
   isConsensus,
-  kindOf,
   namespaceOf,
   RECORD_HEADER_BYTES,
   recordCounter,
   recordKeyLength,
-  recordKindLength,
-  recordLsnLow,
   recordNode,
 } from '../../model/record.js';
 import { serialBodyAt, valueExpiresAtMs } from '../../model/serial-record.js';
@@ -78,10 +75,10 @@ export class SerialWalk implements IndexWindow {
     const segment = segments.segmentAt(location);
     const offset = segments.offsetAt(location);
     const { bytes, view } = segment;
-    const kind = kindOf(recordKindLength(view, offset));
+    const kind = segment.kindAt(offset);
     if (!isConsensus(kind)) return;
     const expiresAtMs = valueExpiresAtMs(view, offset);
-    const isOld = segment.lsnOf(recordLsnLow(view, offset)) <= this.#oldLsn;
+    const isOld = segment.lsnAt(offset) <= this.#oldLsn;
     const body = serialBodyAt(view, offset);
     const counter = recordCounter(view, offset);
     const isBare = counter === NO_BALLOT.counter;

@@ -1,3 +1,4 @@
+import { writeCounter } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 import { RecordKind, recordSalt, writeRecordHeader } from '../../model/record.js';
 
@@ -5,20 +6,18 @@ import { RecordKind, recordSalt, writeRecordHeader } from '../../model/record.js
 export const BATCH_HEADER_BYTES = 40;
 /** The third word of every batch header: what a scan looks for. */
 export const BATCH_HEADER_WORD: number = (RecordKind.batchHeader << 28) | BATCH_HEADER_BYTES;
+/** Zeros written after the last record of a batch. They cover the lsnLow, checksum and kindLength of a header. */
+export const TERMINATOR_BYTES = 12;
 
 const LSN_AT = 24;
 const SEGMENT_AT = 32;
 const OFFSET_AT = 36;
-const TWO_32 = 4294967296;
 
 /** Takes the place of a batch's header; it becomes valid by `completeBatchHeader`, when the batch is written. */
 export function reserveBatchHeader(view: DataView, offset: number, nextLsn: number): void {
-  const high = Math.floor(nextLsn / TWO_32);
-  const low = nextLsn - high * TWO_32;
-  view.setUint32(offset, low, true);
+  view.setUint32(offset, nextLsn >>> 0, true);
   writeRecordHeader(view, offset, RecordKind.batchHeader, BATCH_HEADER_BYTES, 0, 0, 0, 0);
-  view.setUint32(offset + LSN_AT, low, true);
-  view.setUint32(offset + LSN_AT + 4, high, true);
+  writeCounter(view, offset + LSN_AT, nextLsn);
 }
 
 /** Says that everything before (`provenSegment`, `provenOffset`) was synced before this batch is written. */

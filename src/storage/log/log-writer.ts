@@ -1,13 +1,11 @@
 import { DiskError } from '../../ports/disk.js';
 import type { Counter, Histogram } from '../../ports/telemetry.js';
 import type { Timer } from '../../ports/timers.js';
-import { BATCH_HEADER_BYTES, completeBatchHeader, reserveBatchHeader } from './batch-header.js';
+import { BATCH_HEADER_BYTES, completeBatchHeader, reserveBatchHeader, TERMINATOR_BYTES } from './batch-header.js';
 import type { StoreOptions } from './options.js';
 import type { Segment } from './segment.js';
 import { StorageError } from './storage-error.js';
 
-/** Zeros behind the last record of a batch: lsnLow, checksum and the kindLength that ends the chain. */
-const TERMINATOR_BYTES = 12;
 /** A write that found the disk full is tried again after this long, then after twice as long, up to the second bound. */
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 2000;

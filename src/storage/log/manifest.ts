@@ -1,4 +1,6 @@
+import { readCounter, writeCounter } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
+import { viewOf } from '../../model/view-of.js';
 import type { Disk } from '../../ports/disk.js';
 import { LOG_DIRECTORY } from './segment-header.js';
 import { StorageError } from './storage-error.js';
@@ -13,7 +15,6 @@ const HEADER_BYTES = 48;
 const ENTRY_BYTES = 24;
 const COMPRESSED_FLAG = 1;
 const CHECKSUM_BYTES = 4;
-const TWO_32 = 4294967296;
 
 /** A segment that is complete: all of `[64, end)` is durable, whatever lies behind does not count. */
 export interface ManifestSegment {
@@ -69,14 +70,12 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   view.setUint32(28, manifest.keysHint, true);
   view.setUint32(32, manifest.previous.id, true);
   view.setUint32(36, manifest.previous.end, true);
-  view.setUint32(40, manifest.nextLsn % TWO_32, true);
-  view.setUint32(44, Math.floor(manifest.nextLsn / TWO_32), true);
+  writeCounter(view, 40, manifest.nextLsn);
   let at = HEADER_BYTES;
   for (const segment of manifest.segments) {
     view.setUint32(at, segment.id, true);
     view.setUint32(at + 4, segment.generation, true);
-    view.setUint32(at + 8, segment.firstLsn % TWO_32, true);
-    view.setUint32(at + 12, Math.floor(segment.firstLsn / TWO_32), true);
+    writeCounter(view, at + 8, segment.firstLsn);
     view.setUint32(at + 16, segment.end, true);
     view.setUint32(at + 20, segment.compressed ? COMPRESSED_FLAG : 0, true);
     at += ENTRY_BYTES;
@@ -87,7 +86,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
 
 /** Undefined when the bytes are not a whole, undamaged manifest. Throws `unsupported-format` for another version's. */
 export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const view = viewOf(bytes);
   const end = bytes.length - CHECKSUM_BYTES;
   // Magic and version stand there in every version, the checksum at the end; the header may have been shorter.
   if (end < VERSION_AT + 4 || bytes.length % 4 !== 0) return undefined;
@@ -106,7 +105,7 @@ export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
     segments.push({
       id: view.getUint32(at, true),
       generation: view.getUint32(at + 4, true),
-      firstLsn: view.getUint32(at + 8, true) + view.getUint32(at + 12, true) * TWO_32,
+      firstLsn: readCounter(view, at + 8),
       end: view.getUint32(at + 16, true),
       compressed: (view.getUint32(at + 20, true) & COMPRESSED_FLAG) !== 0,
     });
@@ -118,7 +117,7 @@ export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
     hashSeed: view.getUint32(24, true),
     keysHint: view.getUint32(28, true),
     previous: { id: view.getUint32(32, true), end: view.getUint32(36, true) },
-    nextLsn: view.getUint32(40, true) + view.getUint32(44, true) * TWO_32,
+    nextLsn: readCounter(view, 40),
   };
 }
 

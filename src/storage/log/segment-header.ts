@@ -1,3 +1,4 @@
+import { readCounter, writeCounter } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 
 /** First byte behind the segment's header. */
@@ -20,7 +21,6 @@ export function copyGeneration(lastLsn: number): number {
 const MAGIC_LOW = 0x444d454d; // "MEMD"
 const MAGIC_HIGH = 0x474f4c42; // "BLOG"
 const CHECKSUM_AT = 60;
-const TWO_32 = 4294967296;
 
 /** What the first 64 bytes of a segment say (docs/log-format.md, "Segment header"). */
 export interface SegmentHeader {
@@ -38,26 +38,19 @@ export interface SegmentHeader {
 }
 
 export function writeSegmentHeader(view: DataView, header: SegmentHeader): void {
-  const high = Math.floor(header.firstLsn / TWO_32);
   view.setUint32(0, MAGIC_LOW, true);
   view.setUint32(4, MAGIC_HIGH, true);
   view.setUint32(8, LOG_FORMAT_VERSION, true);
   view.setUint32(12, 0, true);
   view.setUint32(16, header.id, true);
   view.setUint32(20, header.generation, true);
-  view.setUint32(24, header.firstLsn - high * TWO_32, true);
-  view.setUint32(28, high, true);
+  writeCounter(view, 24, header.firstLsn);
   view.setUint32(32, header.capacity, true);
   view.setUint32(36, header.previousId, true);
   view.setUint32(40, header.previousEnd, true);
   view.setUint32(44, header.keysHint, true);
   for (let at = 48; at < CHECKSUM_AT; at += 4) view.setUint32(at, 0, true);
   view.setInt32(CHECKSUM_AT, contentHash(view, 0, CHECKSUM_AT), true);
-}
-
-/** How long the file was when the segment was begun. */
-export function capacityOf(view: DataView): number {
-  return view.getUint32(32, true);
 }
 
 /** The segment before this one in the chain, and where that one ends. */
@@ -82,8 +75,8 @@ export function readSegmentHeader(view: DataView): SegmentHeader | 'unused' | 'd
   return {
     id: view.getUint32(16, true),
     generation: view.getUint32(20, true),
-    firstLsn: view.getUint32(24, true) + view.getUint32(28, true) * TWO_32,
-    capacity: view.getUint32(32, true),
+    firstLsn: readCounter(view, 24),
+    capacity: segmentCapacity(view),
     previousId: view.getUint32(36, true),
     previousEnd: view.getUint32(40, true),
     keysHint: view.getUint32(44, true),

@@ -1,3 +1,4 @@
+import { kindOf, lengthOf, paddedRecordBytes, recordKindLength, recordLsnLow } from '../../model/record.js';
 import { viewOf } from '../../model/view-of.js';
 import type { DiskFile } from '../../ports/disk.js';
 import { SEGMENT_HEADER_BYTES } from './segment-header.js';
@@ -8,6 +9,8 @@ import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 const LIVE_UNIT_SHIFT = 4;
 const LIVE_WORD_SHIFT: number = LIVE_UNIT_SHIFT + 5;
 export const LIVE_UNIT_BYTES: number = 1 << LIVE_UNIT_SHIFT;
+/** The LSNs in one segment differ by less than this, because a record stores only their low 32 bits. */
+export const LSN_SPAN_MAX: number = 2 ** 32;
 
 /** A piece of the log: memory and file hold the same bytes. */
 export class Segment {
@@ -136,8 +139,23 @@ export class Segment {
     return this.#live.byteLength;
   }
 
-  /** The full LSN of a record here from its low half: a segment spans less than 2^32 LSNs. */
+  /** The full LSN for the low half that a record here carries. A segment spans fewer than 2^32 LSNs. */
   lsnOf(lsnLow: number): number {
     return this.firstLsn + ((lsnLow - this.firstLsnLow) >>> 0);
+  }
+
+  /** LSN of the record at `offset`. */
+  lsnAt(offset: number): number {
+    return this.lsnOf(recordLsnLow(this.view, offset));
+  }
+
+  /** `RecordKind` of the record at `offset`. */
+  kindAt(offset: number): number {
+    return kindOf(recordKindLength(this.view, offset));
+  }
+
+  /** Bytes of the record at `offset`, with padding. */
+  sizeAt(offset: number): number {
+    return paddedRecordBytes(lengthOf(recordKindLength(this.view, offset)));
   }
 }

@@ -122,7 +122,7 @@ export class ChainReader {
   #noteProof(view: DataView, offset: number): void {
     const segment = provenSegmentOf(view, offset);
     const proven = provenOffsetOf(view, offset);
-    if (isBehind(segment, proven, this.provenSegment, this.provenOffset)) {
+    if (isAfter(segment, proven, this.provenSegment, this.provenOffset)) {
       this.provenSegment = segment;
       this.provenOffset = proven;
     }
@@ -142,6 +142,6 @@ export class ChainReader {
 }
 
 /** Whether the first point of the chain lies behind the second. */
-export function isBehind(segment: number, offset: number, otherSegment: number, otherOffset: number): boolean {
+export function isAfter(segment: number, offset: number, otherSegment: number, otherOffset: number): boolean {
   return segment > otherSegment || (segment === otherSegment && offset > otherOffset);
 }

@@ -4,9 +4,9 @@ import {
   isBatchHeader,
   provenOffsetOf,
   provenSegmentOf,
+  TERMINATOR_BYTES,
 } from '../log/batch-header.js';
-import type { Segment } from '../log/segment.js';
-import { isBehind } from './chain-reader.js';
+import { isAfter } from './chain-reader.js';
 
 /** Where the third word of a record header lies: kind and length. */
 const WORD_AT = 8;
@@ -38,15 +38,15 @@ export class ProofScan {
     if (offset < start || offset + BATCH_HEADER_BYTES > end || !isBatchHeader(view, offset, generation)) return;
     const segment = provenSegmentOf(view, offset);
     const proven = provenOffsetOf(view, offset);
-    if (!isBehind(segment, proven, this.segment, this.offset)) return;
+    if (!isAfter(segment, proven, this.segment, this.offset)) return;
     this.segment = segment;
     this.offset = proven;
   }
 }
 
-/** The chain ends with zeros or with the segment, not with something that fails to verify. */
-export function endsCleanly(segment: Segment): boolean {
-  const { view, tail, capacity } = segment;
-  for (let at = tail; at < Math.min(tail + 12, capacity); at += 4) if (view.getInt32(at, true) !== 0) return false;
+/** Whether the records end at `end` with zeros or with the file, and not with bytes that fail to verify. */
+export function endsCleanly(view: DataView, end: number): boolean {
+  const stop = Math.min(end + TERMINATOR_BYTES, view.byteLength);
+  for (let at = end; at < stop; at += 4) if (view.getInt32(at, true) !== 0) return false;
   return true;
 }

@@ -8,7 +8,6 @@ import {
   serialValueOffset,
   type WireStamp,
 } from '@memdb/protocol';
-import { contentHash } from '../../model/content-hash.js';
 import {
   expiryBytes,
   isConsensus,
@@ -24,15 +23,13 @@ import {
   recordKindLength,
   recordLsnLow,
   recordNode,
-  recordSalt,
 } from '../../model/record.js';
+import { viewOf } from '../../model/view-of.js';
 import { BATCH_HEADER_BYTES, provenOffsetOf, provenSegmentOf } from '../log/batch-header.js';
 import { COPY_ID_FIRST, readSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from '../log/segment-header.js';
-import { isBehind } from './chain-reader.js';
-import { ProofScan } from './durable-proof.js';
-
-/** Zeros behind the last record. */
-const TERMINATOR_BYTES = 12;
+import { isSoundAt } from '../log/verify-record.js';
+import { isAfter } from './chain-reader.js';
+import { endsCleanly, ProofScan } from './durable-proof.js';
 
 export interface LogProblem {
   /**
@@ -101,7 +98,7 @@ const KIND_NAMES: readonly (DescribedRecord['kind'] | undefined)[] = [
  * because a later segment follows, only the start of the node can tell.
  */
 export function verifySegment(bytes: Uint8Array, compressed: boolean = false): SegmentReport {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const view = viewOf(bytes);
   const empty = { header: undefined, records: 0, batches: 0, bytes: 0, firstLsn: 0, lastLsn: 0 };
   const header = headerOf(view);
   if (header === 'unused') return empty;
@@ -130,14 +127,14 @@ export function verifySegment(bytes: Uint8Array, compressed: boolean = false): S
 
 /** Describes the records of a segment file, batch headers included, up to the first that does not verify. */
 export function* dumpSegment(bytes: Uint8Array): Generator<DescribedRecord, void> {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const view = viewOf(bytes);
   const header = headerOf(view);
   if (typeof header === 'object') yield* walk(bytes, view, header);
 }
 
 /** Describes the record at `offset`, which `dumpSegment` has found before; undefined when it does not verify any more. */
 export function describeRecordAt(bytes: Uint8Array, offset: number): DescribedRecord | undefined {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const view = viewOf(bytes);
   const header = headerOf(view);
   if (typeof header !== 'object') return undefined;
   const lsn = header.firstLsn + ((recordLsnLow(view, offset) - header.firstLsn) >>> 0);
@@ -182,20 +179,15 @@ function describe(
 ): DescribedRecord | undefined {
   const lsn = lsnAt(view, header, offset, nextLsn);
   const kindLength = recordKindLength(view, offset);
+  if (lsn === undefined || !isSoundAt(view, offset, bytes.length, header.generation, offset)) return undefined;
   const length = lengthOf(kindLength);
-  const size = paddedRecordBytes(length);
-  const lsnLow = recordLsnLow(view, offset);
-  if (length < RECORD_HEADER_BYTES || size > bytes.length - offset || lsn === undefined) return undefined;
-  const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(header.generation, offset, lsnLow);
   const kind = KIND_NAMES[kindOf(kindLength)];
   const keyEnd = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
-  const sound = view.getInt32(offset + 4, true) === (checksum | 0) && keyEnd <= offset + length;
-  if (!sound || kind === undefined || !isUnderstood(view, offset)) return undefined;
-  if (isConsensus(kindOf(kindLength))) return describeSerial(bytes, view, offset, size, keyEnd, lsn);
+  if (keyEnd > offset + length || kind === undefined || !isUnderstood(view, offset)) return undefined;
   const expiresAtMs = recordExpiresAtMs(view, offset);
   const described = {
     offset,
-    bytes: size,
+    bytes: paddedRecordBytes(length),
     kind,
     lsn,
     counter: recordCounter(view, offset),
@@ -204,6 +196,7 @@ function describe(
     value: bytes.subarray(keyEnd + expiryBytes(expiresAtMs), offset + length),
     ...(expiresAtMs !== 0 && { expiresAtMs }),
   };
+  if (isConsensus(kindOf(kindLength))) return withSerialState(described, view, keyEnd);
   if (kindOf(kindLength) !== RecordKind.batchHeader || length !== BATCH_HEADER_BYTES) return described;
   return {
     ...described,
@@ -212,32 +205,20 @@ function describe(
   };
 }
 
-/** `keyEnd`: where the state begins, which was found sound. */
-function describeSerial(
-  bytes: Uint8Array,
-  view: DataView,
-  offset: number,
-  size: number,
-  keyEnd: number,
-  lsn: number,
-): DescribedRecord {
-  const accepted = { counter: recordCounter(view, offset), node: recordNode(view, offset) };
-  const stamp = serialStamp(view, keyEnd, accepted.counter, accepted.node);
-  const expiresAtMs = serialExpiresAtMs(view, keyEnd);
-  const end = offset + lengthOf(recordKindLength(view, offset));
+/** Replaces stamp and value of a record by those inside its serial state, which begins at `body`. */
+function withSerialState(record: DescribedRecord, view: DataView, body: number): DescribedRecord {
+  const accepted = { counter: record.counter, node: record.node };
+  const { counter, node } = serialStamp(view, body, accepted.counter, accepted.node);
+  const expiresAtMs = serialExpiresAtMs(view, body);
   return {
-    offset,
-    bytes: size,
-    kind: kindOf(recordKindLength(view, offset)) === RecordKind.serial ? 'serial' : 'register',
-    lsn,
-    counter: stamp.counter,
-    node: stamp.node,
-    key: bytes.subarray(offset + RECORD_HEADER_BYTES, keyEnd),
-    value: bytes.subarray(keyEnd + serialValueOffset(view, keyEnd), end),
+    ...record,
+    counter,
+    node,
+    value: record.value.subarray(serialValueOffset(view, body)),
     serial: {
       accepted,
-      hasValue: serialContent(view, keyEnd) === SerialContent.value,
-      promised: serialPromised(view, keyEnd, accepted.counter, accepted.node),
+      hasValue: serialContent(view, body) === SerialContent.value,
+      promised: serialPromised(view, body, accepted.counter, accepted.node),
     },
     ...(expiresAtMs !== 0 && { expiresAtMs }),
   };
@@ -255,7 +236,7 @@ function problemAt(view: DataView, header: SegmentHeader, end: number, compresse
   }
   const rest = new ProofScan();
   rest.scan(view, end, size, header.generation);
-  if (isBehind(rest.segment, rest.offset, header.id, end)) {
+  if (isAfter(rest.segment, rest.offset, header.id, end)) {
     return {
       kind: 'damage',
       offset: end,
@@ -263,14 +244,7 @@ function problemAt(view: DataView, header: SegmentHeader, end: number, compresse
     };
   }
   // Behind the zeros that end the chain lies what the file held in an earlier use.
-  if (rest.sawBytes && (rest.segment !== 0 || !endsWithZeros(view, end)))
+  if (rest.sawBytes && (rest.segment !== 0 || !endsCleanly(view, end)))
     return { kind: 'torn-tail', offset: end, reason: 'what follows does not verify and is not proven durable' };
   return undefined;
-}
-
-function endsWithZeros(view: DataView, end: number): boolean {
-  for (let at = end; at < Math.min(end + TERMINATOR_BYTES, view.byteLength); at += 4) {
-    if (view.getInt32(at, true) !== 0) return false;
-  }
-  return true;
 }

@@ -1,18 +1,9 @@
 import { copyBytes } from '@memdb/protocol';
-import {
-  kindOf,
-  lengthOf,
-  paddedRecordBytes,
-  RecordKind,
-  recordChecksum,
-  recordKindLength,
-  recordLsnLow,
-  recordSalt,
-} from '../../model/record.js';
+import { RecordKind } from '../../model/record.js';
 import type { KeyDirectory } from '../index/key-directory.js';
-import { BATCH_HEADER_BYTES, completeBatchHeader, reserveBatchHeader } from '../log/batch-header.js';
-import { Segment } from '../log/segment.js';
-import { SEGMENT_HEADER_BYTES, writeSegmentHeader } from '../log/segment-header.js';
+import { addCopiedRecord, beginCopy, COPY_OVERHEAD_BYTES, sealCopy } from '../log/copied-segment.js';
+import type { Segment } from '../log/segment.js';
+import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 
 /** Records in log order, batch headers passed over, from a point of one segment to the end of the last. */
 class RecordSource {
@@ -31,16 +22,13 @@ class RecordSource {
     return this.#segments[this.#index];
   }
 
-  /** Where `next` will go on, so that a second source can start there. */
   next(): boolean {
     while (this.#index < this.#segments.length) {
-      const { view, tail } = this.segment;
-      while (this.#next < tail) {
-        const kindLength = recordKindLength(view, this.#next);
+      while (this.#next < this.segment.tail) {
         this.offset = this.#next;
-        this.size = paddedRecordBytes(lengthOf(kindLength));
+        this.size = this.segment.sizeAt(this.offset);
         this.#next += this.size;
-        if (kindOf(kindLength) !== RecordKind.batchHeader) return true;
+        if (this.segment.kindAt(this.offset) !== RecordKind.batchHeader) return true;
       }
       if (this.#index + 1 === this.#segments.length) return false;
       this.#index++;
@@ -69,12 +57,11 @@ export function copyRecords(
   generation: number,
 ): Segment[] {
   const copies: Segment[] = [];
-  const overhead = SEGMENT_HEADER_BYTES + BATCH_HEADER_BYTES;
   const sizes = new RecordSource(segments, from);
   const records = new RecordSource(segments, from);
   let more = sizes.next();
   while (more) {
-    let bytes = overhead;
+    let bytes = COPY_OVERHEAD_BYTES;
     let count = 0;
     while (more && bytes + sizes.size <= segmentBytes) {
       bytes += sizes.size;
@@ -96,27 +83,13 @@ function copyInto(
   generation: number,
 ): Segment {
   records.next();
-  const firstLsn = records.segment.lsnOf(recordLsnLow(records.segment.view, records.offset));
-  const copy = new Segment(id, generation, new Uint8Array(bytes), firstLsn);
+  const copy = beginCopy(id, generation, new Uint8Array(bytes), records.segment.lsnAt(records.offset));
   directory.segments.add(copy);
-  writeSegmentHeader(copy.view, {
-    id,
-    generation: copy.generation,
-    firstLsn,
-    capacity: bytes,
-    previousId: 0,
-    previousEnd: 0,
-    keysHint: 0,
-  });
-  reserveBatchHeader(copy.view, SEGMENT_HEADER_BYTES, firstLsn);
-  completeBatchHeader(copy.view, SEGMENT_HEADER_BYTES, copy.generation, 0, 0);
-  copy.tail += BATCH_HEADER_BYTES;
-  copy.headerBytes = BATCH_HEADER_BYTES;
   for (let record = 0; record < count; record++) {
     if (record > 0) records.next();
     appendCopy(directory, records, copy);
   }
-  copy.sealed = true;
+  sealCopy(copy);
   copy.writtenOffset = copy.tail;
   copy.durableOffset = copy.tail;
   return copy;
@@ -126,11 +99,7 @@ function appendCopy(directory: KeyDirectory, records: RecordSource, copy: Segmen
   const { segment, offset, size } = records;
   const to = copy.tail;
   copyBytes(copy.bytes, copy.view, to, segment.bytes, segment.view, offset, size);
-  const lsnLow = recordLsnLow(segment.view, offset);
-  const content = recordChecksum(segment.view, offset) - recordSalt(segment.generation, offset, lsnLow);
-  copy.view.setInt32(to + 4, (content + recordSalt(copy.generation, to, lsnLow)) | 0, true);
-  copy.tail += size;
-  copy.lastLsn = segment.lsnOf(lsnLow);
+  addCopiedRecord(copy, segment, offset, size);
   if (!directory.relocate(segment, offset, copy, to)) {
     directory.noteHiding(copy, to);
     directory.noteHidingGone(segment, offset);

@@ -13,13 +13,13 @@ import {
   type ManifestPlacement,
   readManifest,
 } from '../log/manifest.js';
-import { Segment } from '../log/segment.js';
+import { LSN_SPAN_MAX, Segment } from '../log/segment.js';
 import {
-  capacityOf,
   copyGeneration,
   LOG_DIRECTORY,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
+  segmentCapacity,
   segmentFile,
   segmentPath,
 } from '../log/segment-header.js';
@@ -27,7 +27,7 @@ import { segmentBytesMin } from '../log/segment-sizes.js';
 import { SegmentTable } from '../log/segment-table.js';
 import type { PreparedFile } from '../log/spare-files.js';
 import { StorageError } from '../log/storage-error.js';
-import { ChainReader, isBehind } from './chain-reader.js';
+import { ChainReader, isAfter } from './chain-reader.js';
 import { endsCleanly, ProofScan } from './durable-proof.js';
 import { corrupt, findLogFiles, type LogFilesFound, largestSegment, readNamed } from './find-segments.js';
 import { copyRecords, hasRecordsBehind } from './log-rewriter.js';
@@ -38,9 +38,6 @@ import { StartReader } from './start-reader.js';
  * that is nearly full it copies no more than it must.
  */
 const FOLD_PART = 4;
-
-/** Records of one segment are told apart by 32 bits of their LSN. */
-const LSN_SPAN_MAX: number = 2 ** 32;
 
 /** A hint is believed up to this: 2^27 keys of at least 24 bytes already fill 3 GiB of log. */
 const KEYS_HINT_MAX: number = 2 ** 27;
@@ -221,7 +218,7 @@ class Recovery {
       const end = Math.min(last.capacity, last.touchedBytes + BATCH_HEADER_BYTES);
       rest.scan(last.view, last.tail, end, last.generation);
     }
-    if (last !== undefined && isBehind(rest.segment, rest.offset, endSegment, endOffset)) {
+    if (last !== undefined && isAfter(rest.segment, rest.offset, endSegment, endOffset)) {
       throw corrupt(segmentPath(last.id), last.tail, 'a durable record is damaged');
     }
     const strays: PreparedFile[] = [...this.#files.damaged];
@@ -241,7 +238,7 @@ class Recovery {
 
   /** Not one that outgrew its file: such a one ends with its batch (`ActiveLog`). */
   #canBeContinued(last: Segment): boolean {
-    return this.#canBeWritten(last.capacity) && capacityOf(last.view) === last.capacity;
+    return this.#canBeWritten(last.capacity) && segmentCapacity(last.view) === last.capacity;
   }
 
   /** Whether a file of this size can be the active segment. */
@@ -270,8 +267,8 @@ class Recovery {
     scan.scan(new DataView(this.#strayBytes.buffer), SEGMENT_HEADER_BYTES, size, stray.id);
     // What is proven of segments before the chain is the manifest's affair.
     if (scan.segment < this.#manifest.nextSegmentId) return;
-    if (!isBehind(scan.segment, scan.offset, last?.id ?? 0, last?.tail ?? 0)) return;
-    if (last === undefined || endsCleanly(last)) {
+    if (!isAfter(scan.segment, scan.offset, last?.id ?? 0, last?.tail ?? 0)) return;
+    if (last === undefined || endsCleanly(last.view, last.tail)) {
       throw corrupt(
         segmentPath(stray.id),
         0,
