@@ -119,10 +119,8 @@ export class Store {
     this.#pool = pool;
     this.#announcedLsn = recovered.lastLsn;
     this.#committedLsn = recovered.lastLsn;
-    const { segmentBytes, recordBytesMax = segmentBytes } = options;
-    const largestBytes = options.disk === undefined ? segmentBytes : recordBytesMax;
     const leastBytes = options.disk === undefined ? 0 : options.fileBytesMin;
-    const sizes = new SegmentSizes(segmentBytes, largestBytes, () => this.#directory.segments.liveBytes, leastBytes);
+    const sizes = new SegmentSizes(options.segmentBytes, () => this.#directory.segments.liveBytes, leastBytes);
     this.#files = this.#makeFiles(recovered, sizes);
     this.#log = new ActiveLog({
       ...recovered,
@@ -495,10 +493,7 @@ export class Store {
 
   /** Writes and syncs what is left, then calls `done`. Nothing can be appended from now on. */
   close(done: (error?: Error) => void): void {
-    this.#closed = true;
-    this.#scrub.stop();
-    this.#compactor.stop();
-    this.#drops.stop();
+    this.#stop();
     const files = this.#files;
     if (files === undefined) {
       done();
@@ -527,12 +522,16 @@ export class Store {
     this.#options.onRoom();
   }
 
-  #fail(error: Error): void {
-    if (this.#closed) return;
+  #stop(): void {
     this.#closed = true;
     this.#scrub.stop();
     this.#compactor.stop();
     this.#drops.stop();
+  }
+
+  #fail(error: Error): void {
+    if (this.#closed) return;
+    this.#stop();
     this.#files?.writer.stop();
     this.#files?.sealed.close(() => {});
     this.#files?.supply.close(() => {});

@@ -13,7 +13,7 @@ import { serialBodyAt } from '../model/serial-record.js';
 import { encodeFloor, type Floor, floorMetaName, isRecordPurgedBy, type KeptFloor } from './index/floors.js';
 import type { KeyDirectory } from './index/key-directory.js';
 import { AUDIT_TABLE_WORDS, bucketOfHash, toggle } from './index/partition-digests.js';
-import { carryOutPurge, FLOOR_RECORD_BYTES, planPurge } from './index/purge.js';
+import { FLOOR_RECORD_BYTES, planPurge } from './index/purge.js';
 import type { Room } from './log/options.js';
 import type { Segment } from './log/segment.js';
 import { damagedMemory, verifyRecord } from './log/verify-record.js';
@@ -199,7 +199,11 @@ export class VersionAudit {
     if (plan === undefined) return 0;
     // A node that holds a version has moved its clock past it; a later write there must not be stamped below the floor.
     if (plan.floor.counter > clock) throw new Error(`floor ${plan.floor.counter} is above an owner's clock, ${clock}`);
-    carryOutPurge(this.#directory, partition, plan, (name, floor) => this.#metas.putMeta(name, encodeFloor(floor)));
+    // One record is floor and erasure at once: a start that finds it erases the same versions again.
+    const erased = this.#raiseFloor(partition, plan.floor);
+    if (erased !== plan.versions) {
+      throw new Error(`partition ${partition}: a purge of ${plan.versions} versions on evidence erased ${erased}`);
+    }
     return plan.versions;
   }
 
@@ -215,10 +219,14 @@ export class VersionAudit {
     const own = this.floorOf(partition);
     if (own.counter !== 0 || own.cutoffMs !== 0 || (floor.counter === 0 && floor.cutoffMs === 0)) return true;
     if (this.#metas.room(FLOOR_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return false;
-    const kept: KeptFloor = { ...floor, lsn: 0 };
-    this.#metas.putMeta(floorMetaName(partition), encodeFloor(kept));
-    this.#directory.purge(partition, kept);
+    this.#raiseFloor(partition, { ...floor, lsn: 0 });
     return true;
+  }
+
+  /** Appends the floor to the log and erases what it covers. Returns the number of versions erased. */
+  #raiseFloor(partition: number, floor: KeptFloor): number {
+    this.#metas.putMeta(floorMetaName(partition), encodeFloor(floor));
+    return this.#directory.purge(partition, floor);
   }
 
   /**

@@ -16,7 +16,6 @@ import { type Durability, Store } from '../../src/storage/store.js';
  */
 const KEYS = 100_000;
 const WRITES = Number(process.argv[2] ?? 20_000_000);
-const LONGEST_VALUE_BYTES = Number(process.argv[3] ?? 8 * 1024 * 1024);
 const KEY_BYTES = 16;
 const VALUE_BYTES = 100;
 /** The default. */
@@ -44,7 +43,6 @@ async function overwrite(directory: string, durability: Durability): Promise<str
     syncIntervalMs: 100,
     segmentBytes: SEGMENT_BYTES,
     fileBytesMin: SEGMENT_BYTES / LOG_FILE_SHARE,
-    recordBytesMax: recordBytes(KEY_BYTES, LONGEST_VALUE_BYTES),
     partitions: 256,
     hashSeed: HASH_SEED,
     memoryBytesMax: 0,

@@ -14,7 +14,7 @@ const LARGEST_BYTES: number = recordBytes(8, 2 * MIB);
 for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
   test(`what was durable is there after every start, whatever files it made longer: seed ${seed}`, (t) => {
     const random = new SimRandom(seed);
-    const world = new StorageWorld(seed, { segmentBytes: 16 * MIB, recordBytesMax: LARGEST_BYTES });
+    const world = new StorageWorld(seed, { segmentBytes: 16 * MIB });
     /** By key: the counters of the value that was durable at last, and of those that came after it. */
     const written = new Map<string, { durable: number; last: number }>();
     const lengths = new Map<number, number>();
@@ -61,7 +61,7 @@ for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
 }
 
 test('runs of a peer with records of all sizes find room in small files', (t) => {
-  const settings = { segmentBytes: 16 * MIB, recordBytesMax: LARGEST_BYTES };
+  const settings = { segmentBytes: 16 * MIB };
   const sender = new StorageWorld(1, { ...settings, durability: 'none' });
   const receiver = new StorageWorld(2, settings);
   for (let write = 0; write < 30; write++) {

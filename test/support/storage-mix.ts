@@ -71,7 +71,7 @@ export class StorageMix {
       durability: random.pick(['sync', 'interval'] as const),
       syncIntervalMs: random.pick([5, 50]),
       compression: random.chance(0.4),
-      ...random.pick<StorageSettings>([{}, { segmentBytes: MIB, recordBytesMax: 50 * KIB }, { segmentBytes: MIB / 4 }]),
+      ...random.pick<StorageSettings>([{}, { segmentBytes: MIB }, { segmentBytes: MIB / 4 }]),
       ...random.pick<StorageSettings>([
         {},
         {},
@@ -568,7 +568,7 @@ export class StorageMix {
     const { random } = this;
     if (random.chance(0.8)) return {};
     const segmentBytes = random.pick([MIB / 8, MIB / 4, MIB]);
-    return { segmentBytes, recordBytesMax: segmentBytes / 4, compression: random.chance(0.5) };
+    return { segmentBytes, compression: random.chance(0.5) };
   }
 
   #wrap(disk: Disk): Disk {

@@ -21,7 +21,6 @@ export type StorageSettings = Partial<
     | 'syncIntervalMs'
     | 'segmentBytes'
     | 'fileBytesMin'
-    | 'recordBytesMax'
     | 'partitions'
     | 'hashSeed'
     | 'memoryBytesMax'

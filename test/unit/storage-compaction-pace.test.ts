@@ -31,7 +31,6 @@ test('a few megabytes that are overwritten over and over take less than twice as
   const world = new StorageWorld(2, {
     segmentBytes,
     fileBytesMin: segmentBytes / LOG_FILE_SHARE,
-    recordBytesMax: 1024,
   });
   const keys = 14_000;
   const value = 'x'.repeat(1000);

@@ -17,7 +17,7 @@ function fileSizes(world: StorageWorld): number[] {
 }
 
 test('segments are small while there is little data, and grow with it, in memory and on disk', (t) => {
-  const world = new StorageWorld(1, { segmentBytes: LARGEST_SEGMENT_BYTES, recordBytesMax: 200_000 });
+  const world = new StorageWorld(1, { segmentBytes: LARGEST_SEGMENT_BYTES });
   world.untilRoom();
   t.true(fileSizes(world).every((bytes) => bytes === MIB / 2));
   t.true(world.store.stats().segmentBytes <= MIB);
@@ -42,7 +42,7 @@ test('files have the least size that was asked for, and memory alone does withou
 });
 
 test('the largest value that may come finds room at once, however little data there is', (t) => {
-  const world = new StorageWorld(2, { segmentBytes: LARGEST_SEGMENT_BYTES, recordBytesMax: RECORD_BYTES });
+  const world = new StorageWorld(2, { segmentBytes: LARGEST_SEGMENT_BYTES });
   world.untilRoom();
   world.run();
   t.true(fileSizes(world).every((bytes) => bytes === MIB / 2));
@@ -61,7 +61,7 @@ test('the largest value that may come finds room at once, however little data th
 });
 
 test('a large value for which the disk has no space is refused before it is stored, and small ones are not', (t) => {
-  const world = new StorageWorld(6, { segmentBytes: LARGEST_SEGMENT_BYTES, recordBytesMax: RECORD_BYTES });
+  const world = new StorageWorld(6, { segmentBytes: LARGEST_SEGMENT_BYTES });
   world.untilRoom();
   world.run();
   world.image.behaviour.capacityBytes = world.image.usedBytes() + LARGE_VALUE_BYTES - 1;
@@ -78,7 +78,7 @@ test('a large value for which the disk has no space is refused before it is stor
 });
 
 test('a file that a large value made longer is refused when it was cut off, wherever that is', (t) => {
-  const world = new StorageWorld(5, { segmentBytes: LARGEST_SEGMENT_BYTES, recordBytesMax: RECORD_BYTES });
+  const world = new StorageWorld(5, { segmentBytes: LARGEST_SEGMENT_BYTES });
   world.set('large', new Uint8Array(LARGE_VALUE_BYTES).fill(1), 1);
   world.settle();
   t.is(world.close(), undefined);
@@ -106,20 +106,20 @@ test('memory alone takes a large value at once, and goes on in small segments', 
   t.is(world.getBytes('large')?.length, LARGE_VALUE_BYTES);
 });
 
-test('a start under a larger limit on values goes on in files that hold them', (t) => {
+test('a start that goes on in small files takes a large value', (t) => {
   for (const powerLoss of [false, true]) {
-    const world = new StorageWorld(4, { segmentBytes: LARGEST_SEGMENT_BYTES, recordBytesMax: 1000 });
+    const world = new StorageWorld(4, { segmentBytes: LARGEST_SEGMENT_BYTES });
     world.set('small', 'x', 1);
     world.settle();
     world.run();
     if (powerLoss) world.crash({ powerLoss });
     else world.close();
-    world.open({ recordBytesMax: RECORD_BYTES });
+    world.open();
     world.untilRoom(RECORD_BYTES);
     world.set('large', new Uint8Array(LARGE_VALUE_BYTES), 2);
     world.settle();
     world.close();
-    world.open({ recordBytesMax: 1000 });
+    world.open();
     t.is(world.get('small'), 'x');
     t.is(world.getBytes('large')?.length, LARGE_VALUE_BYTES);
     world.set('small', 'y', 3);

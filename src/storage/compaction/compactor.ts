@@ -67,11 +67,6 @@ export interface CompactorOptions {
   readonly onFreed: () => void;
 }
 
-type State =
-  | { readonly kind: 'idle' }
-  | { readonly kind: 'copying'; readonly job: SegmentCopy }
-  | { readonly kind: 'stopped' };
-
 /**
  * Gives disk and memory back: copies what is newest out of the emptiest sealed segments, a slice at a time, and lets
  * them go (docs/design/log.md#compaction). Paced by debt: each byte appended allows part of a byte to be copied;
@@ -79,7 +74,9 @@ type State =
  */
 export class Compactor {
   readonly #options: CompactorOptions;
-  #state: State = { kind: 'idle' };
+  /** The copy that is being made. */
+  #job: SegmentCopy | undefined;
+  #stopped = false;
   #nextCopyId: number;
   /** Bytes that may be copied; below 0 while a group is being paid off. */
   #debt = 0;
@@ -120,12 +117,12 @@ export class Compactor {
 
   /** Files or memory are about to become free. */
   get isBusy(): boolean {
-    return this.#state.kind === 'copying' || this.#writing > 0;
+    return this.#job !== undefined || this.#writing > 0;
   }
 
   /** Bytes of a copy that the log does not read from yet. */
   get copyBytes(): number {
-    return this.#state.kind === 'copying' ? this.#state.job.copy.capacity : 0;
+    return this.#job?.copy.capacity ?? 0;
   }
 
   /**
@@ -133,10 +130,10 @@ export class Compactor {
    * and turns are long under load: by timers alone the log would outgrow its bound.
    */
   keepUp(records: number): void {
-    if (this.#sealed && this.#state.kind === 'idle' && this.#begin()) this.#schedule(SLICE_PAUSE_MS);
-    if (this.#state.kind !== 'copying') return;
+    if (this.#sealed && this.#isIdle && this.#begin()) this.#schedule(SLICE_PAUSE_MS);
+    if (this.#job === undefined) return;
     const units = Math.min(records * UNITS_PER_APPENDED, TURN_UNITS_MAX);
-    if (units >= TURN_UNITS_MIN) this.#slice(this.#state.job, units);
+    if (units >= TURN_UNITS_MIN) this.#slice(this.#job, units);
   }
 
   /** Ends what has begun and begins nothing more, until `goOn` was called as often. */
@@ -146,21 +143,26 @@ export class Compactor {
 
   goOn(): void {
     this.#holds--;
-    if (this.#holds === 0 && this.#state.kind === 'idle') this.#schedule(SLICE_PAUSE_MS);
+    if (this.#holds === 0 && this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
   }
 
   /** Forgets the copy that is being made: the index is built again without it. */
   abandon(): void {
-    if (this.#state.kind !== 'copying') return;
-    this.#giveUp(this.#state.job);
-    for (const segment of this.#state.job.group) segment.leaving = false;
-    this.#state = { kind: 'idle' };
+    if (this.#job === undefined) return;
+    this.#giveUp(this.#job);
+    for (const segment of this.#job.group) segment.leaving = false;
+    this.#job = undefined;
   }
 
   stop(): void {
-    this.#state = { kind: 'stopped' };
+    this.#stopped = true;
+    this.#job = undefined;
     this.#compression?.stop();
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+  }
+
+  get #isIdle(): boolean {
+    return this.#job === undefined && !this.#stopped;
   }
 
   #schedule(afterMs: number): void {
@@ -171,16 +173,8 @@ export class Compactor {
 
   readonly #wake = (): void => {
     this.#timer = undefined;
-    switch (this.#state.kind) {
-      case 'idle':
-        this.#schedule(this.#begin() ? SLICE_PAUSE_MS : POLL_MS);
-        break;
-      case 'copying':
-        this.#slice(this.#state.job, SLICE_UNITS);
-        break;
-      case 'stopped':
-        break;
-    }
+    if (this.#job !== undefined) this.#slice(this.#job, SLICE_UNITS);
+    else if (this.#isIdle) this.#schedule(this.#begin() ? SLICE_PAUSE_MS : POLL_MS);
   };
 
   /** False when nothing is worth it now. */
@@ -212,7 +206,7 @@ export class Compactor {
     this.#debt -= bytes;
     this.#restUntilMs = nowMs + (bytes / REST_BYTES_PER_SECOND) * MS_PER_SECOND;
     for (const segment of group) segment.leaving = true;
-    this.#state = { kind: 'copying', job };
+    this.#job = job;
     return true;
   }
 
@@ -231,7 +225,7 @@ export class Compactor {
     const { group, copy } = job;
     const usedBytes = group.reduce((sum, segment) => sum + segment.tail, 0);
     this.#groups.value++;
-    this.#state = { kind: 'idle' };
+    this.#job = undefined;
     if (job.isEmpty) {
       this.#giveUp(job);
       log.replace(group, undefined);
@@ -247,7 +241,7 @@ export class Compactor {
         files.replace(group, copy, () => {
           this.#writing--;
           onFreed();
-          if (this.#state.kind === 'idle') this.#schedule(SLICE_PAUSE_MS);
+          if (this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
         });
       }
     }

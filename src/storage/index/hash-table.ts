@@ -24,7 +24,8 @@ const HEADER_AND_KEY_BYTES: number = RECORD_HEADER_BYTES + 12;
 const WARMED_TOGETHER_MAX = 256;
 /** Undoes `MIX`: their product is 1 modulo 2^32. */
 const UNMIX = 0x0e8b2f51;
-const TWO_32 = 4294967296;
+/** The first position after the last mixed hash of a partition. */
+export const PARTITION_END = 4294967296;
 
 /**
  * How long a key is spared by the clock's hand, in passes: less for one that was only written than for one that was
@@ -32,10 +33,8 @@ const TWO_32 = 4294967296;
  */
 const USE = { written: 1, read: 2, never: 255 } as const;
 
-/** Takes what `KeyIndex.window` finds. */
-export interface IndexWindow {
-  add(mixed: number, location: number): void;
-}
+/** Called for each key that `KeyIndex.window` finds. */
+export type VisitKey = (mixed: number, location: number) => void;
 
 /**
  * From a key to the location of its newest record: one open-addressing table per partition, so that growing one of
@@ -355,19 +354,19 @@ export class KeyIndex {
    * mapped from hashes in order, and no slot between a key's home and its place is empty: what belongs to the range
    * stands between the home of `from` and the first empty slot behind the range's last home.
    */
-  window(partition: number, from: number, slots: number, window: IndexWindow): number {
+  window(partition: number, from: number, slots: number, visit: VisitKey): number {
     const table = this.#tables[partition];
     const capacity = table.length >>> 1;
     const first = Math.floor(from * SLOT_SCALE * capacity);
     const last = first + slots;
-    const to = last >= capacity ? TWO_32 : hashOfHome(last, capacity);
+    const to = last >= capacity ? PARTITION_END : hashOfHome(last, capacity);
     for (let seen = 0, slot = first * 2; seen < capacity; seen++) {
       const location = table[slot + 1];
       if (location === 0) {
         if (first + seen >= last || first + seen >= capacity) break;
       } else {
         const mixed = table[slot] >>> 0;
-        if (mixed >= from && mixed < to) window.add(mixed, location);
+        if (mixed >= from && mixed < to) visit(mixed, location);
       }
       slot += 2;
       if (slot === table.length) slot = 0;
@@ -477,7 +476,7 @@ function homeOf(mixed: number, capacity: number): number {
 
 /** The lowest mixed hash whose home is the slot `home` or one behind it. */
 function hashOfHome(home: number, capacity: number): number {
-  let hash = Math.ceil((home * TWO_32) / capacity);
+  let hash = Math.ceil((home * PARTITION_END) / capacity);
   // The division may round either way; the mapping itself decides.
   while (hash > 0 && Math.floor((hash - 1) * SLOT_SCALE * capacity) >= home) hash--;
   while (Math.floor(hash * SLOT_SCALE * capacity) < home) hash++;

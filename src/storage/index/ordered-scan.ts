@@ -14,7 +14,6 @@ import { viewOf } from '../../model/view-of.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { Floor } from './floors.js';
-import type { IndexWindow } from './hash-table.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /** Index slots looked at in one slice: a cache miss or two each, 0.03 to 0.08 ms (`test/micro/storage.ts`). */
@@ -31,7 +30,7 @@ const KEPT: number = ENTRIES_MAX / 2;
  * their bytes. One object serves all scans of a node: what it holds counts until the next `collect`, and only within a turn,
  * since locations move.
  */
-export class ScanWindow implements IndexWindow {
+export class ScanWindow {
   readonly #directory: KeyDirectory;
   readonly #mixed: Uint32Array = new Uint32Array(ENTRIES_MAX);
   readonly #locations: Int32Array = new Int32Array(ENTRIES_MAX);
@@ -75,7 +74,7 @@ export class ScanWindow implements IndexWindow {
     this.seen = 0;
     this.truncated = false;
     this.#order = [];
-    this.end = this.#directory.index.window(partition, from, SCAN_SLICE_SLOTS, this);
+    this.end = this.#directory.index.window(partition, from, SCAN_SLICE_SLOTS, this.#add);
     this.#sort();
     if (namespace === Namespace.counter) {
       this.#order = this.#order.filter(
@@ -91,7 +90,7 @@ export class ScanWindow implements IndexWindow {
   }
 
   /** Called by the index. Hot. */
-  add(mixed: number, location: number): void {
+  readonly #add = (mixed: number, location: number): void => {
     this.seen++;
     const { segments } = this.#directory;
     const segment = segments.segmentAt(location);
@@ -116,7 +115,7 @@ export class ScanWindow implements IndexWindow {
     this.#mixed[this.count] = mixed;
     this.#locations[this.count] = location;
     this.count++;
-  }
+  };
 
   /** Where the key at `place` of the order lies, and its hash. */
   segmentOf(place: number): Segment {

@@ -1,11 +1,10 @@
 import { readCounter, writeCounter } from '@memdb/protocol';
 import { viewOf } from '../../model/view-of.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { hashOfMixed, type IndexWindow } from './hash-table.js';
+import { hashOfMixed, PARTITION_END } from './hash-table.js';
 import type { KeyDirectory } from './key-directory.js';
 
 const PREFIX = 'dropped/';
-const TWO_32 = 4294967296;
 /** Index slots of one slice: each key that goes costs a cache miss or two, so half a millisecond. */
 const SLICE_SLOTS = 2048;
 
@@ -38,13 +37,10 @@ export function eraseDropped(directory: KeyDirectory, partition: number, from: n
   const { index, segments } = directory;
   const droppedLsn = directory.dropped[partition];
   const dropped: { readonly hash: number; readonly location: number }[] = [];
-  const window: IndexWindow = {
-    add: (mixed, location) => {
-      const lsn = segments.segmentAt(location).lsnAt(segments.offsetAt(location));
-      if (lsn <= droppedLsn) dropped.push({ hash: hashOfMixed(mixed), location });
-    },
-  };
-  const end = index.window(partition, from, slots, window);
+  const end = index.window(partition, from, slots, (mixed, location) => {
+    const lsn = segments.segmentAt(location).lsnAt(segments.offsetAt(location));
+    if (lsn <= droppedLsn) dropped.push({ hash: hashOfMixed(mixed), location });
+  });
   for (const { hash, location } of dropped) directory.erase(hash, location);
   return end;
 }
@@ -77,7 +73,7 @@ export class PartitionDrops {
     const job = this.#jobs[0];
     if (job === undefined) return;
     job.position = eraseDropped(this.#directory, job.partition, job.position, SLICE_SLOTS);
-    if (job.position === TWO_32) {
+    if (job.position === PARTITION_END) {
       this.#jobs.shift();
       this.#directory.index.shrink(job.partition);
       job.done();

@@ -1,7 +1,7 @@
 import { compareStamps } from '@memdb/protocol';
 import { RecordKind, recordCounter, recordExpiresAtMs, recordNode } from '../../model/record.js';
 import { verifyRecord } from '../log/verify-record.js';
-import { floorMetaName, type KeptFloor } from './floors.js';
+import type { KeptFloor } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /** Bytes that a floor's meta record takes: asked of `Store.room` before a purge. */
@@ -69,19 +69,4 @@ export function planPurge(
     node = stamp.node;
   }
   return count === 0 ? undefined : { floor: { counter, node, cutoffMs: cutoff, lsn: evidenceLsn }, versions: count };
-}
-
-/** Carries a plan out, in the turn in which it was made; `keep` appends the meta record of the floor. */
-export function carryOutPurge(
-  directory: KeyDirectory,
-  partition: number,
-  plan: PurgePlan,
-  keep: (name: string, floor: KeptFloor) => void,
-): void {
-  // One record is floor and erasure at once: a start that finds it erases the same versions again.
-  keep(floorMetaName(partition), plan.floor);
-  const erased = directory.purge(partition, plan.floor);
-  if (erased !== plan.versions) {
-    throw new Error(`partition ${partition}: a purge of ${plan.versions} versions on evidence erased ${erased}`);
-  }
 }

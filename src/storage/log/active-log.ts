@@ -60,7 +60,7 @@ export class ActiveLog {
     this.#segments = segments;
     this.#files = files;
     this.#pool = pool;
-    this.#usableBytes = Math.min(RECORD_BYTES_MAX, usableBytes(sizes.bytesForLargest));
+    this.#usableBytes = Math.min(RECORD_BYTES_MAX, usableBytes(sizes.bytesMax));
     this.#nextId = previous.id + 1;
     this.lastLsn = lastLsn;
     for (const segment of segments.ordered) {

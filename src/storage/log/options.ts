@@ -28,8 +28,6 @@ export interface StoreOptions {
   readonly segmentBytes: number;
   /** No file of the log is made smaller, however little data there is: a power of two up to `segmentBytes`. */
   readonly fileBytesMin?: number;
-  /** Bytes of the largest record that may come. By default whatever fits into a segment. */
-  readonly recordBytesMax?: number;
   /** Compress the files of sealed segments. The disk must be able to. */
   readonly compression?: boolean;
   /** Used until `configurePlacement`; what the log says of an earlier one wins. */

@@ -30,17 +30,14 @@ export class SegmentSizes {
   /** Powers of two. */
   readonly bytesMax: number;
   readonly bytesMin: number;
-  /** What a segment may become for the largest record there is. */
-  readonly bytesForLargest: number;
   readonly #liveBytes: () => number;
   readonly #segmentsPerLive: number;
 
-  /** `recordBytes`: of the largest record. `leastBytes`: a power of two that no segment is smaller than. */
-  constructor(bytesMax: number, recordBytes: number, liveBytes: () => number, leastBytes = 0) {
+  /** `leastBytes`: a power of two that no segment is smaller than. */
+  constructor(bytesMax: number, liveBytes: () => number, leastBytes = 0) {
     this.bytesMax = bytesMax;
     const slots = slotsFor(bytesMax);
     this.bytesMin = Math.max(leastBytes, segmentBytesMin(bytesMax, 0), bytesMax / slots);
-    this.bytesForLargest = segmentBytesMin(bytesMax, recordBytes);
     this.#liveBytes = liveBytes;
     this.#segmentsPerLive = Math.min(SEGMENTS_PER_LIVE, slots / SLOTS_PER_LIVE_SEGMENT);
   }
@@ -65,10 +62,7 @@ export class SegmentSizes {
 
 /** The smallest segment, where none exceeds `bytesMax` and each holds a record of `recordBytes`. */
 export function segmentBytesMin(bytesMax: number, recordBytes: number): number {
-  return powerOfTwo(Math.max(SEGMENT_BYTES_MIN, recordBytes + SEGMENT_OVERHEAD_BYTES), bytesMax);
-}
-
-function powerOfTwo(bytes: number, bytesMax: number): number {
+  const bytes = Math.max(SEGMENT_BYTES_MIN, recordBytes + SEGMENT_OVERHEAD_BYTES);
   return Math.min(bytesMax, 2 ** Math.ceil(Math.log2(bytes)));
 }
 

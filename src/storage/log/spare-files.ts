@@ -199,10 +199,6 @@ export class SegmentSupply {
       this.#retryMs = RETRY_MS_MIN;
       this.#options.telemetry.log('info', 'disk-space-back', { message: 'There is room for a log segment again.' });
     }
-    this.#add(id, bytes);
-  }
-
-  #add(id: number, bytes: number): void {
     let file: DiskFile;
     try {
       file = this.#options.disk.open(segmentPath(id));

@@ -1,0 +1,38 @@
+import { type KeyIndex, PARTITION_END, type VisitKey } from './hash-table.js';
+
+/** Cost of skipping a partition, in slots. */
+const SKIP_SLOTS = 16;
+
+/** Visits all keys of the index, a slice per call, and starts over at the end. The index may change between calls. */
+export class IndexWalk {
+  readonly #index: KeyIndex;
+  readonly #skips: (partition: number) => boolean;
+  #partition = 0;
+  /** The mixed hash at which the next slice of the partition begins. */
+  #from = 0;
+
+  constructor(index: KeyIndex, skips: (partition: number) => boolean) {
+    this.#index = index;
+    this.#skips = skips;
+  }
+
+  /** Visits the keys in about `slots` slots. Returns true when a pass over all partitions is complete. */
+  step(slots: number, visit: VisitKey): boolean {
+    const index = this.#index;
+    for (let left = slots; left > 0; ) {
+      if (this.#partition >= index.partitions) {
+        this.#partition = 0;
+        return true;
+      }
+      const isSkipped = this.#skips(this.#partition);
+      const cost = isSkipped ? SKIP_SLOTS : Math.min(left, index.slotsOf(this.#partition));
+      this.#from = isSkipped ? PARTITION_END : index.window(this.#partition, this.#from, cost, visit);
+      left -= cost;
+      if (this.#from === PARTITION_END) {
+        this.#partition++;
+        this.#from = 0;
+      }
+    }
+    return false;
+  }
+}
