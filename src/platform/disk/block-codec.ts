@@ -35,22 +35,22 @@ export function codecsInstalled(): BlockCodec[] {
 }
 
 function loadLz4(): BlockCodec | undefined {
-  return tryLoad('lz4', (module) => fromLz4(module as Lz4));
+  const module = tryRequire<Lz4>('lz4');
+  return module && fromLz4(module);
 }
 
 function loadLz4Napi(): BlockCodec | undefined {
-  return tryLoad('lz4-napi', (module) => fromNapi(module as Lz4Napi));
+  const module = tryRequire<Lz4Napi>('lz4-napi');
+  return module && fromNapi(module);
 }
 
-function tryLoad(name: string, wrap: (module: unknown) => BlockCodec): BlockCodec | undefined {
-  let module: unknown;
+function tryRequire<Module>(name: string): Module | undefined {
   try {
-    module = require(name);
+    return require(name);
   } catch {
-    // Optional, and may have failed to build: the other one, or none, then.
+    // Both packages are optional, and may have failed to build.
     return undefined;
   }
-  return wrap(module);
 }
 
 function fromLz4(lz4: Lz4): BlockCodec {

@@ -11,8 +11,10 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { DiskError } from '../../ports/disk.js';
+import { blockFor } from '../process/system-time.js';
 import { isDirectoryUsed, isOnOwnDisk } from './directory-use.js';
 import { systemErrorCode, toDiskError } from './disk-error.js';
+import { textOrEmpty } from './file-calls.js';
 import { takeKernelLock } from './kernel-lock.js';
 import { describeSelf, LOCK_NAME, type LockHolder, nameHolder, parseHolder } from './lock-holder.js';
 import { isOfOtherBoot, isRunning } from './process-identity.js';
@@ -50,7 +52,8 @@ export class DirectoryLock {
         this.#succeed(parseHolder(readFileSync(file, 'utf8')), unsure === undefined);
         const text = writeHolder(file, unsure === undefined);
         // Without a lock of the kernel, of several that start at once the last one to write has it.
-        if (unsure !== undefined && !staysAs(this.#path, text)) throw this.#heldBy(this.#readHolder());
+        if (unsure !== undefined && !staysAs(this.#path, text))
+          throw this.#heldBy(parseHolder(textOrEmpty(this.#path)));
         // Otherwise its last holder, on another machine, removed it after it was opened here.
         if (!this.#isInPlace(file)) continue;
         this.#removeLeftovers();
@@ -71,7 +74,7 @@ export class DirectoryLock {
   #lock(descriptor: number): string | undefined {
     this.#descriptors.push(descriptor);
     const lock = takeKernelLock(descriptor);
-    if (lock.state === 'taken') throw this.#heldBy(this.#readHolder());
+    if (lock.state === 'taken') throw this.#heldBy(parseHolder(textOrEmpty(this.#path)));
     return lock.state === 'unknown' ? lock.why : undefined;
   }
 
@@ -95,14 +98,6 @@ export class DirectoryLock {
 
   #isInPlace(file: number): boolean {
     return statSync(this.#path, { throwIfNoEntry: false })?.ino === fstatSync(file).ino;
-  }
-
-  #readHolder(): LockHolder | undefined {
-    try {
-      return parseHolder(readFileSync(this.#path, 'utf8'));
-    } catch {
-      return undefined;
-    }
   }
 
   /** Files that earlier versions made beside `LOCK` while they took it. */
@@ -138,6 +133,6 @@ function writeHolder(file: number, kernelLock: boolean): string {
 }
 
 function staysAs(path: string, text: string): boolean {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, SETTLED_MS);
+  blockFor(SETTLED_MS);
   return readFileSync(path, 'utf8') === text;
 }

@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { DiskError } from '../../ports/disk.js';
+import { blockFor } from '../process/system-time.js';
 import { DirectoryLock } from './directory-lock.js';
 
 const PAUSE_MS = 20;
@@ -13,7 +14,7 @@ const TRIES = 500;
 export function takeTurn<T>(directory: string, work: () => T): T {
   mkdirSync(directory, { recursive: true });
   const lock = new DirectoryLock(directory);
-  for (let tries = 1; !isTaken(lock, tries === TRIES); tries++) pause();
+  for (let tries = 1; !isTaken(lock, tries === TRIES); tries++) blockFor(PAUSE_MS);
   try {
     return work();
   } finally {
@@ -29,8 +30,4 @@ function isTaken(lock: DirectoryLock, isLast: boolean): boolean {
     if (isLast || !(error instanceof DiskError && error.kind === 'locked')) throw error;
     return false;
   }
-}
-
-function pause(): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, PAUSE_MS);
 }

@@ -1,7 +1,9 @@
-import { closeSync, openSync, readSync, statfsSync, statSync, utimesSync } from 'node:fs';
+import { readSync, statfsSync, statSync, utimesSync } from 'node:fs';
 import { basename } from 'node:path';
+import { blockFor } from '../process/system-time.js';
 import { ownFiles } from './data-parts.js';
 import { systemErrorCode } from './disk-error.js';
+import { withFile } from './file-calls.js';
 import { LOCK_NAME } from './lock-holder.js';
 
 /** A node compares its files with memory all the time: it reads one at least every four seconds. */
@@ -30,11 +32,11 @@ function isAnyRead(files: readonly string[], watchMs: number): boolean | undefin
   const [first] = files;
   if (first === undefined) return false;
   forgetReads(first);
-  readByte(first);
+  withFile(first, 'r', (file) => readSync(file, new Uint8Array(1), 0, 1, 0));
   if (!wasRead(first)) return undefined;
   for (const path of files) forgetReads(path);
   for (let waitedMs = 0; waitedMs < watchMs; waitedMs += LOOK_MS) {
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOOK_MS);
+    blockFor(LOOK_MS);
     if (files.some(wasRead)) return true;
   }
   return false;
@@ -57,10 +59,4 @@ function forgetReads(path: string): void {
 
 function wasRead(path: string): boolean {
   return statSync(path).atimeMs !== 0;
-}
-
-function readByte(path: string): void {
-  const descriptor = openSync(path, 'r');
-  readSync(descriptor, new Uint8Array(1), 0, 1, 0);
-  closeSync(descriptor);
 }

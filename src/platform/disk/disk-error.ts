@@ -15,6 +15,15 @@ export function toDiskError(path: string, action: string, error: unknown): DiskE
   return new DiskError(kind, path, `cannot ${action} ${path}: ${adviceOf(kind, code)}${reason}`, error);
 }
 
+/** Runs a call on `path`, and throws its failure as a `DiskError`. */
+export function attempt<T>(path: string, action: string, call: () => T): T {
+  try {
+    return call();
+  } catch (error) {
+    throw toDiskError(path, action, error);
+  }
+}
+
 function kindOf(code: string): DiskErrorKind {
   switch (code) {
     case 'ENOSPC':

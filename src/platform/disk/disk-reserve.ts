@@ -1,5 +1,6 @@
-import { closeSync, fstatSync, fsyncSync, ftruncateSync, openSync } from 'node:fs';
+import { fstatSync, fsyncSync, ftruncateSync } from 'node:fs';
 import { join } from 'node:path';
+import { withFile } from './file-calls.js';
 
 export const RESERVE_NAME = 'RESERVE';
 export const RESERVE_BYTES: number = 4 * 1024 * 1024;
@@ -18,34 +19,27 @@ export class DiskReserve {
   }
 
   get isWhole(): boolean {
-    return this.#use((_file, size) => size) >= RESERVE_BYTES;
+    return this.#bytes >= RESERVE_BYTES;
   }
 
-  /** Makes room for a file of so many bytes; false when there is nothing left to give. */
+  /** Frees space for a file of `bytes`. Returns false when the reserve is used up. */
   give(bytes: number): boolean {
-    return (
-      this.#use((file, size) => {
-        if (size === 0) return 0;
-        ftruncateSync(file, Math.max(0, size - bytes - FILE_OVERHEAD_BYTES));
-        // File systems with a journal give blocks to others once that is written.
-        fsyncSync(file);
-        return 1;
-      }) > 0
-    );
+    const size = this.#bytes;
+    if (size === 0) return false;
+    withFile(this.#path, 'r+', (file) => {
+      ftruncateSync(file, Math.max(0, size - bytes - FILE_OVERHEAD_BYTES));
+      // A journaling file system reuses the blocks only after the truncation is synced.
+      fsyncSync(file);
+    });
+    return true;
   }
 
-  /** 0 when there is none. */
-  #use(use: (file: number, size: number) => number): number {
-    let file: number;
+  /** 0 when the file is missing or cannot be written. */
+  get #bytes(): number {
     try {
-      file = openSync(this.#path, 'r+');
+      return withFile(this.#path, 'r+', (file) => fstatSync(file).size);
     } catch {
       return 0;
-    }
-    try {
-      return use(file, fstatSync(file).size);
-    } finally {
-      closeSync(file);
     }
   }
 }

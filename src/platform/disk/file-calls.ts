@@ -1,6 +1,58 @@
-import { createReadStream, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  closeSync,
+  createReadStream,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { systemErrorCode } from './disk-error.js';
+
+/** Suffix of a file while it is written. Those that a crash left are removed when the directory is locked. */
+export const TEMPORARY_SUFFIX = '.tmp';
+/** Only the user that runs the node may read its data. */
+export const FILE_MODE = 0o600;
+
+/** Opens a file for the duration of `use`. */
+export function withFile<Result>(path: string, flags: string, use: (descriptor: number) => Result): Result {
+  const descriptor = openSync(path, flags, FILE_MODE);
+  try {
+    return use(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Creates or replaces a file atomically and durably: temporary file, sync, rename, sync of the directory. */
+export function createFile(path: string, write: (descriptor: number) => void): void {
+  const temporary = path + TEMPORARY_SUFFIX;
+  try {
+    withFile(temporary, 'w', (descriptor) => {
+      write(descriptor);
+      fsyncSync(descriptor);
+    });
+    renameSync(temporary, path);
+    withFile(dirname(path), 'r', fsyncSync);
+  } catch (error) {
+    rmSync(temporary, { force: true });
+    throw error;
+  }
+}
+
+/** The text of a file; empty when it cannot be read. */
+export function textOrEmpty(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}
 
 /**
  * Makes a directory and those above it that are missing; one that is there is no error. In the place of `recursive` of

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import { closeSync, fdatasync, fstatSync, readSync, writeSync } from 'node:fs';
 import type { DiskError, DiskFile } from '../../ports/disk.js';
-import { toDiskError } from './disk-error.js';
+import { attempt, toDiskError } from './disk-error.js';
 
 /** One open file. */
 export class FileDiskFile implements DiskFile {
@@ -23,7 +23,7 @@ export class FileDiskFile implements DiskFile {
   read(target: Uint8Array, offset: number, length: number, position: number): number {
     let done = 0;
     while (done < length) {
-      const count = this.#attempt('read', () =>
+      const count = attempt(this.path, 'read', () =>
         readSync(this.#descriptor, target, offset + done, length - done, position + done),
       );
       if (count === 0) break;
@@ -67,13 +67,5 @@ export class FileDiskFile implements DiskFile {
   /** A descriptor closed under a running sync could be given to another file, which would be synced instead. */
   #closeWhenIdle(): void {
     if (this.#syncsRunning === 0) closeSync(this.#descriptor);
-  }
-
-  #attempt<T>(action: string, call: () => T): T {
-    try {
-      return call();
-    } catch (error) {
-      throw toDiskError(this.path, action, error);
-    }
   }
 }

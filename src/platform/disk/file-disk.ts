@@ -7,7 +7,6 @@ import {
   openSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   statfsSync,
   write,
@@ -21,18 +20,15 @@ import { DiskThread } from '../disk-thread.js';
 import { ownFiles } from './data-parts.js';
 import { DirectoryLock } from './directory-lock.js';
 import { DirectorySync } from './directory-sync.js';
-import { systemErrorCode, toDiskError } from './disk-error.js';
+import { attempt, systemErrorCode, toDiskError } from './disk-error.js';
 import { DiskReserve, RESERVE_BYTES, RESERVE_NAME } from './disk-reserve.js';
 import { expandFile } from './expand-file.js';
-import { makeDirectories } from './file-calls.js';
+import { createFile, FILE_MODE, makeDirectories, TEMPORARY_SUFFIX, withFile } from './file-calls.js';
 import { FileDiskFile } from './file-disk-file.js';
 import { LOCK_NAME } from './lock-holder.js';
 
-/** Files that are being made carry this ending; those that a crash left are removed when the lock is taken. */
-const TEMPORARY_SUFFIX = '.tmp';
 /** Only the user that runs the node may read its data. */
 const DIRECTORY_MODE = 0o700;
-const FILE_MODE = 0o600;
 const RESERVE_RETRY_MS = 60_000;
 
 /**
@@ -93,16 +89,11 @@ export class FileDisk implements Disk {
   }
 
   replace(path: string, bytes: Uint8Array): void {
-    const absolute = this.#absolute(path);
-    const temporary = absolute + TEMPORARY_SUFFIX;
     for (;;) {
       try {
-        writeFileSync(temporary, bytes, { mode: FILE_MODE, flush: true });
-        renameSync(temporary, absolute);
-        syncName(dirname(absolute));
+        createFile(this.#absolute(path), (descriptor) => writeFileSync(descriptor, bytes));
         return;
       } catch (error) {
-        rmSync(temporary, { force: true });
         const failure = toDiskError(path, 'replace', error);
         if (failure.kind !== 'full' || !this.#reserve.give(bytes.length)) throw failure;
       }
@@ -123,7 +114,8 @@ export class FileDisk implements Disk {
     length: number,
     done: (error: DiskError | undefined, bytes: Uint8Array) => void,
   ): void {
-    this.#thread.read(path, this.#absolute(path), position, length, done);
+    const request = { kind: 'read', name: path, path: this.#absolute(path), position, bytes: length } as const;
+    this.#thread.ask(request, (error, { content = new Uint8Array(0) }) => done(error, content));
   }
 
   compress(
@@ -132,8 +124,14 @@ export class FileDisk implements Disk {
     bytes: number,
     done: (error: DiskError | undefined, stored: number) => void,
   ): void {
-    const absolute = this.#absolute(to);
-    this.#thread.compress(to, this.#absolute(from), absolute, absolute + TEMPORARY_SUFFIX, bytes, done);
+    const request = {
+      kind: 'compress',
+      name: to,
+      path: this.#absolute(to),
+      from: this.#absolute(from),
+      bytes,
+    } as const;
+    this.#thread.ask(request, (error, reply) => done(error, reply.bytes ?? 0));
   }
 
   readCompressed(path: string): Uint8Array {
@@ -146,7 +144,8 @@ export class FileDisk implements Disk {
     length: number,
     done: (error: DiskError | undefined, bytes: Uint8Array, next: CompressedPlace) => void,
   ): void {
-    this.#thread.expand(path, this.#absolute(path), place, length, done);
+    const request = { kind: 'expand', name: path, path: this.#absolute(path), place, bytes: length } as const;
+    this.#thread.ask(request, (error, { content = new Uint8Array(0), next = place }) => done(error, content, next));
   }
 
   rename(from: string, to: string, done: (error?: DiskError) => void): void {
@@ -164,8 +163,7 @@ export class FileDisk implements Disk {
   }
 
   preallocate(path: string, bytes: number, done: (error?: DiskError) => void): void {
-    const absolute = this.#absolute(path);
-    this.#thread.preallocate(path, absolute, absolute + TEMPORARY_SUFFIX, bytes, done);
+    this.#thread.ask({ kind: 'preallocate', name: path, path: this.#absolute(path), bytes }, (error) => done(error));
   }
 
   remove(path: string): void {
@@ -182,7 +180,7 @@ export class FileDisk implements Disk {
   }
 
   syncDirectory(directory: string): void {
-    attempt(directory, 'sync', () => syncName(this.#absolute(directory)));
+    attempt(directory, 'sync', () => withFile(this.#absolute(directory), 'r', fsyncSync));
   }
 
   /** Holds some space for a start on a full disk, as soon as there is any. */
@@ -214,15 +212,6 @@ function isInternal(name: string): boolean {
   return (
     name === LOCK_NAME || name === RESERVE_NAME || name.startsWith(`${LOCK_NAME}.`) || name.endsWith(TEMPORARY_SUFFIX)
   );
-}
-
-function syncName(directory: string): void {
-  const descriptor = openSync(directory, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }
 
 const openLater = promisify(open);
@@ -263,12 +252,4 @@ async function removeFile(absolute: string): Promise<void> {
 /** Calls `done` from the event loop, not out of a promise: what it throws ends the process as anything else does. */
 function later(path: string, action: string, done: (error?: DiskError) => void, work: () => Promise<void>): void {
   callbackify(work)((error) => done(error ? toDiskError(path, action, error) : undefined));
-}
-
-function attempt<T>(path: string, action: string, call: () => T): T {
-  try {
-    return call();
-  } catch (error) {
-    throw toDiskError(path, action, error);
-  }
 }

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { systemErrorCode } from './disk-error.js';
+import { textOrEmpty } from './file-calls.js';
 
 /** What tells one process from a later one that was given the same number. */
 export interface ProcessIdentity {
@@ -33,11 +34,7 @@ export function isOfOtherBoot(identity: ProcessIdentity): boolean {
 }
 
 function bootId(): string {
-  try {
-    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-  } catch {
-    return '';
-  }
+  return textOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 }
 
 /** Undefined: no such process. Empty: it runs, and the system does not tell since when. */

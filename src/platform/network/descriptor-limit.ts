@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { textOrEmpty } from '../disk/file-calls.js';
 
 /** Descriptors that connections leave to files, of few at most a quarter. */
 const RESERVE_MAX = 64;
@@ -23,11 +23,7 @@ export function leavesDescriptors(accepted: Socket, probe: boolean = false): boo
 }
 
 function readLimit(): number {
-  try {
-    const [, soft] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
-    return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
-  } catch {
-    // Only Linux has that file.
-    return Number.POSITIVE_INFINITY;
-  }
+  // Only Linux has that file.
+  const [, soft] = /^Max open files +(\d+)/m.exec(textOrEmpty('/proc/self/limits')) ?? [];
+  return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
 }

@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net';
+import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
+import { remoteOf } from './socket-connection.js';
 
 /** A handshake takes one or two round trips. */
 const HANDSHAKE_MS = 5000;
@@ -30,7 +32,7 @@ export class HalfOpen {
 
   add(socket: Socket): void {
     const remote = remoteOf(socket);
-    const name = nameOf(remote);
+    const name = formatAddress(remote);
     const timer = setTimeout(() => this.#end(name, `no handshake within ${HANDSHAKE_MS} ms`), HANDSHAKE_MS);
     this.#entries.set(name, { socket, timer, begun: false, reason: undefined });
     socket.once('close', () => {
@@ -49,20 +51,20 @@ export class HalfOpen {
 
   /** The connection with this remote end has sent something. */
   began(remote: Address): void {
-    const entry = this.#entries.get(nameOf(remote));
+    const entry = this.#entries.get(formatAddress(remote));
     if (entry !== undefined) entry.begun = true;
   }
 
   /** The connection with this remote end is secure. */
   done(remote: Address): void {
-    const name = nameOf(remote);
+    const name = formatAddress(remote);
     const entry = this.#entries.get(name);
     if (entry !== undefined) this.#forget(name, entry);
   }
 
   /** The connection with this remote end is about to close. */
   explain(remote: Address, reason: string): void {
-    const entry = this.#entries.get(nameOf(remote));
+    const entry = this.#entries.get(formatAddress(remote));
     if (entry !== undefined) entry.reason ??= reason;
   }
 
@@ -77,13 +79,4 @@ export class HalfOpen {
     clearTimeout(entry.timer);
     this.#entries.delete(name);
   }
-}
-
-/** Both parts are unknown when the peer has gone already. */
-export function remoteOf(socket: Socket): Address {
-  return { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
-}
-
-function nameOf({ host, port }: Address): string {
-  return `${host} ${port}`;
 }

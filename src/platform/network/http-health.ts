@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from 'node:https';
 import type { Address } from '../../ports/transport.js';
 import { leavesDescriptors } from './descriptor-limit.js';
+import { boundAddress } from './tcp-listener.js';
 import type { TlsCredentials } from './tls-credentials.js';
 
 /** What the endpoints report. A string is the reason why not; undefined means yes. */
@@ -62,9 +63,7 @@ export class HttpHealth {
       this.#server.once('error', reject);
       this.#server.listen(address.port, address.host, () => {
         this.#server.off('error', reject);
-        const bound = this.#server.address();
-        const port = typeof bound === 'object' && bound !== null ? bound.port : address.port;
-        resolve({ host: address.host, port });
+        resolve(boundAddress(this.#server, address));
       });
     });
   }

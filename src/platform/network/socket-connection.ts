@@ -179,3 +179,8 @@ export class SocketConnection implements Connection, ReceiveSink {
 function handleOf(socket: Socket): Handle | null | undefined {
   return (socket as unknown as { readonly _handle?: Handle | null })._handle;
 }
+
+/** Host and port are empty when the peer is already gone. */
+export function remoteOf(socket: Socket): Address {
+  return { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+}

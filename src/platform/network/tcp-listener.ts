@@ -85,7 +85,7 @@ export class TcpListener implements Listener {
   }
 }
 
-function boundAddress(server: Server, asked: Address): Address {
+export function boundAddress(server: Server, asked: Address): Address {
   const bound = server.address();
   return typeof bound === 'object' && bound !== null ? { host: asked.host, port: bound.port } : asked;
 }

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
 import { receiveChunks, SharedReceive } from './shared-receive.js';
-import { SocketConnection } from './socket-connection.js';
+import { remoteOf, SocketConnection } from './socket-connection.js';
 import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
 
 /** Enough for a peer on another continent to acknowledge the end of a connection. */
@@ -65,9 +65,7 @@ export class TcpTransport implements Transport {
   }
 
   #accept(accepted: Socket, accept: (connection: Connection) => ConnectionHandler): void {
-    // Both are unknown when the peer has gone already.
-    const remote: Address = { host: accepted.remoteAddress ?? '', port: accepted.remotePort ?? 0 };
-    const connection = new SocketConnection(remote, this.#lingerMs);
+    const connection = new SocketConnection(remoteOf(accepted), this.#lingerMs);
     const adopted = this.#shared?.adopt(accepted, connection);
     connection.attach(adopted ?? accepted);
     connection.allowDirectWrites();

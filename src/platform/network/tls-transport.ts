@@ -1,11 +1,12 @@
 import { isIP, Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
+import { formatAddress } from '../../ports/address.js';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
-import { HalfOpen, remoteOf } from './half-open.js';
+import { HalfOpen } from './half-open.js';
 import { receiveChunks } from './shared-receive.js';
-import { SocketConnection } from './socket-connection.js';
+import { remoteOf, SocketConnection } from './socket-connection.js';
 import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
-import { LINGER_MS, TcpTransport } from './tcp-transport.js';
+import { LINGER_MS, TcpTransport, type TcpTransportOptions } from './tcp-transport.js';
 import type { TlsCredentials } from './tls-credentials.js';
 
 /** What OpenSSL says when the other side answers with anything but TLS. */
@@ -13,18 +14,12 @@ const NO_TLS_THERE = 'ERR_SSL_WRONG_VERSION_NUMBER';
 /** The record type that every TLS connection begins with. */
 const TLS_HANDSHAKE = 22;
 
-export interface TlsTransportOptions {
+export interface TlsTransportOptions extends Omit<TcpTransportOptions, 'receive'> {
   readonly credentials: TlsCredentials;
   /** What is sent to who does not begin with TLS, before that connection is closed; undefined: it is accepted, see below. */
   readonly plainAnswer: Uint8Array | undefined;
-  /** A connection could not be accepted (out of file descriptors, usually). */
-  readonly acceptFailed?: (error: Error) => void;
   /** An accepted connection ended before it was secure. */
   readonly handshakeFailed?: (remote: Address, reason: string) => void;
-  /** How long a connection that was ended may make no progress before it is destroyed. Default 2000. */
-  readonly lingerMs?: number;
-  /** Default: on a socket of its own. */
-  readonly listen?: ListenTcp | undefined;
 }
 
 /**
@@ -96,7 +91,7 @@ export class TlsTransport implements Transport {
 
   connect(address: Address, handler: ConnectionHandler): Connection {
     if (this.#plainAnswer !== undefined) return this.#connectSecurely(address, handler);
-    const name = `${address.host} ${address.port}`;
+    const name = formatAddress(address);
     if (this.#plainNext.delete(name)) return this.#plain.connect(address, handler);
     return this.#connectSecurely(address, {
       onOpen: () => handler.onOpen?.(),

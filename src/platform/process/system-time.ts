@@ -13,6 +13,11 @@ export class SystemClock implements Clock {
   }
 }
 
+/** Blocks the thread, and with it the event loop. */
+export function blockFor(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
 /** The longest delay that `setTimeout` knows (24.8 days); a longer one runs in steps. */
 const STEP_MS_MAX = 0x7fff_ffff;
 

@@ -1,11 +1,11 @@
-import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
+import { textOrEmpty } from '../disk/file-calls.js';
 
 const GROUPS = '/sys/fs/cgroup';
 
 /** How many cores this process can keep busy: a container may see all of its machine and be allowed the time of a few. */
-export function usableCores(read: (path: string) => string = textOf): number {
+export function usableCores(read: (path: string) => string = textOrEmpty): number {
   // Version 1 of control groups, as a container sees it.
   const quotas = [Number(read(`${GROUPS}/cpu/cpu.cfs_quota_us`)) / Number(read(`${GROUPS}/cpu/cpu.cfs_period_us`))];
   // In version 2 the quota of every group above holds too.
@@ -15,13 +15,4 @@ export function usableCores(read: (path: string) => string = textOf): number {
     if (group === '/') break;
   }
   return Math.max(1, Math.floor(Math.min(availableParallelism(), ...quotas.filter((cores) => cores > 0))));
-}
-
-/** Empty where the system has no such file. */
-function textOf(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

@@ -1,6 +1,5 @@
 import { type Logger, pino, stdTimeFunctions } from 'pino';
-import type { MetricsReading } from '../../ports/host-process.js';
-import type { Counter, Histogram, LogFields, LogLevel, Telemetry } from '../../ports/telemetry.js';
+import type { LogFields, LogLevel, Telemetry } from '../../ports/telemetry.js';
 import { LogOutput, prettyLine } from './log-output.js';
 import { MetricRegistry } from './metric-registry.js';
 import { EventLoopDelay, registerProcessMetrics } from './process-metrics.js';
@@ -22,13 +21,13 @@ export interface JsonTelemetryOptions {
  * Logs as JSON lines, each with `level`, `time`, `event` and the given fields; metrics in the Prometheus text format
  * under the prefix `memdb_`.
  */
-export class JsonTelemetry implements Telemetry {
+export class JsonTelemetry extends MetricRegistry implements Telemetry {
   readonly eventLoopDelay: EventLoopDelay = new EventLoopDelay();
   readonly #logger: Logger;
-  readonly #registry: MetricRegistry = new MetricRegistry();
   readonly #output: LogOutput = new LogOutput(STDERR);
 
   constructor(options: JsonTelemetryOptions = {}) {
+    super();
     const output = options.write ?? ((line: string) => this.#output.write(line));
     const write = options.format === 'pretty' ? (line: string) => output(prettyLine(line)) : output;
     this.#logger = pino(
@@ -41,7 +40,7 @@ export class JsonTelemetry implements Telemetry {
       },
       { write },
     );
-    registerProcessMetrics(this.#registry, this.eventLoopDelay);
+    registerProcessMetrics(this, this.eventLoopDelay);
   }
 
   log(level: LogLevel, event: string, fields?: LogFields): void {
@@ -57,28 +56,11 @@ export class JsonTelemetry implements Telemetry {
     return this.#logger.isLevelEnabled('debug');
   }
 
-  counter(name: string, help: string, labels?: LogFields): Counter {
-    return this.#registry.counter(name, help, labels);
-  }
-
-  gauge(name: string, help: string, read: () => number | undefined, labels?: LogFields): void {
-    this.#registry.gauge(name, help, read, labels);
-  }
-
-  histogram(name: string, help: string, labels?: LogFields): Histogram {
-    return this.#registry.histogram(name, help, labels);
-  }
-
   /** All metrics as Prometheus reads them. */
   async metricsText(): Promise<string> {
     // Not before it is asked for: a start does not wait for prom-client.
     const { prometheusText } = await import('./prometheus-text.js');
-    return await prometheusText(this.#registry.families());
-  }
-
-  /** All metrics as plain numbers. */
-  reading(): MetricsReading {
-    return this.#registry.reading();
+    return await prometheusText(this.families());
   }
 
   /** Changes what is logged from now on. */

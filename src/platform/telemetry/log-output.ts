@@ -1,5 +1,6 @@
 import { write, writeSync } from 'node:fs';
 import { systemErrorCode } from '../disk/disk-error.js';
+import { blockFor } from '../process/system-time.js';
 
 /** Lines that wait for a slow reader or a full disk; beyond this the newest are dropped rather than memory filled. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;
@@ -48,7 +49,7 @@ export class LogOutput {
         this.#piece = this.#piece.subarray(writeSync(this.#descriptor, this.#piece));
       } catch (error) {
         if (!isBusy(error)) return;
-        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FLUSH_RETRY_MS);
+        blockFor(FLUSH_RETRY_MS);
         waitedMs += FLUSH_RETRY_MS;
       }
     }
