@@ -22,10 +22,10 @@ export class DiskThread {
   #worker: Worker | undefined;
 
   ask(request: DiskRequest, done: Done): void {
-    this.#waiting.push({ request, done });
     this.#worker ??= this.#start();
     this.#worker.ref();
     this.#worker.postMessage(request);
+    this.#waiting.push({ request, done });
   }
 
   /** Ends the worker; what it had not finished is dropped and its callbacks are not called. */
