@@ -1,6 +1,6 @@
 import { copyBytes, Namespace, type SerialState } from '@memdb/protocol';
 import { contentHash, copyHashed } from '../model/content-hash.js';
-import { EVICTION_CEILING_START_PART } from '../model/limits.js';
+import { EVICTION_CEILING_START_PART, entriesSlack } from '../model/limits.js';
 import {
   expiryBytes,
   paddedRecordBytes,
@@ -114,7 +114,7 @@ export class Store {
     this.audit = new VersionAudit(recovered.directory, this);
     this.expired = new ExpiredKeys(recovered.directory);
     this.serialWalk = new SerialWalk(recovered.directory);
-    this.candidates = new EvictionCandidates(recovered.directory, this.bounds, options.eviction);
+    this.candidates = new EvictionCandidates(recovered.directory);
     if (options.eviction === 'lru') recovered.directory.index.trackUse();
     this.#pool = pool;
     this.#announcedLsn = recovered.lastLsn;
@@ -257,7 +257,19 @@ export class Store {
     return this.#log.isScarce ? 'busy' : this.room(bytes, kind);
   }
 
-  /** What the memory bound counts: touched memory of segments, and the index. */
+  /** Keys with a value. */
+  get keys(): number {
+    return this.#directory.keys;
+  }
+
+  /** Whether the bound on keys admits no new one. With eviction the bound has slack, because eviction lags. Hot. */
+  get isFull(): boolean {
+    const { entriesMax } = this.bounds;
+    if (entriesMax === 0) return false;
+    return this.keys >= entriesMax + (this.#options.eviction === 'lru' ? entriesSlack(entriesMax) : 0);
+  }
+
+  /** Bytes that count against the memory bound: touched memory of segments, and the index. */
   get accountedBytes(): number {
     return this.#log.touchedBytes + this.#compactor.copyBytes + this.#directory.index.bytes;
   }

@@ -1,6 +1,4 @@
-import { entriesSlack } from '../../model/limits.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordCounter, recordKeyLength, recordNode } from '../../model/record.js';
-import type { StorageBounds, StoreOptions } from '../log/options.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
@@ -11,8 +9,6 @@ import type { KeyDirectory } from './key-directory.js';
  */
 export class EvictionCandidates {
   readonly #directory: KeyDirectory;
-  readonly #bounds: StorageBounds;
-  readonly #evicts: boolean;
   /** Where the clock's hand stands in the partition. */
   slot = 0;
   segment: Segment | undefined;
@@ -23,21 +19,8 @@ export class EvictionCandidates {
   node = 0;
   lsn = 0;
 
-  constructor(directory: KeyDirectory, bounds: StorageBounds, eviction: StoreOptions['eviction']) {
+  constructor(directory: KeyDirectory) {
     this.#directory = directory;
-    this.#bounds = bounds;
-    this.#evicts = eviction === 'lru';
-  }
-
-  /** Keys with a value. */
-  get keys(): number {
-    return this.#directory.keys;
-  }
-
-  /** Whether the bound on entries lets no further key in. With eviction it gives a little: that runs behind. */
-  get full(): boolean {
-    const { entriesMax } = this.#bounds;
-    return entriesMax !== 0 && this.#directory.keys >= entriesMax + (this.#evicts ? entriesSlack(entriesMax) : 0);
   }
 
   /** Bytes that are freed by nothing but letting versions go: the newest ones, and the index. */
