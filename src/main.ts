@@ -13,5 +13,5 @@ const code = await runCli({
   // Commands that talk to no cluster start without the client.
   connect: async (target, options) => (await import('@memdb/client')).connect(target, options),
 });
-// A node that could not start leaves threads and listeners behind: the process ends, once its last words are out.
+// A node that failed to start leaves threads and listeners behind, so exit explicitly once the output is written.
 io.end(code);

@@ -10,7 +10,7 @@ answerNode<ScriptRequest, ScriptResult>((bytes) => {
   const { memoryBytes } = machine;
   return (request) => {
     const result = machine.run(request);
-    // Its memory never becomes less.
+    // WebAssembly memory never shrinks, so a machine that has grown is replaced.
     if (machine.memoryBytes > memoryBytes) machine = new ScriptMachine(lua);
     return result;
   };

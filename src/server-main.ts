@@ -5,8 +5,8 @@ import { runServer } from './cli/service/run-server.js';
 import { ownVersion } from './platform/own-version.js';
 
 /**
- * `memdb server` without the other commands: the bundler makes one file of it, which `bin/memdb.js` starts as the engine
- * compiled it before (docs/decisions/starting-fast.md). As `main.ts`, which does the same where that file is not fresh.
+ * `memdb server` without the other commands. It is bundled into one file, which `bin/memdb.js` starts from V8's code
+ * cache (docs/decisions/starting-fast.md). When that file is out of date, `main.ts` does the same job.
  */
 const io = processIo();
 void runCli({

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { isNodeReport, type NodeReport } from './process/parent-channel.js';
 import type { Line } from './process/remote-calls.js';
 
-/** The program, as users start it: from the folder of the bundle as from that of the compiled files. */
+/** The `memdb` executable. The relative path is the same from the bundle and from the compiled files. */
 const program = fileURLToPath(new URL('../../../bin/memdb.js', import.meta.url));
 
 export interface ChildNodeOptions {
@@ -14,7 +14,7 @@ export interface ChildNodeOptions {
   /** Standard output and error are appended to it. */
   readonly logFile: string;
   readonly onReport: (report: NodeReport) => void;
-  /** Called once, last, with how it ended, for people; `code`: the exit code, null where there is none. */
+  /** Called once, last. `how` is a text for people; `code` is the exit code, or null if there is none. */
   readonly onExit: (how: string, code: number | null) => void;
 }
 
@@ -26,8 +26,8 @@ export interface ChildNode {
 }
 
 /**
- * Starts `memdb` with `arguments`. The child leads a process group of its own, so that Ctrl-C in the terminal reaches
- * only this process, which then stops its nodes one signal each. A channel tells the child when this process is gone.
+ * Starts `memdb` with `arguments`. The child has its own process group, so Ctrl-C reaches only this process, which then
+ * sends each node one signal. An IPC channel tells the child when this process is gone.
  */
 export function startChildNode(options: ChildNodeOptions): ChildNode {
   const log = openSync(options.logFile, 'a', 0o600);
@@ -66,7 +66,7 @@ export function startChildNode(options: ChildNodeOptions): ChildNode {
 /** One of the processes of a server. */
 export interface ChildServer {
   readonly line: Line;
-  /** Resolves when it is gone and its log is read: with how it ended, for people. */
+  /** Resolves, with a text for people, when the process has ended and its log is read. */
   readonly ended: Promise<string>;
   readonly signal: (name: 'SIGTERM' | 'SIGKILL') => void;
 }

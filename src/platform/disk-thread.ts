@@ -12,9 +12,8 @@ interface Waiting {
 }
 
 /**
- * Makes files in a worker thread, which starts at first use and keeps the process alive only while a caller waits for a
- * file, as any other disk operation does.
- * On the main thread the same work would block the event loop for tens of milliseconds a file.
+ * Creates and reads files in a worker thread, since each would block the event loop for tens of milliseconds. The
+ * thread starts at first use, and keeps the process alive only while a request is pending.
  */
 export class DiskThread {
   /** In the order of the requests, which is the order in which the worker answers. */
@@ -37,7 +36,7 @@ export class DiskThread {
   }
 
   #start(): Worker {
-    // Source maps, loaders and coverage of the main thread are of no use to it.
+    // The worker needs none of the main thread's source maps, loaders and coverage.
     const worker = new Worker(new URL('./disk-worker.js', import.meta.url), { execArgv: [], env: {} });
     worker.on('message', (reply: DiskReply) => this.#settle(worker, reply));
     worker.on('error', (error) => this.#failAll(worker, error));

@@ -24,13 +24,13 @@ export interface DiskReply {
   readonly bytes?: number;
   /** What was read. */
   readonly content?: Uint8Array;
-  /** Of a compressed file: where it goes on. */
+  /** For a compressed file, where the next read continues. */
   readonly next?: CompressedPlace;
   /** Absent when the file and its name are durable, or were read. */
   readonly error?: DiskReplyError;
 }
 
-/** A failure as it crosses from one thread to the other. `kind` and `offset` when it is one that the port knows. */
+/** An error in a form that can cross threads. `kind` and `offset` are set if it was a `DiskError`. */
 export interface DiskReplyError {
   readonly code: string;
   readonly message: string;

@@ -2,7 +2,7 @@ import { parentPort, Worker, workerData } from 'node:worker_threads';
 import type { Thread, ThreadEvents } from '../ports/thread.js';
 import { readLua } from './lua-file.js';
 
-/** What scripts hold of JavaScript; Lua has a memory of its own. A reply that is longer ends the thread. */
+/** Limit of the thread's JavaScript heap; Lua has its own memory. A larger reply ends the thread. */
 const HEAP_MEGABYTES = 128;
 const READY = 'ready';
 
@@ -13,7 +13,7 @@ export function startScriptThread<Request, Reply>({
   onFailed,
 }: ThreadEvents<Reply>): Thread<Request> {
   const worker = new Worker(new URL('../script-thread-main.js', import.meta.url), {
-    // Source maps, loaders and coverage of the main thread are of no use to it.
+    // The worker needs none of the main thread's source maps, loaders and coverage.
     execArgv: [],
     env: {},
     workerData: readLua(),
@@ -41,7 +41,7 @@ export function startScriptThread<Request, Reply>({
   };
 }
 
-/** In the thread itself: answers what the node asks, by the function that `begin` makes of Lua's program. */
+/** Runs in the thread. `begin` gets Lua's WebAssembly and returns the function that answers each request. */
 export function answerNode<Request, Reply>(begin: (lua: Uint8Array) => (request: Request) => Reply): void {
   const answer = begin(workerData as Uint8Array);
   parentPort?.on('message', (request: Request) => parentPort?.postMessage(answer(request)));

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 
 /**
- * Tells systemd that this service is ready, where it asked to be told (`Type=notify`): it then starts what comes after. The
- * runtime has no datagrams on Unix sockets, so a command of systemd sends the message.
+ * Tells systemd that this service is ready, if it asked (`Type=notify`). Node.js cannot send datagrams on Unix sockets,
+ * so `systemd-notify` sends the message.
  */
 export function tellReady(): void {
   if (process.env.NOTIFY_SOCKET === undefined) return;

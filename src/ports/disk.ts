@@ -7,10 +7,10 @@
  */
 export interface Disk {
   /**
-   * Creates the data directory and takes its lock, before anything else there is changed. Throws `DiskError` kind `locked` when
-   * another process holds it.
+   * Creates the data directory and locks it. Call before changing anything there. Throws `DiskError` kind `locked` when
+   * another process holds the lock.
    *
-   * @returns a sentence for the operator where the lock cannot keep all others out.
+   * @returns a warning for the operator if the lock cannot exclude all other processes.
    */
   lock(): string | undefined;
   unlock(): void;
@@ -20,7 +20,7 @@ export interface Disk {
   exists(path: string): boolean;
   /** The whole file. Throws `DiskError` kind `missing`. */
   read(path: string): Uint8Array;
-  /** Replaces a small file as a whole, durable on return: temporary file, sync, rename, directory sync. Start-up only. */
+  /** Replaces a small file atomically; durable on return. Blocks, so use it only at start-up. */
   replace(path: string, bytes: Uint8Array): void;
   /**
    * As `replace`, off the event loop and at any time: the old content or the new one, never a mixture. `bytes` must not
@@ -28,8 +28,7 @@ export interface Disk {
    */
   replaceLater(path: string, bytes: Uint8Array, done: (error?: DiskError) => void): void;
   /**
-   * Reads up to `length` bytes at `position` off the event loop: a device may have to be asked. Fewer come at the end of
-   * the file. `bytes` is the reader's own.
+   * Reads up to `length` bytes at `position`, off the event loop; fewer at the end of the file. `done` owns `bytes`.
    */
   readLater(
     path: string,
@@ -38,18 +37,18 @@ export interface Disk {
     done: (error: DiskError | undefined, bytes: Uint8Array) => void,
   ): void;
   /**
-   * Puts the first `bytes` bytes of a file, compressed, into another file, off the event loop: `to` and its name are
-   * durable when `done` is called, `stored` is its size. What is read must not change meanwhile.
+   * Compresses the first `bytes` of `from` into the file `to`, off the event loop. When `done` is called, `to` and its
+   * name are durable, and `stored` is its size. The source must not change meanwhile.
    */
   compress(from: string, to: string, bytes: number, done: (error: DiskError | undefined, stored: number) => void): void;
   /**
-   * The content of a file that `compress` made. Throws `DiskError` kind `missing`, `damaged` or `no-codec`. Holds the event
-   * loop for as long as it takes: at a start, or when there is no other copy.
+   * The content of a file that `compress` made. Throws `DiskError` kind `missing`, `damaged` or `no-codec`. Blocks, so
+   * use it only at start-up.
    */
   readCompressed(path: string): Uint8Array;
   /**
-   * Reads on in a file that `compress` made, off the event loop: about `length` bytes of its content from `place` on,
-   * every checksum verified; none at its end. `next` is where the next call goes on. Kinds of errors as above.
+   * Reads and verifies about `length` bytes of a compressed file's content from `place` on, off the event loop; none at
+   * the end. Pass `next` to the following call. Fails like `readCompressed`.
    */
   readCompressedLater(
     path: string,
@@ -57,23 +56,23 @@ export interface Disk {
     length: number,
     done: (error: DiskError | undefined, bytes: Uint8Array, next: CompressedPlace) => void,
   ): void;
-  /** Gives a file another name in the same directory, durable when `done` is called. Nothing has that name yet. */
+  /** Renames a file within its directory; durable when `done` is called. `to` must not exist. */
   rename(from: string, to: string, done: (error?: DiskError) => void): void;
   /** Opens an existing file for reading and writing. Throws `DiskError` kind `missing`. */
   open(path: string): DiskFile;
   /** Creates `path` with `bytes` real zero bytes, file and name durable when `done` is called without an error. */
   preallocate(path: string, bytes: number, done: (error?: DiskError) => void): void;
-  /** Removes a file; one that does not exist is no error. Small files, or while a node starts. */
+  /** Removes a file; a missing one is no error. Blocks, so use it for small files or at start-up. */
   remove(path: string): void;
-  /** Removes a file off the event loop: to give the blocks of a large one back takes milliseconds. */
+  /** Removes a file off the event loop, since freeing the blocks of a large one takes milliseconds. */
   removeLater(path: string, done: (error?: DiskError) => void): void;
-  /** Space that files may still take. A quota may end it sooner. */
+  /** Free space on the file system. A quota may allow less. */
   freeBytes(): number;
   /** Makes the names in a directory durable. */
   syncDirectory(directory: string): void;
 }
 
-/** How far a compressed file was read: what `readCompressedLater` gave, or its beginning. */
+/** A position in a compressed file: the offset in its content, and in the file itself. */
 export interface CompressedPlace {
   readonly content: number;
   readonly file: number;
@@ -86,7 +85,7 @@ export interface DiskFile {
   size(): number;
   /** Reads up to `length` bytes at `position` into `target` at `offset`; returns how many there were. */
   read(target: Uint8Array, offset: number, length: number, position: number): number;
-  /** Writes all of the range, into the page cache. Throws `DiskError` kind `full` or `io`; part may have been written. */
+  /** Writes the whole range to the page cache. Throws `DiskError` kind `full` or `io`, possibly after a part. */
   write(source: Uint8Array, offset: number, length: number, position: number): void;
   /** Makes all that was written before this call durable. An error is final: never call it again on this file. */
   sync(done: (error?: DiskError) => void): void;
@@ -94,8 +93,8 @@ export interface DiskFile {
 }
 
 /**
- * `damaged`: a checksum does not match. `no-codec`: nothing is installed that could compress or expand. `no-descriptor`: too
- * many files are open, which says nothing about this one.
+ * `damaged`: a checksum does not match. `no-codec`: no LZ4 package is installed. `no-descriptor`: too many files are
+ * open, which says nothing about this one.
  */
 export type DiskErrorKind = 'full' | 'io' | 'missing' | 'locked' | 'damaged' | 'no-codec' | 'no-descriptor';
 
@@ -103,7 +102,7 @@ export type DiskErrorKind = 'full' | 'io' | 'missing' | 'locked' | 'damaged' | '
 export class DiskError extends Error {
   readonly kind: DiskErrorKind;
   readonly path: string;
-  /** Of kind `damaged`: where in the file. */
+  /** For kind `damaged`, the offset in the file. */
   readonly offset: number;
   constructor(kind: DiskErrorKind, path: string, message: string, cause?: unknown, offset: number = 0) {
     super(message, { cause });

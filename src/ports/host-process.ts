@@ -1,4 +1,4 @@
-/** What is measured in a process, as it is now. Names carry their labels, as in `operations_total{consistency="one",operation="get"}`. */
+/** The current metrics of a process. Names include labels: `operations_total{consistency="one",operation="get"}`. */
 export interface MetricsReading {
   readonly counters: Readonly<Record<string, number>>;
   readonly gauges: Readonly<Record<string, number>>;
@@ -8,7 +8,7 @@ export interface MetricsReading {
   readonly bounds: readonly number[];
 }
 
-/** The process that a node runs in, as far as it is the node's business. */
+/** The process that a node runs in. */
 export interface HostProcess {
   readonly pid: number;
   /** Version of the program. */
@@ -21,7 +21,6 @@ export interface HostProcess {
   cpuSeconds(): number;
   /** Longest time an event waited for the event loop in the last second or so. */
   eventLoopDelaySeconds(): number;
-  /** All that was measured so far. */
   metrics(): MetricsReading;
   /** Ends the process at once, as SIGKILL does: nothing is flushed, and no peer is told. Does not return. */
   kill(): void;

@@ -5,11 +5,11 @@ export type LogFields = Readonly<Record<string, string | number | boolean | unde
 export interface Telemetry {
   /** `event` is a stable kebab-case name; the sentence for a person goes into `fields.message`. */
   log(level: LogLevel, event: string, fields?: LogFields): void;
-  /** False: lines of level debug go nowhere, and need not be made. */
+  /** False if debug lines are discarded, so that callers need not build them. */
   readonly isVerbose?: boolean;
   /** Registers a counter (Prometheus: only grows). `name` carries the unit and ends in `_total`. */
   counter(name: string, help: string, labels?: LogFields): Counter;
-  /** Registers a gauge that is read when metrics are collected. Undefined: there is nothing to tell, and no series. */
+  /** Registers a gauge that is read when metrics are collected. If `read` returns undefined, the series is omitted. */
   gauge(name: string, help: string, read: () => number | undefined, labels?: LogFields): void;
   /** Registers a histogram of seconds. */
   histogram(name: string, help: string, labels?: LogFields): Histogram;

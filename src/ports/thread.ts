@@ -1,15 +1,15 @@
 /** A thread of this process that answers requests in their order. It shares no memory with the node. */
 export interface Thread<Request> {
   post(request: Request): void;
-  /** Ends it at once, whatever it does; nothing more is heard of it. */
+  /** Terminates the thread at once. No event follows. */
   end(): void;
 }
 
 export interface ThreadEvents<Reply> {
-  /** It is ready for its first request. */
+  /** The thread is ready for its first request. */
   readonly onReady: () => void;
   readonly onReply: (reply: Reply) => void;
-  /** It has ended by itself, and answers nothing more. */
+  /** The thread has ended by itself, and answers nothing more. */
   readonly onFailed: (reason: string) => void;
 }
 

@@ -1,4 +1,4 @@
-/** A running timer; opaque to everyone but the `Timers` that made it. */
+/** An opaque handle of a running timer. */
 export interface Timer {
   readonly timerBrand?: never;
 }

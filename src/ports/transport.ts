@@ -4,9 +4,7 @@ export interface Address {
   readonly port: number;
 }
 
-/**
- * Byte-stream connections. A handler is called synchronously, never from inside a call that it made itself.
- */
+/** Byte-stream connections. A handler is called synchronously, but never from inside its own call to the transport. */
 export interface Transport {
   /** Starts to accept. `ready` is called once, with the bound address (port 0 is replaced) or an error. */
   listen(
@@ -14,7 +12,7 @@ export interface Transport {
     accept: (connection: Connection) => ConnectionHandler,
     ready: (error: Error | undefined, bound: Address) => void,
   ): Listener;
-  /** Dials. `onOpen` of the handler is called when it is up, `onClose` when it failed or ended. */
+  /** Opens a connection. The handler gets `onOpen` when it is up, and `onClose` when it failed or ended. */
   connect(address: Address, handler: ConnectionHandler): Connection;
 }
 
@@ -33,8 +31,8 @@ export interface ConnectionHandler {
   /** All bytes that had been retained (see `Connection.write`) have left. */
   onDrain?(): void;
   /**
-   * The peer sends no more, and may still read. A handler that has this may go on writing, and ends the connection itself. Without
-   * it, and where a transport cannot tell, the connection closes.
+   * The peer has closed its sending side, and may still read. A handler with this method may go on writing, and must
+   * end the connection itself. Without it, or if the transport cannot detect a half-close, the connection closes.
    */
   onEnd?(): void;
   /** Called exactly once, last; also for a dial that failed. */
@@ -44,15 +42,14 @@ export interface ConnectionHandler {
 export interface Connection {
   readonly remote: Address;
   /**
-   * Sends `bytes[start, end)`. Returns true when the bytes were taken and the buffer may be used again at once;
-   * false when the connection keeps a reference to it: the caller must not write into that buffer again before
-   * `onLeft` is called. That happens once at most, also for bytes that were taken, and may never happen.
-   * After the connection closed it does nothing and returns true.
+   * Sends `bytes[start, end)`. Returns true if the buffer may be reused at once. Returns false if the connection
+   * retains it; the caller must then not change it until `onLeft` is called. `onLeft` is called at most once, possibly
+   * also after true, and possibly never. On a closed connection this does nothing and returns true.
    */
   write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean;
   /** Bytes accepted by `write` that the kernel has not taken yet. */
   retainedBytes(): number;
-  /** Grows whenever the kernel takes some of what was written, also while the rest of one large write waits. */
+  /** Total bytes that the kernel has taken. It also grows while a large write is only partly sent. */
   takenBytes(): number;
   /** Stops and restarts `onData`: the peer is slowed by its own send window. */
   pause(): void;

@@ -2,8 +2,8 @@ import type { Clock } from './clock.js';
 import type { Timers } from './timers.js';
 
 /**
- * One turn of the event loop: everything that became ready in it leaves together. A component that has something to send or to
- * write calls `wake`; at the end of the turn each stage runs once, in the order in which the stages were added.
+ * One turn of the event loop, whose output is sent together. A component with something to send or write calls `wake`.
+ * At the end of the turn each stage runs once, in the order in which the stages were added.
  */
 export class Turn {
   readonly #timers: Timers;
@@ -31,7 +31,7 @@ export class Turn {
     return this.#nowMs;
   }
 
-  /** Up to here deadlines have passed, Unix milliseconds; read at most once a turn, so that it is judged alike all through it. */
+  /** Unix milliseconds for judging deadlines. Read at most once a turn, so that the whole turn judges them alike. */
   get wallMs(): number {
     if (this.#wallMs === 0) {
       this.#wallMs = this.#clock.wallMs();
@@ -40,7 +40,7 @@ export class Turn {
     return this.#wallMs;
   }
 
-  /** From when a time to live counts that begins now: `wallMs`, unless clocks differ. */
+  /** Unix milliseconds from which a new time to live counts: `wallMs`, unless the nodes' clocks differ. */
   get beginMs(): number {
     return this.#clock.beginMs?.() ?? this.wallMs;
   }

@@ -3,10 +3,9 @@ import { StorageError } from './log/storage-error.js';
 import type { Store } from './store.js';
 
 /**
- * Takes in records that a peer sent because this node asked for them: `bytes[start, end)`, as if they stood at offset 0 of
- * generation 0. What is held already is not stored again. False when there is no room: nothing was stored. Throws
- * `ProtocolError` when they do not verify: nothing was stored either. States of serial keys are relayed Accepts; with
- * `isJoining` they are kept below the own promise too, as no vote.
+ * Stores the records `bytes[start, end)` that this node requested from a peer, salted as if at offset 0 of generation
+ * 0. Skips versions that are already held. Stores nothing if there is no room (returns false) or a record does not
+ * verify (throws `ProtocolError`). See `RecordRun` for `isJoining`.
  */
 export function ingestRecords(
   store: Store,

@@ -24,18 +24,21 @@ import type { Segment } from './log/segment.js';
 import { segmentPath } from './log/segment-header.js';
 import { StorageError } from './log/storage-error.js';
 
-/** Records as a peer sent them: `bytes[start, end)`. */
+/** A run: consecutive records that a peer sent, in `bytes[start, end)`. */
 export interface RecordRun {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   readonly start: number;
   readonly end: number;
-  /** Where the run lay at the peer, by which its checksums go: at this offset of a segment of this generation. */
+  /** Generation and offset of the run in the peer's segment. The checksums are salted with them. */
   readonly generation: number;
   readonly offset: number;
-  /** What is held or superseded here is not copied again: of a run that may bring much that is known. */
+  /** Check each record first, and copy none that is held or superseded. For runs that may be mostly known. */
   readonly skipsHeld: boolean;
-  /** This node joins the owners. States of serial keys are kept below its own promises too, as no vote; else they are relayed Accepts. */
+  /**
+   * This node is joining the owners: it keeps serial states below its promise too, as no vote. Otherwise they count as
+   * relayed Accepts.
+   */
   readonly isJoining: boolean;
 }
 
@@ -43,22 +46,22 @@ export interface RecordRun {
 const WARM_RECORDS_MAX = 64;
 
 /**
- * Called for each refused record of a run: its LSN at the sender (low 32 bits) and the stamp that supersedes it; `serial`: it
- * is refused since its key is serial here, by no more than a promise maybe.
+ * Called for each refused record, with its LSN at the sender (low 32 bits) and the stamp that supersedes it. `serial`
+ * is true if the reason is that the key is serial here, possibly by a bare promise.
  */
 export type OnRefused = (senderLsnLow: number, counter: number, node: number, serial: boolean) => void;
 
 /**
- * Takes in runs of records as they lie in a peer's segment. Records are verified where they arrived, copied as a whole
- * and given the salt of their new place: nothing is hashed twice. Batch headers and meta records of the sender are its
- * own affair and are left out. Hot: `test/micro/storage.ts` watches it.
+ * Appends a peer's runs to the log. Records are verified in the receive buffer, copied in groups, and salted for their
+ * new place, so nothing is hashed twice. The sender's batch headers and meta records are skipped. Hot:
+ * `test/micro/storage.ts` watches it.
  */
 export class RunIntake {
   readonly #directory: KeyDirectory;
   readonly #log: ActiveLog;
   readonly #serial: SerialIntake;
   readonly #hashes: Float64Array = new Float64Array(WARM_RECORDS_MAX);
-  /** The largest record of the run that was verified last. */
+  /** Bytes of the largest record in the run that was verified last. */
   largest = 0;
   /** Whether that run brings entries of counters. */
   bringsEntries = false;
@@ -69,9 +72,9 @@ export class RunIntake {
     this.#log = log;
   }
 
-  /** Bytes that the run would take here. Throws `bad-run` when a record does not verify. */
+  /** Returns the bytes that the run needs in this log. Throws `bad-run` when a record does not verify. */
   verify({ view, start, end, generation, offset }: RecordRun): number {
-    // From an offset here to the sender's.
+    // Add this to an offset in the buffer to get the offset at the sender.
     const salted = offset - start;
     let bytes = 0;
     let largest = 0;
@@ -87,7 +90,7 @@ export class RunIntake {
       if (size > end - at || length < RECORD_HEADER_BYTES + keyLength)
         throw badRun(at - start, 'a length is impossible');
       if (kind === RecordKind.batchHeader && length === BATCH_HEADER_BYTES) {
-        // It may not even be complete: its checksum is set when the batch is written.
+        // Not verified, because a batch header gets its checksum only when the batch is written.
         at += size;
         continue;
       }
@@ -97,7 +100,7 @@ export class RunIntake {
       if (isData(kind)) {
         if (keyLength === 0 || !isUnderstood(view, at)) throw badRun(at - start, 'a record is not understood');
         if (kind === RecordKind.counterEntry) this.bringsEntries = true;
-        // What this acceptor promised may stand in front of another's state.
+        // The stored state may also carry this acceptor's own promise.
         const stored = isConsensus(kind) ? size + BALLOT_BYTES : size;
         bytes += stored;
         if (stored > largest) largest = stored;
@@ -121,8 +124,8 @@ export class RunIntake {
     while (at < end) {
       const kindLength = recordKindLength(view, at);
       const size = paddedRecordBytes(lengthOf(kindLength));
-      // What lies below a floor must not reach the log: when no tombstone is left in it, nothing would hide it from the
-      // next start, which admits all that the log holds.
+      // A version below a floor must not reach the log. Once the tombstone is gone, nothing would hide it from
+      // recovery, which admits every record in the log.
       const judged = skipsHeld || recordCounter(view, at) <= this.#directory.floors.highestCounter;
       const kind = kindOf(kindLength);
       if (isVersion(kind) && this.#serial.concerns(bytes, view, at, isJoining)) {
@@ -159,11 +162,11 @@ export class RunIntake {
     return true;
   }
 
-  /** Another node is told of what is held here in the place of its record. */
+  /** The record lost against a held version. If that one is newer, `onRefused` reports its stamp. */
   #onHeld(verdict: number, view: DataView, at: number, senderLsnLow: number, onRefused: OnRefused): void {
     const directory = this.#directory;
     directory.verifyHeld();
-    // A later state of an entry holds all that an earlier one does.
+    // A later state of a counter entry includes the earlier one, so nothing was refused.
     if (verdict !== Verdict.superseded || kindOf(recordKindLength(view, at)) === RecordKind.counterEntry) return;
     onRefused(senderLsnLow, directory.heldCounter, directory.heldNode, directory.heldSerial);
   }
@@ -181,7 +184,7 @@ export class RunIntake {
     return count;
   }
 
-  /** Copies records that lie side by side, then walks over the copies. */
+  /** Copies consecutive records at once, then gives each its LSN and salt, and admits it to the index. */
   #copyGroup(run: RecordRun, start: number, end: number, onRefused: OnRefused): void {
     if (start >= end) return;
     const { bytes, view, generation } = run;
@@ -192,7 +195,7 @@ export class RunIntake {
     const first = segment.tail;
     copyBytes(segment.bytes, own, first, bytes, view, start, end - start);
     const stop = first + end - start;
-    // From an offset here to the sender's.
+    // Add this to an offset in the segment to get the offset at the sender.
     const senderAhead = run.offset + (start - run.start) - first;
     let at = first;
     let hashed = 0;

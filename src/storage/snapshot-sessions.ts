@@ -3,7 +3,7 @@ import type { Timer, Timers } from '../ports/timers.js';
 import type { LogSnapshot, SnapshotSegment } from './log/log-snapshot.js';
 import type { Store } from './store.js';
 
-/** A snapshot that somebody reads piece by piece: a backup, or in time a node that is being filled. */
+/** A snapshot that a backup reads in chunks. */
 export interface SnapshotSession {
   readonly id: number;
   readonly lastLsn: number;
@@ -15,13 +15,13 @@ interface Open {
   timer: Timer;
 }
 
-/** A snapshot that cannot be taken now (a write to the disk is under way) is tried again, for two seconds at most. */
+/** A snapshot that cannot be taken now, because of compaction, is retried for two seconds at most. */
 const RETRY_MS = 10;
 const TRIES_MAX = 200;
 
 /**
- * Snapshots under way at one node. Who reads is not known here: chunks are handed out by segment and offset, in any
- * order and as often as asked, so the reader sets the pace. A session that asks for nothing for a while is ended.
+ * The open snapshots of a node. Chunks are addressed by segment and offset, and can be read in any order and
+ * repeatedly, so the reader sets the pace. An idle session is closed.
  */
 export class SnapshotSessions {
   readonly #store: Store;
@@ -30,14 +30,14 @@ export class SnapshotSessions {
   #lastId: number;
   #opening = 0;
 
-  /** `firstId` is random, so that a session of an earlier start of the node is not taken for one of this. */
+  /** `firstId` is random, so that a session id from before a restart does not match a new session. */
   constructor(store: Store, timers: Timers, firstId: number) {
     this.#store = store;
     this.#timers = timers;
     this.#lastId = firstId;
   }
 
-  /** Whether another one would be one too many. */
+  /** Whether the limit on open snapshots is reached. */
   get full(): boolean {
     return this.#open.size + this.#opening >= SNAPSHOTS_MAX;
   }
@@ -46,17 +46,17 @@ export class SnapshotSessions {
     return this.#open.size;
   }
 
-  /** Makes all that was appended before this call durable and takes a snapshot; `done` gets undefined when none could be. */
+  /** Syncs the log and takes a snapshot. `done` gets undefined if none could be taken. */
   open(done: (session: SnapshotSession | undefined) => void): void {
     this.#opening++;
     this.#store.syncNow(() => {
-      // Not before: on a full disk nothing is synced until compaction has made room.
+      // Compaction is held only after the sync, because on a full disk the sync waits for compaction to make room.
       this.#store.awaitSnapshot();
       this.#take(TRIES_MAX, done);
     });
   }
 
-  /** `length` bytes at `offset` of a segment, where they lie; undefined when there are no such session, segment or bytes. */
+  /** A view of `length` bytes at `offset` of a segment; undefined for an unknown session, segment or range. */
   read(id: number, segmentId: number, generation: number, offset: number, length: number): Uint8Array | undefined {
     const found = this.#use(id)?.segments.find(
       ({ segment }) => segment.id === segmentId && segment.generation === generation,
@@ -66,14 +66,14 @@ export class SnapshotSessions {
     return found.segment.bytes.subarray(offset, offset + length);
   }
 
-  /** The reader needs a segment no more; it may say so again. False when there is no such session. */
+  /** Unpins a segment that the reader has finished; may be repeated. False for an unknown session. */
   letGo(id: number, segmentId: number, generation: number): boolean {
     const snapshot = this.#use(id);
     snapshot?.letGo(segmentId, generation);
     return snapshot !== undefined;
   }
 
-  /** Ends a session; one that is not known has ended. */
+  /** Ends a session. An unknown id is ignored. */
   close(id: number): void {
     const open = this.#open.get(id);
     if (open === undefined) return;
@@ -86,7 +86,7 @@ export class SnapshotSessions {
     for (const id of [...this.#open.keys()]) this.close(id);
   }
 
-  /** The snapshot of a session, which lives on for a while. */
+  /** Returns the snapshot of a session and restarts its idle timer. */
   #use(id: number): LogSnapshot | undefined {
     const open = this.#open.get(id);
     if (open === undefined) return undefined;

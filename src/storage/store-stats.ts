@@ -4,7 +4,7 @@ import type { BufferPool } from './log/buffer-pool.js';
 import type { StoreStats } from './log/options.js';
 import type { Segment } from './log/segment.js';
 
-/** What a store holds and takes up, for metrics and people. `files` is undefined when nothing is durable. */
+/** Counts and sizes of a store, for metrics and status. `files` is undefined with durability `none`. */
 export function storeStats(
   directory: KeyDirectory,
   pool: BufferPool,

@@ -48,10 +48,10 @@ const UTF_8 = new TextEncoder();
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Keys and values of a node, in memory and durable: the log and the index over it.
+ * The keys and values of a node: the log, in memory and on disk, and the index over it.
  *
- * The caller stamps: the store keeps the newest stamp of each key, in whatever order versions come. Ask `room` before
- * `append`, call `commit` at the end of a turn, and speak of a record only when `durableLsn` has reached it.
+ * The caller assigns stamps. The store keeps the version with the highest stamp, in whatever order versions arrive.
+ * Call `room` before `append` and `commit` at the end of a turn. Reveal a record only once `durableLsn` has reached it.
  *
  * ```ts
  * if (store.room(recordBytes(3, 5), RecordKind.value) === 'ok') {
@@ -71,31 +71,28 @@ export class Store {
   readonly #compactor: Compactor;
   readonly #drops: PartitionDrops;
   readonly #scrub: Scrub;
-  /** What the acceptors of this node know. */
+  /** This node's acceptor state for serial keys. */
   readonly serial: SerialStates;
-  /** For comparing what is held with other replicas. */
+  /** Digests, version lists and purging, for the comparison with other replicas. */
   readonly audit: VersionAudit;
-  /** What `lookup` found. */
+  /** The result of the last `lookup`. */
   readonly found: FoundRecord = new FoundRecord();
-  /** Counts what has expired. */
   readonly expired: ExpiredKeys;
-  /** Finds serial keys to see to. */
+  /** Finds serial keys that need a round to clean up. */
   readonly serialWalk: SerialWalk;
-  /** Serial keys that own promises keep from being brought up to date. */
+  /** Serial keys whose newer copies were refused because of this node's promises. */
   get lagging(): LaggingKeys {
     return this.#serialIntake.lagging;
   }
-  /** As the options give them at first. Their owner may change them, but not from or to 0. */
+  /** Initialized from the options. The node may change a bound at run time, but not from or to 0. */
   readonly bounds: StorageBounds;
-  /** What there is to evict. */
   readonly candidates: EvictionCandidates;
-  /** Entries of counters. */
   readonly entries: CounterEntries;
-  /** What scans read the index through. */
+  /** Gives scans the keys of the index in order. */
   readonly scanWindow: ScanWindow;
-  /** What `append` appended. */
+  /** Location of the record that was appended last. */
   readonly appended: Appended;
-  /** Views of the buffers that the last append read from: callers use the same few over and over. */
+  /** Cached views of the last append's source buffers, since callers reuse the same few. */
   #keyBytes: Uint8Array = NO_BYTES;
   #keyView: DataView = viewOf(NO_BYTES);
   #valueBytes: Uint8Array = NO_BYTES;
@@ -103,7 +100,7 @@ export class Store {
   #announcedLsn: number;
   /** Where the log ended at the last `commit`. */
   #committedLsn: number;
-  /** `room` has said no since `onRoom` was called. */
+  /** A write was refused for lack of room since `onRoom` was last called. */
   #refused = false;
   #closed = false;
 
@@ -154,9 +151,9 @@ export class Store {
   }
 
   /**
-   * Reads the log back and goes on behind it.
-   * Throws `StorageError`: `corrupt`, with file and offset, when durable data is damaged; `unsupported-format`; `full`
-   * when the disk has no room for the tail that must be written again. Throws `DiskError` when the disk fails.
+   * Recovers the log and opens it for appending. Throws `StorageError`: `corrupt`, with file and offset, when durable
+   * data is damaged; `unsupported-format`; `full` when the disk has no room to rewrite the tail. Throws `DiskError`
+   * when the disk fails.
    */
   static open(options: StoreOptions): Store {
     const pool = new BufferPool();
@@ -167,11 +164,13 @@ export class Store {
     return this.#options.durability;
   }
 
-  /** The newest record in memory. */
+  /** LSN of the newest record in memory. */
   get lastLsn(): number {
     return this.#log.lastLsn;
   }
-  /** Records up to here may be spoken of: synced in mode `sync`, written in `interval`, all in `none`. */
+  /**
+   * Records up to here may be acknowledged and revealed: synced in mode `sync`, written in `interval`, all in `none`.
+   */
   get durableLsn(): number {
     const writer = this.#files?.writer;
     if (writer === undefined) return this.#log.lastLsn;
@@ -181,14 +180,14 @@ export class Store {
   get syncedLsn(): number {
     return this.#files === undefined ? this.#log.lastLsn : this.#files.writer.syncedLsn;
   }
-  /** The placement in force, and whether `configurePlacement` made it so, in this run or an earlier one. */
+  /** The current placement. `configured` is true once `configurePlacement` has stored one in the log. */
   get placement(): Placement & { readonly configured: boolean } {
     const { index, hashSeed } = this.#directory;
     const configured = this.#directory.metas.value(PLACEMENT_META) !== undefined;
     return { partitions: index.partitions, hashSeed, configured };
   }
 
-  /** Divides the keys in this way from now on, and keeps it in the log. Rebuilds the index if there are any keys. */
+  /** Sets the placement and stores it in the log. Rebuilds the index if it has keys. */
   configurePlacement(partitions: number, hashSeed: number): void {
     const placement: Placement = { partitions, hashSeed: hashSeed >>> 0 };
     const kept = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
@@ -197,7 +196,7 @@ export class Store {
     }
     if (this.#directory.isPlacedAs(placement)) return;
     const { isEmpty } = this.#directory;
-    // The whole log is admitted once more, and a flipped bit in a length would lead anywhere.
+    // The cursor verifies every record. The rebuild trusts record lengths, and a flipped bit would mislead it.
     const cursor = this.logCursor(0);
     while (!isEmpty && cursor.next());
     this.#compactor.abandon();
@@ -206,10 +205,9 @@ export class Store {
   }
 
   /**
-   * Whether the log knows the key `view[keyStart, keyStart + keyLength)` with this hash; `found` describes its newest
-   * record, value or tombstone. After a miss `found` has the stamp that an absent key answers with, the floor of its
-   * partition: no version at or below it can come back. `found.serial` is right after a miss too. With `namespace` it is
-   * asked of a register. Hot.
+   * Looks up the key `view[keyStart, +keyLength)`. On a hit, `found` describes its newest record, value or tombstone.
+   * On a miss, `found` has the floor of the partition as its stamp (no version at or below it can come back), and
+   * `found.serial` is false. `Namespace.counter` looks up the register of a counter. Hot.
    */
   lookup(
     hash: number,
@@ -223,36 +221,33 @@ export class Store {
     const { found } = this;
     if (location === 0) return found.miss(this.#directory.floors, index.foundPartition);
     found.read(segments.segmentAt(location), segments.offsetAt(location), keyLength);
-    // Hardly anything is newer than all that was admitted: a plain version under a bare promise, or a flipped bit, which would
-    // push the clocks of all nodes on for good.
+    // A stamp above all admitted ones is rare: a plain version under a bare promise, or a flipped bit. A flipped bit
+    // would push the clocks of all nodes ahead for good.
     if (found.counter > this.#directory.highestCounter) found.verify();
     found.durable = found.lsn <= this.durableLsn;
     if (found.kind === RecordKind.value) index.noteRead();
     return true;
   }
 
-  /**
-   * Keys with these hashes are looked up next (`values`: and their values read): brings what that takes into the
-   * processor's cache, all of them at once. Changes nothing. Hot.
-   */
+  /** Prefetches into the CPU cache what lookups of these hashes will read; with `values`, the values too. Hot. */
   warm(hashes: Float64Array, count: number, values: boolean): void {
     this.#directory.index.warm(hashes, count, values);
   }
 
-  /** Whether a record of `bytes` (header, key, deadline and value) can be appended now. Tombstones pass the memory bound. Hot. */
+  /** Whether a record of `bytes` (with header) can be appended now. Tombstones may exceed the memory bound. Hot. */
   room(bytes: number, kind: number): Room {
     const size = paddedRecordBytes(bytes);
     const max = this.bounds.memoryBytesMax;
     let room: Room = this.#closed ? 'busy' : this.#log.room(size);
     if (room === 'ok' && kind !== RecordKind.tombstone) {
-      // The last segment that may be begun is for deletions: only they make room then.
+      // The last segment that the table allows is reserved for deletions, since only they can make room then.
       if ((max > 0 && this.accountedBytes + size > max) || !this.#directory.segments.mayGrow) room = 'memory-full';
     }
     if (room !== 'ok') this.#refused = true;
     return room;
   }
 
-  /** As `room`, of what a client asks for: the last room that is ready is kept for what other nodes send. Hot. */
+  /** As `room`, for a client's write. The last prepared space is reserved for records from other nodes. Hot. */
   roomForClient(bytes: number, kind: number): Room {
     return this.#log.isScarce ? 'busy' : this.room(bytes, kind);
   }
@@ -274,17 +269,16 @@ export class Store {
     return this.#log.touchedBytes + this.#compactor.copyBytes + this.#directory.index.bytes;
   }
 
-  /** Whether the memory bound is near: evictions keep a node there. */
+  /** Whether the memory bound is near. A node that evicts stays in this state. */
   get isShortOfMemory(): boolean {
     const max = this.bounds.memoryBytesMax;
     return max > 0 && this.accountedBytes > max * EVICTION_CEILING_START_PART;
   }
 
   /**
-   * Appends one record with the stamp (`counter`, `node`); key and value are copied. A value with `expiresAtMs` (wall
-   * clock, Unix milliseconds) carries it as its deadline; 0: it never expires. The index follows when the stamp is the
-   * newest of the key. Returns the record's LSN; `appended` says where it lies. `room` was asked before: throws
-   * `StorageError` `full` where it would have refused. Hot.
+   * Appends a record with the stamp (`counter`, `node`), copying key and value, and returns its LSN. `expiresAtMs` is
+   * the value's deadline in Unix milliseconds, or 0 for none. The index is updated if the stamp is the key's newest.
+   * Call `room` first: this throws `StorageError` `full` when the log has no room. Hot.
    */
   append(
     kind: number,
@@ -314,7 +308,7 @@ export class Store {
     const segment = log.active;
     const { bytes: own, view } = segment;
     const lsnLow = (log.lastLsn + 1) >>> 0;
-    // The padding; the rest of this word is overwritten.
+    // Zeroes the padding. The rest of this word is overwritten below.
     view.setUint32(offset + size - 4, 0, true);
     view.setUint32(offset, lsnLow, true);
     const length = RECORD_HEADER_BYTES + keyLength + expiry + valueLength;
@@ -337,8 +331,8 @@ export class Store {
   }
 
   /**
-   * As `append`, of the next value or tombstone of the key that `lookup` was asked for last, with a stamp above what that
-   * found; key and value come from one buffer. Hot: nearly every write.
+   * A faster `append` of a value or tombstone for the key of the last `lookup`. The stamp must be above the one found,
+   * and key and value come from one buffer. Hot: nearly every write.
    */
   appendNext(
     kind: number,
@@ -390,12 +384,10 @@ export class Store {
   }
 
   /**
-   * Stores a run of records as a peer shipped it. Each record is verified, gets a local LSN, and the index follows where its
-   * stamp is the newest. `onRefused` is called for each that is superseded here; one that is held already with the same stamp
-   * counts as stored. The memory bound does not apply.
+   * Stores a run of records from a peer. Each record is verified and gets a local LSN. `onRefused` is called for each
+   * that is superseded here; a duplicate counts as stored. The memory bound does not apply.
    *
-   * False when there is no room: nothing was stored. Throws `StorageError` `bad-run` when anything does not verify:
-   * nothing was stored either.
+   * Stores nothing if there is no room (returns false) or a record does not verify (throws `StorageError` `bad-run`).
    */
   ingestRun(run: RecordRun, onRefused: OnRefused): boolean {
     const size = this.#intake.verify(run);
@@ -408,21 +400,23 @@ export class Store {
     return true;
   }
 
-  /** Takes in another replica's state of a serial key, or of the register of a counter, for which there is room: a relayed Accept, or streamed (`isJoining`). */
+  /**
+   * Stores another replica's state of a serial key or counter register. Call `room` first. See `RecordRun.isJoining`.
+   */
   takeSerial(namespace: number, hash: number, key: Uint8Array, copy: SerialState, isJoining: boolean): void {
     this.#serialIntake.takeState(namespace, hash, key, copy, isJoining);
   }
 
   /**
-   * Keeps a small value of the node's own under a name, in place of an earlier one; returns its LSN. Uses the reserve
-   * when there is no room for others; throws `StorageError` `full` when that is used up too.
+   * Stores a small node-local value under a name, replacing the previous one, and returns its LSN. May use the log's
+   * reserve; throws `StorageError` `full` when that is used up too.
    */
   putMeta(name: string, value: Uint8Array): number {
     const key = UTF_8.encode(name);
     return this.append(RecordKind.meta, 0, 0, 0, key, 0, key.length, value, 0, value.length, 0);
   }
 
-  /** A copy of the value kept last under this name, durable or not. */
+  /** A copy of the latest value under this name, durable or not. */
   meta(name: string): Uint8Array | undefined {
     return this.#directory.metas.value(name);
   }
@@ -432,9 +426,9 @@ export class Store {
   }
 
   /**
-   * Forgets a partition: what this node holds of it now, and how far it was purged. One record says so; a start that finds
-   * it leaves out what came before. `done` is called, in a later turn, once all of it is out of the index; until then what
-   * comes is still compared with it, and may be superseded. The log keeps it until compaction comes by.
+   * Forgets a partition's versions and its floor. One meta record says so, and recovery discards what came before it.
+   * `done` is called in a later turn, once the versions are out of the index; until then they can still supersede
+   * arriving ones. The records stay in the log until compaction.
    */
   drop(partition: number, done: () => void): void {
     const directory = this.#directory;
@@ -445,7 +439,7 @@ export class Store {
     this.#drops.begin(partition, done);
   }
 
-  /** Nothing of the partition with an LSN up to here counts; 0: it was never dropped. */
+  /** The partition's records up to this LSN were dropped; 0 if it was never dropped. */
   droppedLsn(partition: number): number {
     return this.#directory.dropped[partition];
   }
@@ -456,13 +450,13 @@ export class Store {
     else this.#files.writer.syncNow(done);
   }
 
-  /** Like `syncNow`, but waits for the ordinary course of things. */
+  /** Like `syncNow`, but waits for the next regular sync. */
   whenSynced(done: () => void): void {
     if (this.#files === undefined) done();
     else this.#files.writer.whenSynced(done);
   }
 
-  /** The end of a turn: what was appended is written and synced, unless a sync is running; then right after it. */
+  /** Call at the end of a turn. Writes and syncs what was appended, after the running sync if there is one. */
   commit(): void {
     const { lastLsn } = this.#log;
     this.#compactor.keepUp(lastLsn - this.#committedLsn);
@@ -480,17 +474,17 @@ export class Store {
     return this.#directory.highestCounter;
   }
 
-  /** Walks the records with an LSN above `afterLsn`, as they lie in memory. */
+  /** A cursor over the records in memory with an LSN above `afterLsn`. */
   logCursor(afterLsn: number): LogCursor {
     return new LogCursor(this.#directory.segments, afterLsn);
   }
 
-  /** The log as far as it is durable now; undefined for the moment (see `takeSnapshot`). */
+  /** A snapshot of the durable log; undefined while compaction prevents one (see `takeSnapshot`). */
   snapshot(): LogSnapshot | undefined {
     return takeSnapshot(this.#directory.segments, this.#files !== undefined);
   }
 
-  /** No compaction begins any more, so that `snapshot` succeeds soon, until `endSnapshotWait` was called as often. */
+  /** Holds back new compactions, so that `snapshot` soon succeeds. Match each call with `endSnapshotWait`. */
   awaitSnapshot(): void {
     this.#compactor.hold();
   }

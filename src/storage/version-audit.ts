@@ -18,7 +18,7 @@ import type { Room } from './log/options.js';
 import type { Segment } from './log/segment.js';
 import { damagedMemory, verifyRecord } from './log/verify-record.js';
 
-/** One newest version, as replicas name it to each other: an entry of a counter by the hash of its whole key. */
+/** How replicas name a newest version to each other. For a counter entry, `hash` covers its whole key. */
 export interface ListedVersion {
   readonly hash: number;
   readonly counter: number;
@@ -26,28 +26,28 @@ export interface ListedVersion {
   readonly kind: number;
 }
 
-/** Takes a record that was asked for: it lies at `segment.bytes[offset, offset + bytes)`. False when no more are wanted. */
+/** Receives a requested record, `segment.bytes[offset, offset + bytes)`. Returns false to stop. */
 export type OnRecord = (segment: Segment, offset: number, bytes: number) => boolean;
 
-/** Where floors are kept: the store. */
+/** The part of the store that floors are written through. */
 export interface MetaKeeper {
   room(bytes: number, kind: number): Room;
   putMeta(name: string, value: Uint8Array): number;
 }
 
 /**
- * The questions that replicas ask to find where they differ: tables, lists of a bucket, records. All of it speaks of the
- * index as it is now, durable or not: who answers waits for the log.
+ * What replicas use to find their differences: digest tables, the versions of a bucket, records. Answers reflect the
+ * current index, durable or not, so the caller must wait for the log before it sends them.
  *
- * A list walks over one partition's index, 2 ns a slot, so 10 µs at a million keys and 200 µs at 20 million; a table
- * does so, at 30 ns a key, while two floors differ and the partition has tombstones.
+ * `list` walks one partition at 2 ns a slot: 10 µs with a million keys, 200 µs with 20 million. `tableOf` walks it, at
+ * 30 ns a key, only while two floors differ and the partition has tombstones.
  */
 export class VersionAudit {
   readonly #directory: KeyDirectory;
   readonly #metas: MetaKeeper;
-  /** Of the last `tableOf`: tables that are equal speak of what has an LSN up to here. */
+  /** Set by `tableOf`: equal tables prove that the peer has this log's versions up to this LSN. */
   comparableLsn: number = Number.POSITIVE_INFINITY;
-  /** Nothing above this LSN is purged for now: watchers may not have heard of it. */
+  /** Nothing above this LSN may be purged yet, because watchers may not have seen it. */
   purgeableLsn: number = Number.POSITIVE_INFINITY;
 
   constructor(directory: KeyDirectory, metas: MetaKeeper) {
@@ -64,7 +64,7 @@ export class VersionAudit {
     return this.#directory.floors.of(partition);
   }
 
-  /** Forgets the tombstone of a key: purged, it goes on hiding older versions in the log. False for any other key. */
+  /** Removes a key's tombstone from the index; in the log it still hides older versions. False if there is none. */
   erase(hash: number, view: DataView, keyStart: number, keyLength: number): boolean {
     const { index, segments } = this.#directory;
     const location = index.find(hash, view, keyStart, keyLength, Namespace.key);
@@ -74,12 +74,12 @@ export class VersionAudit {
     return true;
   }
 
-  /** Tombstones and values that expire: what the partition may be rid of one day. */
+  /** Number of tombstones and expiring values in the partition: the versions that may be purged one day. */
   mortalOf(partition: number): number {
     return this.#directory.versions.mortal[partition];
   }
 
-  /** Keys of the partition, deleted ones included: what a walk over it costs. */
+  /** Number of keys in the partition, deleted ones included. */
   keysOf(partition: number): number {
     return this.#directory.index.countOf(partition);
   }
@@ -89,7 +89,7 @@ export class VersionAudit {
     return this.#directory.index.isEmpty;
   }
 
-  /** All buckets of the partition combined: two words that are equal where the tables are. */
+  /** The XOR of all buckets of the partition. Equal tables have equal roots. */
   rootOf(partition: number): { readonly first: number; readonly second: number } {
     const { words } = this.#directory.versions;
     const base = partition * AUDIT_TABLE_WORDS;
@@ -103,8 +103,8 @@ export class VersionAudit {
   }
 
   /**
-   * The partition's table, a copy, without what its own floor or `other`, that of another replica, lets go of.
-   * `comparableLsn` says afterwards up to where equal tables speak of what this replica holds.
+   * A copy of the partition's table, without the versions that this replica's floor or the peer's (`other`) purges.
+   * Sets `comparableLsn`.
    */
   tableOf(partition: number, other: Floor): Int32Array {
     const { versions, index, segments, floors } = this.#directory;
@@ -120,7 +120,7 @@ export class VersionAudit {
       const offset = segments.offsetAt(location);
       const released = isRecordPurgedBy(other, view, offset);
       if (released || isRecordPurgedBy(own, view, offset)) {
-        // It came in below the own floor: the other may lack it, and take in what is older.
+        // It arrived below this replica's floor. The peer may lack it, and would then accept older versions.
         if (!released) this.comparableLsn = Math.min(this.comparableLsn, segment.lsnAt(offset) - 1);
         toggle(table, 0, hash, segment.kindAt(offset), view, offset);
       }
@@ -140,7 +140,7 @@ export class VersionAudit {
       const offset = segments.offsetAt(location);
       const kind = segment.kindAt(offset);
       toggle(table, 0, hash, kind, segment.view, offset);
-      // The table says neither which plain version lies under a bare promise, nor which entry of a counter it is.
+      // The digest covers neither the plain version under a bare promise nor the id of a counter entry.
       const isBare = isConsensus(kind) && recordCounter(segment.view, offset) === 0;
       if (isBare || kind === RecordKind.counterEntry) verifyRecord(segment, offset);
       if (listed.length < limit) listed.push(this.#listed(hash, segment, offset));
@@ -149,12 +149,12 @@ export class VersionAudit {
     const at = bucket * 2;
     const base = partition * AUDIT_TABLE_WORDS + at;
     const isAsCounted = table[at] === versions.words[base] && table[at + 1] === versions.words[base + 1];
-    // A bit has flipped in a stamp here, or in one that was replaced since: this table would differ from all others for good.
+    // A bit flipped in a stamp, current or since replaced. The table would differ from all others for good.
     if (!isAsCounted) throw damagedMemory(last?.segment ?? segments.ordered[0], last?.offset ?? 0);
     return listed;
   }
 
-  /** What is held here of the keys, and entries, of these versions. */
+  /** This replica's versions of the same keys and counter entries. */
   likeThose(partition: number, versions: readonly ListedVersion[]): ListedVersion[] {
     const { index, segments } = this.#directory;
     const listed: ListedVersion[] = [];
@@ -189,17 +189,17 @@ export class VersionAudit {
   }
 
   /**
-   * Erases tombstones and expired values of a partition, and raises its floor: what all other owners are known to hold
-   * up to `evidenceLsn` of this log, while their clocks stood at `clock` or above. Deadlines up to `cutoffMs` on the
-   * wall clock count as passed. Returns how many versions went; 0 when there is nothing, or no room for the floor.
+   * Purges a partition's tombstones and expired values, and raises its floor. All other owners are known to hold this
+   * log up to `evidenceLsn`, with their clocks at `clock` or above. Deadlines up to `cutoffMs` (wall clock) count as
+   * passed. Returns the number of versions erased; 0 if there are none, or no room for the floor's record.
    */
   purge(partition: number, evidenceLsn: number, cutoffMs: number, clock: number): number {
     if (this.#metas.room(FLOOR_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return 0;
     const plan = planPurge(this.#directory, partition, Math.min(evidenceLsn, this.purgeableLsn), cutoffMs);
     if (plan === undefined) return 0;
-    // A node that holds a version has moved its clock past it; a later write there must not be stamped below the floor.
+    // A node's clock is past every version that it holds. A later write there must not be stamped below the floor.
     if (plan.floor.counter > clock) throw new Error(`floor ${plan.floor.counter} is above an owner's clock, ${clock}`);
-    // One record is floor and erasure at once: a start that finds it erases the same versions again.
+    // The record of the floor also logs the erasure: recovery erases the same versions again.
     const erased = this.#raiseFloor(partition, plan.floor);
     if (erased !== plan.versions) {
       throw new Error(`partition ${partition}: a purge of ${plan.versions} versions on evidence erased ${erased}`);
@@ -208,12 +208,12 @@ export class VersionAudit {
   }
 
   /**
-   * Takes over the floor of an owner all of whose state is held here, where there is none yet. Nothing is erased: what was
-   * taken and lies at or below it goes with the first purge. False when there is no room for it.
+   * Adopts another owner's floor if this replica has none. Erases nothing: versions at or below the floor go with the
+   * first purge. False when there is no room for its record.
    *
-   * Only for who has just taken all that this owner holds, after it had that floor: it then knows what the owner knows,
-   * the outcome of everything at or below (docs/design/owners.md#moving-partitions). Taking it over with less loses
-   * acknowledged writes.
+   * Call it only after taking everything that the owner held when it already had that floor. Only then does this node
+   * know the outcome of every write at or below it (docs/design/owners.md#moving-partitions). Adopting the floor with
+   * less loses acknowledged writes.
    */
   adoptFloor(partition: number, floor: Floor): boolean {
     const own = this.floorOf(partition);
@@ -229,9 +229,7 @@ export class VersionAudit {
     return this.#directory.purge(partition, floor);
   }
 
-  /**
-   * Hands out the records of these versions, as far as the index still holds them. `onRecord` says whether there is room for more.
-   */
+  /** Passes the records of these versions to `onRecord`, as far as the index still holds them. */
   find(partition: number, wanted: readonly ListedVersion[], onRecord: OnRecord): void {
     const { index, segments } = this.#directory;
     const found: { readonly segment: Segment; readonly offset: number }[] = [];
@@ -266,7 +264,7 @@ function nameOf({ hash, counter, node }: ListedVersion): string {
   return `${hash} ${counter} ${node}`;
 }
 
-/** The record at `offset`, of what hashes to `hash`, as it is listed. */
+/** Describes the record at `offset`, whose key has `hash`, for a list. */
 export function listedVersion(
   bytes: Uint8Array,
   view: DataView,
@@ -276,7 +274,7 @@ export function listedVersion(
 ): ListedVersion {
   const kind = kindOf(recordKindLength(view, offset));
   if (isConsensus(kind) && recordCounter(view, offset) === 0) {
-    // A bare promise is this acceptor's own affair: what others may lack is the plain version under it.
+    // A bare promise is local to this acceptor. Other replicas may lack only the plain version under it.
     const body = serialBodyAt(view, offset);
     const plain = serialContent(view, body) === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
     return { hash, ...serialStamp(view, body, 0, 0), kind: plain };
@@ -284,7 +282,7 @@ export function listedVersion(
   const isOfCounter = kind === RecordKind.counterEntry;
   const keyStart = offset + RECORD_HEADER_BYTES;
   return {
-    // Entries of one counter all hash to the same: what names each is its id.
+    // All entries of a counter share one hash, so the hash of the whole key, with the id, tells them apart.
     hash: isOfCounter ? keyHash(bytes, view, keyStart, recordKeyLength(view, offset), hashSeed) : hash,
     counter: recordCounter(view, offset),
     node: recordNode(view, offset),

@@ -29,7 +29,7 @@ export function loadBlockCodec(): BlockCodec | undefined {
   return loadLz4() ?? loadLz4Napi();
 }
 
-/** All that are installed, the preferred one first. */
+/** All installed codecs, the preferred one first. */
 export function codecsInstalled(): BlockCodec[] {
   return [loadLz4(), loadLz4Napi()].filter((codec) => codec !== undefined);
 }
@@ -60,7 +60,7 @@ function fromLz4(lz4: Lz4): BlockCodec {
     compress(source, target) {
       const most = lz4.encodeBound(source.length);
       if (bound.length < most) bound = Buffer.alloc(most);
-      // It writes where it is told to without looking: the target has room for the worst case, and the range is its own.
+      // `encodeBlock` does not check bounds, so it writes into a separate buffer sized for the worst case.
       const bytes = lz4.encodeBlock(bufferOf(source), bound, 0, bound.length);
       if (bytes <= 0 || bytes >= target.length) return 0;
       target.set(bound.subarray(0, bytes));
@@ -82,7 +82,7 @@ function fromNapi(napi: Lz4Napi): BlockCodec {
       return block.length;
     },
     expand(block, target) {
-      // The length that it believes is ours, not one that was read.
+      // The length prefix comes from the caller, never from the untrusted block.
       const prefixed = Buffer.alloc(LENGTH_BYTES + block.length);
       prefixed.writeUInt32LE(target.length, 0);
       prefixed.set(block, LENGTH_BYTES);

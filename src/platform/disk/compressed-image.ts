@@ -12,7 +12,7 @@ const BLOCK_BYTES: number = 64 * 1024;
 const BLOCK_HEADER_BYTES = 8;
 /** In a block's length: its bytes are stored as they are, since they did not shrink. */
 const STORED = 0x80000000;
-/** A segment is not larger. */
+/** The largest size of a segment. */
 const CONTENT_BYTES_MAX: number = 2 ** 30;
 
 /** A compressed file (docs/log-format.md, "Compressed files") with this content. */
@@ -48,12 +48,12 @@ export function isCompressedImage(bytes: Uint8Array): boolean {
   );
 }
 
-/** Some content, and where in the image it goes on; or where the image is damaged. */
+/** Part of the content and the position after it, or the offset at which the image is damaged. */
 type Expanded = { readonly content: Uint8Array; readonly next: CompressedPlace } | { readonly damagedAt: number };
 
 /**
- * The content of a compressed file, or where it is damaged. Nothing is allocated for a length that was not verified, and
- * no block is decoded before its checksum is: LZ4 makes something of many damaged blocks.
+ * The content of a compressed file, or where it is damaged. Lengths are verified before memory is allocated, and
+ * checksums before blocks are decoded, because LZ4 decodes many damaged blocks without an error.
  */
 export function expandImage(image: Uint8Array, codec: BlockCodec): Uint8Array | { readonly damagedAt: number } {
   const read = (at: number, bytes: number): Uint8Array => image.subarray(at, at + bytes);
@@ -62,8 +62,8 @@ export function expandImage(image: Uint8Array, codec: BlockCodec): Uint8Array | 
 }
 
 /**
- * About `length` bytes of the content, in whole blocks, from `place` on. `read` gives bytes of the file, fewer at its end.
- * With the last of the content it is verified that nothing lies behind it.
+ * About `length` bytes of the content, in whole blocks, from `place` on. `read` returns bytes of the file, fewer at its
+ * end. Bytes after the last block count as damage.
  */
 export function expandPart(
   read: (at: number, bytes: number) => Uint8Array,
@@ -76,7 +76,7 @@ export function expandPart(
   const blocks = Math.ceil(Math.min(length, contentBytes - place.content) / BLOCK_BYTES);
   const content = new Uint8Array(Math.min(blocks * BLOCK_BYTES, contentBytes - place.content));
   const from = Math.max(place.file, HEADER_BYTES);
-  // One byte more than there can be.
+  // One byte more than the blocks can take, to detect trailing bytes.
   const image = read(from, blocks * BLOCK_HEADER_BYTES + content.length + 1);
   const view = new DataView(image.buffer, image.byteOffset, image.byteLength);
   let at = 0;

@@ -2,12 +2,12 @@ import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { namesIn } from './file-calls.js';
 
-/** The first process of a server has the data directory itself, and each further one a part of it: `process-2` and so on. */
+/** A server's first process uses the data directory itself. Each further one has a part: `process-2` and so on. */
 const PART_NAME = /^process-([2-9]|[1-9]\d{1,2})$/;
 /** What a part is called while it is being removed. */
 const REMOVED_NAME = 'process-removed';
 
-/** The data directory of one process, from 1. */
+/** The data directory of a process. Processes are numbered from 1. */
 export function partOf(dataDir: string, process: number): string {
   return process === 1 ? dataDir : join(dataDir, `process-${process}`);
 }
@@ -18,7 +18,7 @@ export function furtherParts(dataDir: string): number[] {
   return numbers.sort((a, b) => a - b);
 }
 
-/** Removes the part of a further process. A crash leaves all of it or nothing: half of a log would be taken for damage. */
+/** Removes a further process's part atomically, because half of a log would be taken for damage after a crash. */
 export function removePart(dataDir: string, process: number): void {
   const removed = join(dataDir, REMOVED_NAME);
   rmSync(removed, { recursive: true, force: true });

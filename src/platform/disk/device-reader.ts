@@ -1,23 +1,23 @@
 import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { systemErrorCode } from './disk-error.js';
 
-/** What a device reads at once, or a multiple of it: places, lengths and memory have to be aligned to it. */
+/** Direct I/O needs offsets, lengths and buffers aligned to the device's block size. This is a multiple of it. */
 const BLOCK_BYTES = 4096;
-/** Where memory begins that was allocated. */
+/** The alignment that allocated memory is sure to have. */
 const MEMORY_ALIGNMENT = 16;
 /** Only Linux has it. */
 const O_DIRECT: number = constants.O_DIRECT ?? 0;
 
 /**
- * Reads files as they are on the device. The page cache answers any other read, and keeps what it has: a bit that flipped on the
- * device stays unnoticed until the machine starts again. Where a file system cannot do without the cache, it is read.
+ * Reads files with direct I/O. Other reads are served by the page cache, so a bit that flipped on the device would go
+ * unnoticed until a reboot. Falls back to cached reads where the file system has no direct I/O.
  */
 export class DeviceReader {
   #memory: Uint8Array = new Uint8Array(0);
   /** Where in `#memory` an aligned block begins, once that is known. */
   #start: number | undefined;
 
-  /** Opens a file for `use`, which reads from it: fewer bytes than asked for only where the file ends. */
+  /** Opens a file for the duration of `use`. `readPart` returns fewer bytes only at the end of the file. */
   read<Result>(path: string, use: (readPart: (position: number, length: number) => Uint8Array) => Result): Result {
     const { descriptor, isDirect } = open(path);
     try {
@@ -30,7 +30,7 @@ export class DeviceReader {
     }
   }
 
-  /** Undefined when the file system wants something else than aligned blocks. */
+  /** Undefined when the file system refuses every alignment. */
   #readDirect(descriptor: number, position: number, length: number): Uint8Array | undefined {
     const skipped = position % BLOCK_BYTES;
     const bytes = Math.ceil((skipped + length) / BLOCK_BYTES) * BLOCK_BYTES;
@@ -38,7 +38,7 @@ export class DeviceReader {
       this.#memory = new Uint8Array(bytes + BLOCK_BYTES);
       this.#start = undefined;
     }
-    // No program can ask where its memory is: the system refuses all places but the right ones.
+    // JavaScript cannot see addresses, so try each offset until the kernel accepts one as aligned.
     const last = this.#start ?? BLOCK_BYTES - MEMORY_ALIGNMENT;
     for (let start = this.#start ?? 0; start <= last; start += MEMORY_ALIGNMENT) {
       try {
@@ -63,7 +63,7 @@ function open(path: string): { readonly descriptor: number; readonly isDirect: b
   }
 }
 
-/** Fills `target` from `position` on, as far as the file goes; only its end is in the middle of a block. */
+/** Fills `target` from `position` on, as far as the file goes. A partial block means the end of the file. */
 function readInto(descriptor: number, target: Uint8Array, position: number, blockBytes: number): Uint8Array {
   let done = 0;
   while (done < target.length) {

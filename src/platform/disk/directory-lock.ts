@@ -19,12 +19,12 @@ import { takeKernelLock } from './kernel-lock.js';
 import { describeSelf, LOCK_NAME, type LockHolder, nameHolder, parseHolder } from './lock-holder.js';
 import { isOfOtherBoot, isRunning } from './process-identity.js';
 
-/** A process that found the directory free, before this one wrote its name, has written its own by then. */
+/** Time for a competing process, which also found the directory free, to write its name into `LOCK`. */
 const SETTLED_MS = 100;
 
 /**
- * One process per directory: the one that holds the kernel's lock on the directory itself, which is not removed by mistake,
- * and on the file `LOCK` in it, which network file systems lock for other machines too. `LOCK` also says who holds it.
+ * Admits one process per directory. The holder has two kernel locks: on the directory, which is not removed by mistake,
+ * and on the file `LOCK`, which network file systems also lock across machines. `LOCK` names the holder.
  */
 export class DirectoryLock {
   readonly #directory: string;
@@ -40,7 +40,7 @@ export class DirectoryLock {
   /**
    * Throws `DiskError` kind `locked` when another process holds it.
    *
-   * @returns a sentence for the operator where processes of other containers and machines go unnoticed.
+   * @returns a warning for the operator if processes in other containers or on other machines would go unnoticed.
    */
   acquire(): string | undefined {
     if (this.#descriptors.length > 0) throw new DiskError('locked', LOCK_NAME, `${this.#directory} is locked already`);
@@ -51,10 +51,10 @@ export class DirectoryLock {
         const unsure = this.#lock(file);
         this.#succeed(parseHolder(readFileSync(file, 'utf8')), unsure === undefined);
         const text = writeHolder(file, unsure === undefined);
-        // Without a lock of the kernel, of several that start at once the last one to write has it.
+        // Without a kernel lock, the last of several starting processes to write its name wins.
         if (unsure !== undefined && !staysAs(this.#path, text))
           throw this.#heldBy(parseHolder(textOrEmpty(this.#path)));
-        // Otherwise its last holder, on another machine, removed it after it was opened here.
+        // The previous holder, on another machine, may have removed the file after it was opened here.
         if (!this.#isInPlace(file)) continue;
         this.#removeLeftovers();
         return unsure && `a second container or machine that used ${this.#directory} would go unnoticed: ${unsure}`;
@@ -78,13 +78,13 @@ export class DirectoryLock {
     return lock.state === 'unknown' ? lock.why : undefined;
   }
 
-  /** Throws when the process that `LOCK` names may still run. With `isCertain` the kernel has just said that it holds no lock. */
+  /** Throws if the process named in `LOCK` may still run. `isCertain`: this process has just got the kernel lock. */
   #succeed(former: LockHolder | undefined, isCertain: boolean): void {
     if (former === undefined || (isCertain && former.kernelLock)) return;
     if (isRunning(former)) throw this.#heldBy(former);
     if (!isCertain) return;
     if (isOfOtherBoot(former) && isOnOwnDisk(this.#directory)) return;
-    // Earlier versions take no lock of the kernel, and that process may be one that cannot be seen from here.
+    // Earlier versions take no kernel lock, and their process may be invisible from here.
     const isUsed = isDirectoryUsed(this.#directory);
     if (isUsed === true) throw this.#heldBy(former);
     if (isUsed === undefined) {

@@ -4,8 +4,8 @@ import { promisify } from 'node:util';
 const fsyncLater = promisify(fsync);
 
 /**
- * Makes names durable, in threads of the runtime. Directories stay open for the next time: to open and close one for each
- * sync took two more changes of threads, which cost more than the calls do.
+ * Syncs directories in the runtime's thread pool. They stay open, because opening and closing one for each sync takes
+ * two more thread switches, which cost more than the calls.
  */
 export class DirectorySync {
   readonly #descriptors: Map<string, number> = new Map();

@@ -4,12 +4,12 @@ import { blockFor } from '../process/system-time.js';
 import { DirectoryLock } from './directory-lock.js';
 
 const PAUSE_MS = 20;
-/** Ten seconds at least. A turn takes milliseconds, and ends at once with a process that dies. */
+/** At least ten seconds. A holder needs milliseconds, and the lock is released at once if it dies. */
 const TRIES = 500;
 
 /**
- * Runs `work` while no other process runs any for this `directory`, which is made if need be and holds nothing but the lock.
- * The event loop waits: for short work of command lines, never in a node.
+ * Runs `work` while holding the lock of `directory`, which is created if needed and holds nothing else. Blocks the
+ * event loop, so it is for short work in commands, never in a node.
  */
 export function takeTurn<T>(directory: string, work: () => T): T {
   mkdirSync(directory, { recursive: true });

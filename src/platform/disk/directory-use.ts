@@ -6,13 +6,13 @@ import { systemErrorCode } from './disk-error.js';
 import { withFile } from './file-calls.js';
 import { LOCK_NAME } from './lock-holder.js';
 
-/** A node compares its files with memory all the time: it reads one at least every four seconds. */
+/** A running node's scrub reads a file at least every four seconds. */
 const WATCH_MS = 10_000;
 const LOOK_MS = 100;
 
 /**
- * Whether a process, wherever it runs, reads or writes the files below a directory: their access times tell. Undefined where
- * the file system keeps none. Waits for `watchMs` before it says no.
+ * Whether any process, on any machine, uses the files below a directory, judging by their access times. Undefined if
+ * the file system records none. Blocks for `watchMs` before it returns false.
  */
 export function isDirectoryUsed(directory: string, watchMs: number = WATCH_MS): boolean | undefined {
   try {
@@ -52,7 +52,7 @@ export function isOnOwnDisk(directory: string): boolean {
   return LOCAL_FILE_SYSTEMS.has(statfsSync(directory).type);
 }
 
-/** A read is noted, in most file systems, only where the last one noted is older than the last change. */
+/** Resets the access time. Most file systems update it only while it is older than the modification time. */
 function forgetReads(path: string): void {
   utimesSync(path, 0, statSync(path).mtimeMs / 1000);
 }

@@ -6,7 +6,7 @@ export function systemErrorCode(error: unknown): string {
   return typeof error.code === 'string' ? error.code : '';
 }
 
-/** Turns what a call on `path` threw into the failure that the port knows. */
+/** Converts the error of a call on `path` into a `DiskError`. */
 export function toDiskError(path: string, action: string, error: unknown): DiskError {
   if (error instanceof DiskError) return error;
   const code = systemErrorCode(error);
@@ -34,7 +34,7 @@ function kindOf(code: string): DiskErrorKind {
       return 'missing';
     case 'EMFILE':
     case 'ENFILE':
-    // A thread of its own takes a few.
+    // A worker thread needs a few descriptors to start.
     case 'ERR_WORKER_INIT_FAILED':
       return 'no-descriptor';
     default:

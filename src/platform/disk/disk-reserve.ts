@@ -4,12 +4,12 @@ import { withFile } from './file-calls.js';
 
 export const RESERVE_NAME = 'RESERVE';
 export const RESERVE_BYTES: number = 4 * 1024 * 1024;
-/** What a file takes beside its content: a block, and its place in the tables. */
+/** Disk space that a file needs beyond its content: a block and metadata. */
 const FILE_OVERHEAD_BYTES: number = 64 * 1024;
 
 /**
- * A file of zeros that holds space for a start on a full disk, which counts itself and puts the end of the log in order
- * before it can serve. It becomes shorter by what is needed.
+ * A file of zeros that reserves space for starting on a full disk. A start must write its new start count and the tail
+ * of the log before it can serve. The file shrinks by what is needed.
  */
 export class DiskReserve {
   readonly #path: string;

@@ -5,14 +5,14 @@ import { expandImage, expandPart } from './compressed-image.js';
 /** What a person can do without a codec. */
 const CODEC_ADVICE = 'neither of the packages lz4 and lz4-napi is installed: npm install lz4-napi';
 
-/** The content of a compressed file. Throws `DiskError`: `no-codec` says what to install, `damaged` where it is damaged. */
+/** The content of a compressed file. Throws `DiskError` kind `no-codec` or `damaged`. */
 export function expandFile(path: string, image: Uint8Array): Uint8Array {
   const content = expandImage(image, codecFor(path));
   if (content instanceof Uint8Array) return content;
   throw damaged(path, content.damagedAt);
 }
 
-/** As `Disk.readCompressedLater`, of what `read` gives of the file. Throws as `expandFile`. */
+/** As `Disk.readCompressedLater`, reading the file through `read`. Throws like `expandFile`. */
 export function expandFilePart(
   path: string,
   read: (at: number, bytes: number) => Uint8Array,
@@ -31,7 +31,7 @@ export function codecFor(path: string): BlockCodec {
   return codec;
 }
 
-/** What a call fails with that would compress or expand this file. */
+/** The error for compressing or expanding this file without a codec. */
 export function missingCodec(path: string): DiskError {
   return new DiskError('no-codec', path, `${path} cannot be compressed or expanded: ${CODEC_ADVICE}`);
 }

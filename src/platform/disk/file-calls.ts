@@ -55,8 +55,8 @@ export function textOrEmpty(path: string): string {
 }
 
 /**
- * Makes a directory and those above it that are missing; one that is there is no error. In the place of `recursive` of
- * `mkdirSync`, which never returns where a directory answers ENOENT to what is made in it, as /proc does.
+ * Makes a directory and its missing parents; an existing one is no error. Replaces `mkdirSync` with `recursive`, which
+ * loops forever when a directory answers ENOENT to every mkdir in it, as /proc does.
  */
 export function makeDirectories(path: string, mode: number): void {
   try {

@@ -183,7 +183,7 @@ export class FileDisk implements Disk {
     attempt(directory, 'sync', () => withFile(this.#absolute(directory), 'r', fsyncSync));
   }
 
-  /** Holds some space for a start on a full disk, as soon as there is any. */
+  /** Creates the `DiskReserve`. On a full disk it retries until there is space. */
   keepReserve(): void {
     if (this.#reserve.isWhole) return;
     this.preallocate(RESERVE_NAME, RESERVE_BYTES, (error) => {
@@ -219,8 +219,8 @@ const writeLater = promisify(write);
 const syncLater = promisify(fsync);
 
 /**
- * The kernel's copying and waiting happen in the threads of the runtime: the loop goes on. What does not wait for the device
- * is done here: another thread costs more than the call.
+ * As `createFile` without the directory sync, but in the runtime's thread pool. Only `close` runs here, since it does
+ * not wait for the device and a thread switch costs more than the call.
  */
 async function writeAndRename(absolute: string, bytes: Uint8Array): Promise<void> {
   const temporary = absolute + TEMPORARY_SUFFIX;
@@ -249,7 +249,7 @@ async function removeFile(absolute: string): Promise<void> {
   }
 }
 
-/** Calls `done` from the event loop, not out of a promise: what it throws ends the process as anything else does. */
+/** Calls `done` outside the promise, so that an exception in it ends the process like any other. */
 function later(path: string, action: string, done: (error?: DiskError) => void, work: () => Promise<void>): void {
   callbackify(work)((error) => done(error ? toDiskError(path, action, error) : undefined));
 }

@@ -1,6 +1,6 @@
 import { statSync, unwatchFile, watchFile } from 'node:fs';
 
-/** How often the file is looked at. Polling also sees a file that was replaced by rename, or a changed symbolic link. */
+/** Polling interval. Polling also notices a file replaced by rename, or a changed symbolic link. */
 const lookEveryMs = 1_000;
 
 /** Calls `changed` some time after the content of `path` may have changed. Returns how to stop. */
@@ -13,7 +13,7 @@ export function watchForChange(path: string, changed: () => void): () => void {
 /** True when the file's mode lets other users read it. */
 export function isReadableByOthers(path: string): boolean {
   const { mode, uid, gid } = statSync(path);
-  // A file of another user is read by way of the group: so Kubernetes mounts a secret.
+  // Kubernetes mounts secrets as another user's files, readable through the group. That is allowed.
   const isByGroup = uid !== process.geteuid?.() && gid === process.getegid?.();
   return (mode & (isByGroup ? 0o007 : 0o077)) !== 0;
 }

@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { systemErrorCode } from './disk-error.js';
 
 /**
- * Node.js cannot call flock(2). Each of these places that lock on the open file that it gets as number 3; the lock belongs to
- * the open file, so it stays when the program has ended. They end with 1 and print nothing when another process has it.
+ * Node.js cannot call flock(2), so one of these programs locks the file that it inherits as descriptor 3. The lock
+ * belongs to the open file and outlives the program. Both exit with 1, silently, if another process has the lock.
  */
 const PROGRAMS: readonly (readonly [string, ...string[]])[] = [
   ['flock', '-n', '3'],
@@ -14,12 +14,12 @@ const PROGRAMS: readonly (readonly [string, ...string[]])[] = [
   ],
 ];
 
-/** `unknown`: no lock can be placed there, and `why`. */
+/** `held`: by this process. `taken`: by another. `unknown`: locking is not possible here, and `why`. */
 export type KernelLock = { readonly state: 'held' | 'taken' } | { readonly state: 'unknown'; readonly why: string };
 
 /**
- * Takes the kernel's lock on an open file, which the kernel gives back once the file is closed, however the process ends.
- * Containers see each other's locks, and so do machines where their network file system passes them on.
+ * Takes the kernel lock on an open file. It is released when the file is closed, however the process ends. Containers
+ * see each other's locks, and so do machines if their network file system supports them.
  */
 export function takeKernelLock(descriptor: number): KernelLock {
   for (const [program, ...words] of PROGRAMS) {

@@ -5,18 +5,18 @@ import { isRunning, ownIdentity, type ProcessIdentity } from './process-identity
 /** The lock file; everything else that a lock leaves in the directory starts with this name. */
 export const LOCK_NAME = 'LOCK';
 
-/** One write covers whatever the file held before: it names one holder at any time. */
+/** The text is padded to this size, so that one write replaces all earlier content. */
 const FILE_BYTES = 512;
 
 /** What `LOCK` says of the process that holds the lock. */
 export interface LockHolder extends ProcessIdentity {
-  /** Of the machine or container. Empty: an earlier version wrote it. */
+  /** Host name of the machine or container; empty if an earlier version wrote the file. */
   readonly host: string;
-  /** Holds the kernel's lock too: once that is free, the process has ended. */
+  /** Whether the process also holds the kernel lock. If so, a free lock proves that it has ended. */
   readonly kernelLock: boolean;
 }
 
-/** `token` is random: earlier versions want one, new for each holder. */
+/** The content of `LOCK` for this process. Earlier versions expect a `token` that is new for each holder. */
 export function describeSelf(kernelLock: boolean): string {
   const token = randomBytes(8).toString('hex');
   return JSON.stringify({ ...ownIdentity(), host: hostname(), kernelLock, token }).padEnd(FILE_BYTES);
@@ -36,7 +36,7 @@ export function parseHolder(text: string): LockHolder | undefined {
   return { pid, startTicks, bootId, host: typeof host === 'string' ? host : '', kernelLock: kernelLock === true };
 }
 
-/** For a person who wants to find it. */
+/** Describes the holder for an error message. */
 export function nameHolder(holder: LockHolder | undefined): string {
   if (holder === undefined) return 'another process';
   if (isRunning(holder)) return `process ${holder.pid}`;

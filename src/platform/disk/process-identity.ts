@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { systemErrorCode } from './disk-error.js';
 import { textOrEmpty } from './file-calls.js';
 
-/** What tells one process from a later one that was given the same number. */
+/** Distinguishes a process from a later one with the same pid. */
 export interface ProcessIdentity {
   readonly pid: number;
   /** Clock ticks between boot and the start of the process; empty where there is no `/proc`. */
@@ -27,7 +27,7 @@ export function isRunning(identity: ProcessIdentity): boolean {
   return ticks === '' || identity.startTicks === '' || ticks === identity.startTicks;
 }
 
-/** Whether the machine was started anew since, if it was on this one that the process ran. */
+/** Whether the process ran before the last reboot, or on another machine. */
 export function isOfOtherBoot(identity: ProcessIdentity): boolean {
   const current = bootId();
   return current !== '' && identity.bootId !== '' && identity.bootId !== current;
@@ -37,7 +37,7 @@ function bootId(): string {
   return textOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 }
 
-/** Undefined: no such process. Empty: it runs, and the system does not tell since when. */
+/** Undefined if there is no such process; empty if it runs but its start time is unknown. */
 function startTicks(pid: number): string | undefined {
   try {
     return parseStartTicks(readFileSync(`/proc/${pid}/stat`, 'utf8'));
@@ -46,7 +46,7 @@ function startTicks(pid: number): string | undefined {
   }
 }
 
-/** Reads fields 3 (state) and 22 (start) of proc(5) `/proc/pid/stat`; field 2, the name, may hold blanks and brackets. */
+/** Reads fields 3 (state) and 22 (start) of `/proc/pid/stat`. Field 2, the name, may hold blanks and brackets. */
 export function parseStartTicks(stat: string): string | undefined {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const state = fields[0];

@@ -1,21 +1,21 @@
 import type { Socket } from 'node:net';
 import { textOrEmpty } from '../disk/file-calls.js';
 
-/** Descriptors that connections leave to files, of few at most a quarter. */
+/** Descriptors reserved for files; at most a quarter of the limit. */
 const RESERVE_MAX = 64;
-/** And those for what a node has open at rest, members and administrators, of few at most half. */
+/** Descriptors reserved for an idle node's own use, members and administrators; at most half of the limit. */
 const OTHERS_MAX = 64;
 
 /** How many files and connections this process may have open at once; Node.js has raised it as far as it may. */
 export const descriptorsMax: number = readLimit();
 const reserve: number = Math.min(RESERVE_MAX, Math.floor(descriptorsMax / 4));
 
-/** So many clients can be connected without a node running out of descriptors. */
+/** Number of clients that can connect without the node running out of descriptors. */
 export const clientsPossible: number = descriptorsMax - reserve - Math.min(OTHERS_MAX, Math.floor(descriptorsMax / 2));
 
 /**
- * Whether an accepted connection leaves enough descriptors. The system gives out the lowest that is free: a high number says
- * that those below are in use. `probe`: a health probe is let in when other connections no longer are.
+ * Whether enough descriptors remain after accepting this connection. The system assigns the lowest free one, so all
+ * below this one are in use. A health `probe` may use half of the reserve.
  */
 export function leavesDescriptors(accepted: Socket, probe: boolean = false): boolean {
   const { _handle: handle } = accepted as unknown as { readonly _handle?: { readonly fd?: number } | null };

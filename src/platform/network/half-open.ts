@@ -5,27 +5,27 @@ import { remoteOf } from './socket-connection.js';
 
 /** A handshake takes one or two round trips. */
 const HANDSHAKE_MS = 5000;
-/** Far more than come at once; half a handshake takes 75 KiB, all of them 75 MiB. */
+/** Far more than normally arrive at once. An unfinished handshake takes 75 KiB, so all of them take 75 MiB. */
 const HALF_OPEN_MAX = 1024;
 
 interface Entry {
   readonly socket: Socket;
   readonly timer: NodeJS.Timeout;
-  /** It sent something. */
+  /** The peer has sent something. */
   begun: boolean;
   /** Why it is about to close, if that is known. */
   reason: string | undefined;
 }
 
 /**
- * Accepted connections that have not finished their TLS handshake. Each has its time; when there are too many, the
- * oldest goes, since an honest handshake is done long before it is the oldest.
+ * Accepted connections that have not finished their TLS handshake. Each has a timeout. When there are too many, the
+ * oldest is closed, since an honest handshake finishes long before it is the oldest.
  */
 export class HalfOpen {
   readonly #entries: Map<string, Entry> = new Map();
   readonly #failed: (remote: Address, reason: string) => void;
 
-  /** `failed` hears of connections that ended before they were secure, but not of those that only looked whether somebody listens. */
+  /** `failed` is called for connections that end before they are secure, except for port checks that send nothing. */
   constructor(failed: (remote: Address, reason: string) => void) {
     this.#failed = failed;
   }

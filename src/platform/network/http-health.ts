@@ -5,7 +5,7 @@ import { leavesDescriptors } from './descriptor-limit.js';
 import { boundAddress } from './tcp-listener.js';
 import type { TlsCredentials } from './tls-credentials.js';
 
-/** What the endpoints report. A string is the reason why not; undefined means yes. */
+/** What the endpoints report. `live` and `ready` return undefined for yes, or else the reason. */
 export interface HealthCallbacks {
   live(): string | undefined | Promise<string | undefined>;
   ready(): string | undefined | Promise<string | undefined>;
@@ -24,14 +24,13 @@ const CONNECTIONS_MAX = 64;
 const CHECK_INTERVAL_MS = 1000;
 
 /**
- * `/livez`, `/readyz` and `/metrics` over HTTP or HTTPS, for probes and Prometheus. A reason not to be live or ready answers
- * 503 with that sentence.
+ * Serves `/livez`, `/readyz` and `/metrics` over HTTP or HTTPS. A probe that fails gets 503 and the reason.
  */
 export class HttpHealth {
   readonly #callbacks: HealthCallbacks;
   readonly #server: Server;
 
-  /** `credentials`: speaks HTTPS. */
+  /** With `credentials` it serves HTTPS. */
   constructor(callbacks: HealthCallbacks, credentials?: TlsCredentials) {
     this.#callbacks = callbacks;
     const limits = {

@@ -20,28 +20,28 @@ export interface ReceiveSink {
  * One receive buffer for all sockets. The kernel's bytes land in it, the handler works on them there, and the next
  * read overwrites them: no buffer is made per read (12 to 24 % of the CPU time of a node went there).
  *
- * `onread` is public for sockets that dial. An accepted socket is given it by moving its handle into a new `Socket`;
- * `adopt` reports when this Node.js does not let it, and the caller then uses `receiveChunks`.
+ * `onread` is public only for outgoing sockets. An accepted socket gets it by moving its handle into a new `Socket`. If
+ * this Node.js does not allow that, `adopt` says so and the caller uses `receiveChunks`.
  */
 export class SharedReceive {
   readonly #bytes: Uint8Array = new Uint8Array(HEADROOM_BYTES + READ_BYTES);
   readonly #view: DataView = new DataView(this.#bytes.buffer);
   readonly #window: Uint8Array = this.#bytes.subarray(HEADROOM_BYTES);
 
-  /** A socket that is going to dial. */
+  /** A socket for an outgoing connection. */
   socket(sink: ReceiveSink): Socket {
     return new Socket(this.#options(sink));
   }
 
   /**
-   * Takes the connection away from `accepted` (which must come from a server with `pauseOnConnect`) and returns the
-   * socket that has it now; undefined, with `accepted` as it was, when it cannot be taken.
+   * Moves the connection of `accepted`, from a server with `pauseOnConnect`, into a new socket. Returns undefined, and
+   * leaves `accepted` unchanged, if that is not possible.
    */
   adopt(accepted: Socket, sink: ReceiveSink): Socket | undefined {
     const holder = accepted as unknown as { _handle?: unknown };
     const handle = holder._handle;
     if (typeof handle !== 'object' || handle === null || !('useUserBuffer' in handle)) return undefined;
-    // The server counts its sockets: the empty one has to go, and without its handle it closes nothing.
+    // The server counts its sockets, so the old one must be destroyed. Without its handle it closes nothing.
     holder._handle = null;
     accepted.destroy();
     return new Socket(this.#options(sink, handle));

@@ -5,19 +5,19 @@ import type { ReceiveSink } from './shared-receive.js';
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** What the handle of a socket has and counts, as `Socket.setTimeout` looks at it too; the types of Node.js do not name it. */
+/** Internals of a socket's handle that the types of Node.js omit. `Socket.setTimeout` relies on them too. */
 interface Handle {
   /** Below 0 where the system has no descriptors for sockets. */
   readonly fd?: number;
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
-  /** Below TLS, which hands on a whole write at once: the handle that counts what leaves. */
+  /** For TLS, the underlying TCP handle. Only that one counts partial progress of a write. */
   readonly _parent?: Handle;
 }
 
 /**
- * A connection over any stream socket, TCP or TLS. Made first, so that the socket can deliver into it; `attach` ties
- * the two together.
+ * A connection over a TCP or TLS socket. It is created before the socket, which needs it as its sink; `attach` then
+ * links the two.
  */
 export class SocketConnection implements Connection, ReceiveSink {
   readonly remote: Address;
@@ -27,9 +27,9 @@ export class SocketConnection implements Connection, ReceiveSink {
   #ended = false;
   #drainPending = false;
   #error: Error | undefined;
-  /** Of a socket without TLS, once it is connected; -1: all goes through the stream. */
+  /** The descriptor of a connected socket without TLS, for direct writes; -1 if all writes use the stream. */
   #descriptor = -1;
-  /** Bytes that went past the stream. */
+  /** Bytes written directly, bypassing the stream. */
   #directBytes = 0;
 
   /** `lingerMs`: how long a connection that was ended may make no progress before it is destroyed. */
@@ -49,7 +49,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     socket.once('close', () => this.#closed());
   }
 
-  /** The socket is connected and has no TLS: what is written may go past the stream. */
+  /** Lets writes bypass the stream. Only for a connected socket without TLS. */
   allowDirectWrites(): void {
     if (this.#socket !== undefined) this.#descriptor = handleOf(this.#socket)?.fd ?? -1;
   }
@@ -86,7 +86,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     return this.#socket === undefined || this.#socket.destroyed ? 0 : this.#socket.writableLength;
   }
 
-  /** The stream itself counts a write when all of it has left. */
+  /** Prefers the handle's counters, because the stream counts a write only once all of it has left. */
   takenBytes(): number {
     const socket = this.#socket;
     if (socket === undefined) return 0;
@@ -107,9 +107,8 @@ export class SocketConnection implements Connection, ReceiveSink {
   }
 
   /**
-   * The peer is given `lingerMs` to take what is left and to close its side. Until then what it sends is read and
-   * dropped: closing with unread bytes would make the kernel reset the connection, and the peer could lose our last
-   * words, such as the reason why it is refused.
+   * The peer has `lingerMs` to read the rest and close its side. Meanwhile its data is read and dropped. Closing with
+   * unread bytes would reset the connection, and the peer could lose the last message, such as why it is refused.
    */
   end(): void {
     const socket = this.#socket;
@@ -130,18 +129,18 @@ export class SocketConnection implements Connection, ReceiveSink {
   }
 
   /**
-   * Hands the kernel what it takes at once, and returns how much that was. The objects and callbacks that the stream makes for
-   * each write are a tenth of what a single request costs. Hot.
+   * Writes as much as the kernel takes at once, and returns how much that was. The stream's objects and callbacks for
+   * each write are a tenth of the cost of a single request. Hot.
    */
   #writeDirectly(socket: Socket, bytes: Uint8Array, start: number, end: number): number {
-    // Nothing overtakes what waits in the stream. And the descriptor of a socket that was destroyed may be another file's by now.
+    // Never overtake bytes in the stream. A destroyed socket's descriptor may belong to another file by now.
     if (this.#descriptor < 0 || socket.writableLength > 0 || socket.destroyed) return 0;
     try {
       const written = writeSync(this.#descriptor, bytes, start, end - start);
       this.#directBytes += written;
       return written;
     } catch (error) {
-      // The stream waits for room. Any other error ends the connection, as it does when the stream meets it.
+      // On EAGAIN the stream waits for room. Any other error ends the connection, as it would in the stream.
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') socket.destroy(error as Error);
       return 0;
     }
@@ -158,7 +157,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     });
   }
 
-  /** The stream closes by itself once it has written what is left; a peer that takes none of it is not waited for. */
+  /** The stream closes once it has written the rest. A peer that reads none of it is cut off after `lingerMs`. */
   #peerEnded(socket: Socket): void {
     if (this.#ended) return;
     // Only what goes through the stream counts as progress for its timeout.

@@ -6,7 +6,7 @@ import { descriptorsMax, leavesDescriptors } from './descriptor-limit.js';
 const BACKLOG = 1024;
 /** After this much silence the kernel asks whether the other side still exists. */
 export const KEEP_ALIVE_DELAY_MS = 30_000;
-/** Refused clients try again: that is logged once in so long. */
+/** Accept failures are reported at most once in this time, since refused clients keep retrying. */
 const FAILURES_TOLD_MS = 10_000;
 
 export interface TcpListenerEvents {
@@ -18,12 +18,12 @@ export interface TcpListenerEvents {
   readonly ready: (error: Error | undefined, bound: Address) => void;
 }
 
-/** How a transport comes by connections. */
+/** The source of a transport's incoming connections. */
 export type ListenTcp = (address: Address, events: TcpListenerEvents) => Listener;
 
 export const listenTcp: ListenTcp = (address, events) => new TcpListener(address, events);
 
-/** In the place of a listener: another process listens, and hands over what it accepts. */
+/** Stands in for a listener when another process listens and hands its connections over. */
 export class HandedConnections {
   #accepted: TcpListenerEvents['accepted'] | undefined;
 

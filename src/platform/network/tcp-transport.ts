@@ -10,11 +10,11 @@ export const LINGER_MS = 2000;
 export interface TcpTransportOptions {
   /** Tells that a connection could not be accepted (out of file descriptors, usually). */
   readonly acceptFailed?: (error: Error) => void;
-  /** `chunks` takes the plain way that is otherwise the fallback: a buffer per read. Default `shared`. */
+  /** `chunks` forces the fallback of one buffer per read, so that tests can cover it. Default `shared`. */
   readonly receive?: 'shared' | 'chunks';
   /** How long a connection that was ended may make no progress before it is destroyed. Default 2000. */
   readonly lingerMs?: number;
-  /** Default: on a socket of its own. */
+  /** By default the transport listens on its own socket. */
   readonly listen?: ListenTcp | undefined;
 }
 
@@ -58,7 +58,7 @@ export class TcpTransport implements Transport {
     try {
       socket.connect({ host: address.host, port: address.port });
     } catch (error) {
-      // An address that another node told may be invalid, such as a port above 65535.
+      // An address learned from another node may be invalid, such as a port above 65535.
       socket.destroy(error instanceof Error ? error : new Error(String(error)));
     }
     return connection;

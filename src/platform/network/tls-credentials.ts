@@ -6,7 +6,7 @@ export interface TlsTexts {
   /** The certificate of this node, then those that lead from it to the authority. */
   readonly cert: string;
   readonly key: string;
-  /** Whom to trust when others are dialed; undefined: the authorities that Node.js knows. */
+  /** The authorities to trust for outgoing connections; undefined for those that Node.js knows. */
   readonly ca: string | undefined;
 }
 
@@ -53,7 +53,7 @@ export class TlsCredentials {
     return this.#current.server;
   }
 
-  /** What others are dialed with. */
+  /** The context for outgoing connections. */
   get dialing(): SecureContext {
     return this.#current.dialing;
   }

@@ -16,19 +16,18 @@ const TLS_HANDSHAKE = 22;
 
 export interface TlsTransportOptions extends Omit<TcpTransportOptions, 'receive'> {
   readonly credentials: TlsCredentials;
-  /** What is sent to who does not begin with TLS, before that connection is closed; undefined: it is accepted, see below. */
+  /** Sent to a peer that does not begin with TLS, before closing. If undefined, such a peer is accepted. */
   readonly plainAnswer: Uint8Array | undefined;
   /** An accepted connection ended before it was secure. */
   readonly handshakeFailed?: (remote: Address, reason: string) => void;
 }
 
 /**
- * `Transport` over TLS: connections are accepted, and open, once their handshake is done. A node that is dialed must have
- * a certificate for the host that was dialed.
+ * `Transport` over TLS. A connection counts as accepted or open once its handshake is done. A dialed node must have a
+ * certificate for the dialed host.
  *
- * Without a `plainAnswer` it is made for a cluster that changes over: connections without TLS are accepted too, and a node
- * that turns out to speak none is dialed in the clear the next time. That does not keep out an attacker who can change
- * packets.
+ * Without a `plainAnswer` it serves a cluster that is switching to TLS: plain connections are accepted too, and a node
+ * found to speak no TLS is dialed in the clear next time. That does not stop an attacker who can change packets.
  */
 export class TlsTransport implements Transport {
   readonly #credentials: TlsCredentials;
@@ -68,7 +67,7 @@ export class TlsTransport implements Transport {
     return this.#listen(address, {
       accepted: (socket) => {
         halfOpen.add(socket);
-        // Told by `halfOpen` when it closes.
+        // `halfOpen` reports the error when the socket closes.
         socket.on('error', (error) => halfOpen.explain(remoteOf(socket), codeOf(error)));
         socket.once('readable', () => {
           const first: Buffer | null = socket.read();
@@ -122,12 +121,12 @@ export class TlsTransport implements Transport {
   }
 
   #dial({ host, port }: Address): Socket {
-    // The name is asked for as well as checked, so that one address may serve several; an IP address is only checked.
+    // A host name is also sent (SNI), so that one address may serve several names. An IP address is only checked.
     const named = isIP(host) === 0 ? { servername: host } : {};
     try {
       return connectTls({ host, port, secureContext: this.#credentials.dialing, rejectUnauthorized: true, ...named });
     } catch (error) {
-      // An address that another node told may be invalid, such as a port above 65535.
+      // An address learned from another node may be invalid, such as a port above 65535.
       return new Socket().destroy(error instanceof Error ? error : new Error(String(error)));
     }
   }
@@ -139,7 +138,7 @@ export class TlsTransport implements Transport {
     connection.deliverTo(accept(connection));
   }
 
-  /** The time for its handshake ends the connection if the peer does not. */
+  /** If the peer does not close the connection, the handshake timeout does. */
   #refuse(socket: Socket, answer: Uint8Array, halfOpen: HalfOpen): void {
     halfOpen.explain(remoteOf(socket), 'it does not speak TLS');
     socket.resume();

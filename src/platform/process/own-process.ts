@@ -55,7 +55,7 @@ export function onSignals(signals: readonly ProcessSignal[], received: (signal: 
   };
 }
 
-/** The first process of a container: the system does not let it end by a signal that it has no handler for. */
+/** Whether this is pid 1 of a container, which the kernel shields from signals that it has no handler for. */
 export function isFirstProcess(): boolean {
   return process.pid === 1;
 }
@@ -71,9 +71,9 @@ const INLINING: readonly string[] = [
 ];
 
 /**
- * Has the engine put more of what a hot function calls into it, from now on: a request passes some thirty small functions, and
- * within the engine's own bounds half of them stay calls (docs/decisions/larger-functions.md). For a node that is about to serve:
- * it takes the compiler longer, which a start would wait for.
+ * Lets V8 inline more from now on. A request passes some thirty small functions, and with the default limits half of
+ * them stay calls (docs/decisions/larger-functions.md). Call it just before serving, because compiling then takes
+ * longer, which would slow the start.
  */
 export function allowLargerFunctions(): void {
   for (const option of INLINING) setFlagsFromString(option);

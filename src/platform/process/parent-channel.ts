@@ -7,7 +7,7 @@ export type NodeReport =
   /** Nodes have answered the manager. */
   | { readonly kind: 'connected' }
   | { readonly kind: 'waiting'; readonly reason: string }
-  /** The cluster goes on without the node, which ends: as it should, when it left. */
+  /** The node is no longer a member and ends. `isOrderly` is true if it left on request. */
   | {
       readonly kind: 'departed';
       readonly message: string;
@@ -17,7 +17,7 @@ export type NodeReport =
     }
   | { readonly kind: 'failed'; readonly code?: string; readonly message: string };
 
-/** The line from a node to the process that started it; a node started by hand has none. */
+/** The IPC channel from a node to the process that started it. A node started by hand has none. */
 export interface ParentChannel {
   send(report: NodeReport): void;
   /** Calls `callback` when the parent is gone, however it ended. */

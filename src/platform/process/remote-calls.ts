@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 /** A connection that one process accepted and hands to another. Code outside the platform only passes it on. */
 export type HandedSocket = Socket;
 
-/** The line between a process and one that it started: `process` at one end, a `ChildProcess` at the other. */
+/** The IPC channel between parent and child: `process` at one end, a `ChildProcess` at the other. */
 export interface Line {
   readonly connected: boolean;
   send?(
@@ -13,7 +13,7 @@ export interface Line {
     sent: (error: Error | null) => void,
   ): boolean;
   on(event: 'message', listener: (message: unknown, socket: unknown) => void): unknown;
-  /** A child that dies while a connection is on its way to it says `close` only. */
+  /** A child that dies while a socket is being sent to it emits only `close`. */
   once(event: 'disconnect' | 'close', listener: () => void): unknown;
 }
 
@@ -24,7 +24,7 @@ type Message =
   | { readonly id: number; readonly name: string; readonly argument: unknown }
   | { readonly id: number; readonly name?: undefined; readonly result: unknown };
 
-/** Calls functions of the process at the other end of a line, and runs those that it calls here. */
+/** Calls functions in the process at the other end of a line, and serves that process's calls. */
 export class RemoteCalls<There extends Served<There>> {
   readonly #line: Line;
   readonly #waiting: Map<number, (result: never) => void> = new Map();
@@ -49,7 +49,7 @@ export class RemoteCalls<There extends Served<There>> {
     line.once('close', onGone);
   }
 
-  /** Resolves with the result, or with undefined when the other process is gone. `socket` belongs to that process from now on. */
+  /** Resolves with the result, or undefined if the other process is gone. That process takes over `socket`. */
   call<Name extends keyof There & string>(
     name: Name,
     argument: Parameters<There[Name]>[0],

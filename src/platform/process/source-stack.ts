@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 const place = /(file:\/\/\/[^\s()]+\.c?js):(\d+):(\d+)/g;
 
 /**
- * A stack as a person can follow it: places in bundled or compiled files become places in the sources, where there is a map
- * beside the file. It reads files while everything else waits: for the last words of a process. Never throws.
+ * Maps the positions in a stack trace to the sources, for files that have a source map beside them. Reads files
+ * synchronously, so it is meant for fatal errors. Never throws.
  *
  * ```ts
  * sourceStack(error.stack)   // ... at Store.append (/opt/memdb/src/storage/store.ts:266:18)

@@ -37,12 +37,12 @@ export interface SystemKeyPair {
 }
 
 /**
- * The runtime's own X25519, for handshakes: a `KeyAgreement` of the protocol. The secret key never leaves it, and public keys travel as JWK: Node.js 20 takes ten
- * times as long to read a key in DER, and a node that all its clients dial at once does little else.
+ * The protocol's `KeyAgreement` on the runtime's X25519. The secret key never leaves the runtime. Public keys are
+ * passed as JWK, because Node.js 20 reads DER ten times slower, which matters when all clients connect at once.
  */
 export class SystemKeyAgreement {
   newPair(): SystemKeyPair {
-    // Not `export` afterwards: where the job that made the key is collected during that call, Node.js waits for its own lock for ever.
+    // Do not call `export` afterwards: Node.js deadlocks if the key's generation job is collected during that call.
     const own = generatePair('x25519', { publicKeyEncoding: { format: 'jwk' } });
     const { x } = own.publicKey;
     return {

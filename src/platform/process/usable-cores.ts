@@ -4,7 +4,7 @@ import { textOrEmpty } from '../disk/file-calls.js';
 
 const GROUPS = '/sys/fs/cgroup';
 
-/** How many cores this process can keep busy: a container may see all of its machine and be allowed the time of a few. */
+/** How many cores this process can keep busy. A container may see all cores but have a smaller CPU quota. */
 export function usableCores(read: (path: string) => string = textOrEmpty): number {
   // Version 1 of control groups, as a container sees it.
   const quotas = [Number(read(`${GROUPS}/cpu/cpu.cfs_quota_us`)) / Number(read(`${GROUPS}/cpu/cpu.cfs_period_us`))];

@@ -1,8 +1,8 @@
 const UP = 'memdb_process_up';
 
 /**
- * The metrics of several processes as one text for Prometheus, which wants the samples of a metric together. Each sample gets
- * the label `process`. `text` is undefined of a process that did not answer.
+ * Merges the Prometheus texts of several processes, keeping the samples of each metric together as the format requires.
+ * Each sample gets the label `process`. `text` is undefined for a process that did not answer.
  */
 export function joinMetrics(told: readonly { readonly process: number; readonly text: string | undefined }[]): string {
   const families = new Map([[UP, [`# HELP ${UP} Whether a process of this server answers.`, `# TYPE ${UP} gauge`]]]);

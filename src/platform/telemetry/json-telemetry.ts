@@ -58,7 +58,7 @@ export class JsonTelemetry extends MetricRegistry implements Telemetry {
 
   /** All metrics as Prometheus reads them. */
   async metricsText(): Promise<string> {
-    // Not before it is asked for: a start does not wait for prom-client.
+    // Imported on demand, so that a start does not wait for prom-client.
     const { prometheusText } = await import('./prometheus-text.js');
     return await prometheusText(this.families());
   }

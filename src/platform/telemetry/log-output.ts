@@ -9,18 +9,18 @@ const RETRY_MS = 100;
 /** How long an ending process waits for a reader that takes nothing. */
 const FLUSH_MS_MAX = 1000;
 const FLUSH_RETRY_MS = 10;
-/** Written at once: what a process that ends during a write may lose. */
+/** Lines per write, and so the most that a process loses if it ends during one. */
 const LINES_PER_WRITE = 64;
 
 /**
- * Log lines on their way to a file descriptor. Nothing that becomes of it, a full or dead disk, a closed terminal, a reader
- * that stands still, stops the process or keeps it from ending. Lines that could not be written go with the next ones.
+ * Queues log lines for a file descriptor. A full or dead disk, a closed terminal or a stalled reader neither stops the
+ * process nor keeps it from ending. Lines that could not be written are retried with the next ones.
  */
 export class LogOutput {
   readonly #descriptor: number;
   readonly #waiting: string[] = [];
   #waitingBytes = 0;
-  /** What a write took out of `#waiting`, without the part that is written. */
+  /** The unwritten rest of the lines that the last write took from `#waiting`. */
   #piece: Uint8Array = new Uint8Array(0);
   /** A write was asked for, runs, or waits for its next try. */
   #isBusy = false;
@@ -36,13 +36,13 @@ export class LogOutput {
     this.#waitingBytes += line.length;
     if (this.#isBusy) return;
     this.#isBusy = true;
-    // A `flush` in the same turn writes it before that.
+    // Deferred, so that a `flush` in the same turn can still write the line synchronously.
     queueMicrotask(() => this.#writeNext());
   }
 
   /** Writes out what waits, blocking, as far as the reader takes it. Call before the process ends. */
   flush(): void {
-    // A write that runs is finished by its thread: an ending process waits for that.
+    // A running write is finished by its thread, which an ending process waits for.
     if (this.#isWriting) this.#piece = new Uint8Array(0);
     for (let waitedMs = 0; this.#take() && waitedMs < FLUSH_MS_MAX; ) {
       try {
@@ -62,7 +62,7 @@ export class LogOutput {
     const piece = this.#piece;
     write(this.#descriptor, piece, (error, written) => {
       this.#isWriting = false;
-      // Otherwise it was flushed meanwhile.
+      // If `#piece` has changed, `flush` ran meanwhile.
       if (this.#piece === piece && error === null) this.#piece = piece.subarray(written);
       if (error === null) this.#writeNext();
       else if (isBusy(error)) setTimeout(() => this.#writeNext(), RETRY_MS).unref();
@@ -70,7 +70,7 @@ export class LogOutput {
     });
   }
 
-  /** Makes a piece of the next lines that wait, unless one is left. False when there is nothing to write. */
+  /** Refills `#piece` from the waiting lines if it is empty. False when there is nothing to write. */
   #take(): boolean {
     if (this.#piece.length === 0 && this.#waiting.length > 0) {
       const lines = this.#waiting.splice(0, LINES_PER_WRITE).join('');

@@ -57,8 +57,8 @@ export type MetricFamily =
 type FamilyOf<Kind> = Extract<MetricFamily, { readonly kind: Kind }>;
 
 /**
- * The metrics of a process. Owners count in plain fields, which keeps prom-client's 130 ns for an observation off the hot
- * paths; it is loaded, and reads the fields, when the metrics are asked for as text.
+ * The metrics of a process. Code counts in plain fields, which keeps prom-client's 130 ns per observation off the hot
+ * paths. prom-client is loaded only when the metrics are requested as text.
  */
 export class MetricRegistry {
   readonly #families: Map<string, MetricFamily> = new Map();
@@ -101,7 +101,7 @@ export class MetricRegistry {
           break;
         case 'gauge':
           for (const { labels, cell } of family.cells.values()) {
-            // JSON knows no other numbers.
+            // JSON cannot represent NaN or infinity.
             const value = cell();
             if (value !== undefined && Number.isFinite(value)) gauges[nameOf(family.name, labels)] = value;
           }

@@ -2,7 +2,7 @@ import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import type { MetricRegistry } from './metric-registry.js';
 
 const MICROSECONDS = 1e6;
-/** What Prometheus usually leaves between two scrapes. */
+/** The usual interval between two Prometheus scrapes. */
 const WINDOW_MS = 15_000;
 
 /** Registers what every process has: memory, CPU time, and how long its event loop keeps events waiting. */
@@ -35,7 +35,7 @@ export function registerProcessMetrics(registry: MetricRegistry, delay: EventLoo
 const NANOSECONDS = 1e9;
 /** How often the event loop is looked at. */
 const SAMPLE_MS = 10;
-/** The longest time back that is asked for. */
+/** The longest window that callers ask for. */
 const KEPT_MS = 15_000;
 
 interface Look {

@@ -3,10 +3,7 @@ import { HISTOGRAM_BOUNDS, type HistogramCell, type LabelledCell, type MetricFam
 
 const PREFIX = 'memdb_';
 
-/**
- * What the metrics say now, as Prometheus reads it: text format 0.0.4, every name under `memdb_`. Loads prom-client,
- * which a start need not wait for.
- */
+/** The current metrics in Prometheus text format 0.0.4, each name prefixed with `memdb_`. */
 export async function prometheusText(families: Iterable<MetricFamily>): Promise<string> {
   const registry = new Registry();
   for (const family of families) add(registry, family);
@@ -33,7 +30,7 @@ function add(registry: Registry, family: MetricFamily): void {
         const value = cell();
         return value === undefined ? [] : [{ labels, value }];
       });
-      // prom-client gives one without labels the value 0.
+      // Skipped, because prom-client would report 0 for a gauge without labels.
       if (told.length === 0) break;
       const gauge = new Gauge(options);
       for (const { labels, value } of told) gauge.set(labels, value);

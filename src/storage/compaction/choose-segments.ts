@@ -2,18 +2,17 @@ import { COPY_OVERHEAD_BYTES } from '../log/copied-segment.js';
 import type { Segment } from '../log/segment.js';
 import { LSN_SPAN_MAX } from '../log/segment.js';
 
-/** A segment that is live to more than this is never worth copying: 9 bytes would move for each that is freed. */
+/** A segment with a larger live share is never worth copying: 9 bytes would move for each byte freed. */
 export const DEBT_LIVE_SHARE_MAX = 0.9;
-/** Without appends: at most 3 bytes move for each that is freed, so what is left is used to more than three quarters. */
+/** The same limit for an idle log: at most 3 bytes move for each byte freed. */
 export const REST_LIVE_SHARE_MAX = 0.75;
 
 /**
- * The segments to compact next: the one that is live to the smallest part, and its neighbours as long as what is kept of
- * all fits into one segment. Only neighbours are put together, so that segments stay in the order of their LSNs and a
- * cursor reads one after the other.
+ * Chooses the segments to compact next: the one with the smallest live share, and its neighbours as long as their kept
+ * records fit into one segment. Only neighbours are merged, so that segments stay in LSN order for cursors.
  *
- * `atRest` tells for each of `ordered` whether it may be copied. Empty when nothing is below `shareMax`, and no two neighbours are
- * below `smallBytes`: those are put together though all in them is live.
+ * `atRest[i]` says whether `ordered[i]` may be copied. If no share is below `shareMax`, the result is two neighbours
+ * below `smallBytes`, even fully live ones, or else empty.
  */
 export function chooseSegments(
   ordered: readonly Segment[],
@@ -41,7 +40,7 @@ export function chooseSegments(
   return ordered.slice(first, last + 1);
 }
 
-/** The first neighbours that are small, and together no more than a segment. */
+/** The first two neighbours that are both small. */
 function smallNeighbours(ordered: readonly Segment[], atRest: readonly boolean[], smallBytes: number): Segment[] {
   const isSmall = (index: number): boolean => atRest[index] && ordered[index].tail < smallBytes;
   for (let first = 0; first + 1 < ordered.length; first++) {
@@ -56,9 +55,8 @@ function spanFits(first: Segment, last: Segment): boolean {
 }
 
 /**
- * Whether no version of any key lies outside the group that a purged tombstone inside it hides: then it need not be
- * carried on. An older version lies either in an older segment, where it is dead (its key is not in the index), or
- * came later and was superseded at once.
+ * True if the purged tombstones in the group hide no version outside it, so that the copy may omit them. A hidden
+ * version is either a dead record in an older segment, or arrived late and was superseded at once.
  */
 export function hidesNothing(ordered: readonly Segment[], group: readonly Segment[]): boolean {
   const first = ordered.indexOf(group[0]);
@@ -69,20 +67,20 @@ export function hidesNothing(ordered: readonly Segment[], group: readonly Segmen
 }
 
 /**
- * Whether a start might find an older version behind a newer one here. Of a copy that is not durable yet it reads what that
- * was made from, with all that was left out.
+ * Whether recovery might find an older version after a newer one here. Until a copy is durable, recovery reads its
+ * sources, with every record that the copy omitted.
  */
 function mayShow(segment: Segment): boolean {
   return segment.late || segment.awaitsFile;
 }
 
-/** Which part of the records of each segment a copy would have to take over; 1 where there may be none now. */
+/** Fraction of each segment that a copy would keep; 1 for segments that cannot be copied now. */
 function sharesOf(ordered: readonly Segment[], atRest: readonly boolean[]): number[] {
   const lates = ordered.filter(mayShow).length;
   const firstDirty = ordered.findIndex((segment) => segment.deadBytes > 0);
   return ordered.map((segment, index) => {
     if (!atRest[index]) return 1;
-    // As `hidesNothing` says of this segment alone.
+    // The condition of `hidesNothing` for this segment alone.
     const lateElsewhere = lates - (mayShow(segment) ? 1 : 0);
     const drops = lateElsewhere === 0 && (firstDirty === -1 || firstDirty >= index);
     const kept = drops ? segment.liveBytes : segment.keptBytes;

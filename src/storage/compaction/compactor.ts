@@ -13,45 +13,45 @@ import { chooseSegments, DEBT_LIVE_SHARE_MAX, hidesNothing, REST_LIVE_SHARE_MAX 
 import { SegmentCompression } from './segment-compression.js';
 import { copyBytesMax, SegmentCopy, SLICE_UNITS } from './segment-copy.js';
 
-/** A slice ends after this long. Between two of them everything else has its turn. */
+/** Longest duration of a slice. Other work runs between slices. */
 const SLICE_MS = 0.5;
 const SLICE_PAUSE_MS = 1;
-/** While one copy is synced, others are made; a full disk stops it here. */
+/** Copies that may wait for the disk at once. On a full disk, compaction stops at this limit. */
 const WRITING_MAX = 4;
-/** How often it is looked whether there is anything to do while nothing is appended. */
+/** How often an idle compactor looks for work. */
 const POLL_MS = 250;
-/** Units of a slice per record appended: with a segment live to two fifths, 1 is passed and 0.7 copied for it. */
+/** Work units per appended record. In a segment that is 40 % live, each costs 1 record passed and 0.7 copied. */
 const UNITS_PER_APPENDED = 6;
-/** Of one turn: two slices, 0.6 ms. What is appended in a turn of so many records costs several times that. */
+/** Work per turn: two slices, 0.6 ms. The appends that earn so much work cost several times that. */
 const TURN_UNITS_MAX: number = 2 * SLICE_UNITS;
-/** Less than this is left to the timer. */
+/** Less work than this is left to the timer. */
 const TURN_UNITS_MIN = 256;
-/** Bytes copied per byte appended, at most: at 67 % use a segment is live to two fifths, and 0.7 copied frees 1. */
+/** Most bytes copied per byte appended. With the log 67 % live, chosen segments are 40 % live: 0.7 copied frees 1. */
 const COPIED_PER_APPENDED = 0.85;
-/** Debt that is not needed at once is kept for later up to so many segments. */
+/** Unused debt accumulates up to this many segments. */
 const DEBT_SEGMENTS_MAX = 4;
-/** While more than this of the log is live, what is appended is not answered by copying. */
+/** While more than this share of the log is live, appends do not trigger copying. */
 const LIVE_SHARE_GOAL = 0.61;
-/** What may be copied per second although nothing is appended. */
+/** Copy rate when nothing is appended. */
 const REST_BYTES_PER_SECOND: number = 8 * 1024 * 1024;
 /**
- * A copy that is smaller than this part of a segment gets memory of its own: pieces of all sizes would leave holes between
- * them that no segment fits into.
+ * A copy smaller than this fraction of a segment is allocated outside the pool. Pieces of odd sizes would leave holes
+ * there that no segment fits into.
  */
 const COPY_FILL_MIN = 0.75;
 const COPY_FILL_MIN_PRESSED = 0.97;
-/** Above this part of the memory bound room is made as fast as it can be. */
+/** Above this fraction of the memory bound, compaction runs as fast as it can. */
 const MEMORY_PRESSED_SHARE = 0.85;
-/** Segments below this part of a full one are put together though all in them is live: starts leave such behind. */
+/** Segments below 1/4 of a full one are merged even if fully live. Restarts leave such segments behind. */
 const SMALL_PART = 4;
-/** Slots for segments are plenty until this part of them is in use. */
+/** The segment table has plenty of slots until this fraction is in use. */
 const SLOTS_PLENTY_SHARE = 0.25;
 const MS_PER_SECOND = 1000;
 
 export interface CompactorOptions {
   readonly directory: KeyDirectory;
   readonly log: ActiveLog;
-  /** Undefined when nothing is durable. */
+  /** Undefined with durability `none`. */
   readonly files: SealedFiles | undefined;
   readonly timers: Timers;
   readonly clock: Clock;
@@ -60,17 +60,17 @@ export interface CompactorOptions {
   readonly sizes: SegmentSizes;
   readonly nextCopyId: number;
   readonly bounds: { readonly memoryBytesMax: number };
-  /** The files of segments that compaction leaves alone are compressed. */
+  /** Whether to compress the files of segments that compaction leaves alone. */
   readonly compression?: boolean;
   readonly accountedBytes: () => number;
-  /** Memory or files came back. */
+  /** Called when memory or files were freed. */
   readonly onFreed: () => void;
 }
 
 /**
- * Gives disk and memory back: copies what is newest out of the emptiest sealed segments, a slice at a time, and lets
- * them go (docs/design/log.md#compaction). Paced by debt: each byte appended allows part of a byte to be copied;
- * without appends it goes on slowly, until what is left is not worth it.
+ * Frees disk and memory: copies the live records out of the emptiest sealed segments, a slice at a time, and releases
+ * those segments (docs/design/log.md#compaction). Each appended byte adds debt, which allows part of a byte to be
+ * copied. Without appends it continues slowly until no segment is worth copying.
  */
 export class Compactor {
   readonly #options: CompactorOptions;
@@ -81,11 +81,11 @@ export class Compactor {
   /** Bytes that may be copied; below 0 while a group is being paid off. */
   #debt = 0;
   #restUntilMs = 0;
-  /** There is a segment more than when it was last looked for segments to compact. */
+  /** A segment was sealed since the last search for segments to compact. */
   #sealed = false;
   /** Copies that are complete in memory and on their way to the disk. */
   #writing = 0;
-  /** Those who wait for a moment in which nothing is being compacted. */
+  /** Number of callers of `hold` that have not called `goOn` yet. */
   #holds = 0;
   readonly #compression: SegmentCompression | undefined;
   #timer: Timer | undefined;
@@ -120,14 +120,14 @@ export class Compactor {
     return this.#job !== undefined || this.#writing > 0;
   }
 
-  /** Bytes of a copy that the log does not read from yet. */
+  /** Memory of the unfinished copy, which the log does not count yet. */
   get copyBytes(): number {
     return this.#job?.copy.capacity ?? 0;
   }
 
   /**
-   * The end of a turn in which so many records were appended: copies in step with them. A timer has one chance a turn,
-   * and turns are long under load: by timers alone the log would outgrow its bound.
+   * Copies in proportion to the `records` appended in this turn. A timer fires at most once a turn, and turns are long
+   * under load, so with timers alone the log would outgrow its bound.
    */
   keepUp(records: number): void {
     if (this.#sealed && this.#isIdle && this.#begin()) this.#schedule(SLICE_PAUSE_MS);
@@ -136,7 +136,7 @@ export class Compactor {
     if (units >= TURN_UNITS_MIN) this.#slice(this.#job, units);
   }
 
-  /** Ends what has begun and begins nothing more, until `goOn` was called as often. */
+  /** Lets the current copy finish but starts no other. Match each call with `goOn`. */
   hold(): void {
     this.#holds++;
   }
@@ -146,7 +146,7 @@ export class Compactor {
     if (this.#holds === 0 && this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
   }
 
-  /** Forgets the copy that is being made: the index is built again without it. */
+  /** Discards the unfinished copy. The caller must rebuild the index, which points into it. */
   abandon(): void {
     if (this.#job === undefined) return;
     this.#giveUp(this.#job);
@@ -177,7 +177,7 @@ export class Compactor {
     else if (this.#isIdle) this.#schedule(this.#begin() ? SLICE_PAUSE_MS : POLL_MS);
   };
 
-  /** False when nothing is worth it now. */
+  /** Starts a copy. False when there is nothing worth copying now. */
   #begin(): boolean {
     if (this.#holds > 0) return false;
     const { directory, log, pool, sizes, clock } = this.#options;
@@ -216,7 +216,7 @@ export class Compactor {
     const done = job.step(units, () => clock.monotonicMs() - startedMs >= SLICE_MS);
     if (done) this.#finish(job);
     this.#sliceSeconds.observe((clock.monotonicMs() - startedMs) / MS_PER_SECOND);
-    // One that waits already is early enough.
+    // A timer that is already running fires early enough.
     if (!done && this.#timer === undefined) this.#schedule(SLICE_PAUSE_MS);
   }
 
@@ -249,7 +249,7 @@ export class Compactor {
     this.#schedule(SLICE_PAUSE_MS);
   }
 
-  /** Recycled memory, unless much of it would stay empty. */
+  /** Takes the copy's memory from the pool, unless much of it would stay empty. */
   #memoryFor(group: readonly Segment[]): Uint8Array {
     const { pool, sizes } = this.#options;
     const bytesMax = copyBytesMax(group);
@@ -264,8 +264,8 @@ export class Compactor {
   }
 
   /**
-   * Segments grow with the data, and those that were full when there was less of it are small beside later ones. Putting them
-   * together frees nothing but their slots, so it waits until slots are wanted.
+   * The size below which neighbours are merged. Segments grow with the data, so old ones are small beside new ones.
+   * Merging those frees only table slots, so it waits until slots get scarce.
    */
   #smallBytes(): number {
     const { directory, sizes } = this.#options;

@@ -4,31 +4,31 @@ import type { KeyDirectory } from '../index/key-directory.js';
 import { LIVE_UNIT_BYTES, type Segment } from '../log/segment.js';
 import { headerIsPlausible } from '../log/verify-record.js';
 
-/** Records whose cache misses overlap: what the processor can have under way at once, a few times over. */
+/** Records prefetched together: a few times the cache misses that a CPU can have outstanding. */
 const AHEAD_MAX = 32;
 const CACHE_LINE_BYTES = 64;
 
 /**
- * Brings the records in force that compaction copies next, and their places in the index, into the processor's cache, all
- * of them at once: one after the other each would be waited for. What it works out on the way is kept for when they are
- * copied, as a guess: only the index says whether a record is in force. Hot: `test/micro/compaction.ts` watches it.
+ * Prefetches the next live records of a segment and their index slots, so that the cache misses overlap. The offsets
+ * and hashes that it computes are kept as guesses: only the index says whether a record is live. Hot:
+ * `test/micro/compaction.ts` watches it.
  */
 export class CopyLookahead {
   readonly #directory: KeyDirectory;
-  /** Places that hold a record in force, where in them it seems to begin, and what it hashes to there. */
+  /** For each record: its 16-byte unit, its likely offset, and the hash of the key at that offset. */
   readonly #units: Int32Array = new Int32Array(AHEAD_MAX);
   readonly #offsets: Int32Array = new Int32Array(AHEAD_MAX);
   readonly #hashes: Float64Array = new Float64Array(AHEAD_MAX);
   #count = 0;
   #at = 0;
-  /** Depends on all that was read, so that no compiler leaves the reading out; it means nothing. */
+  /** Meaningless. It depends on every read, so that the compiler cannot remove the reads. */
   #warmed = 0;
 
   constructor(directory: KeyDirectory) {
     this.#directory = directory;
   }
 
-  /** Looks ahead from `from`; returns up to where. */
+  /** Prefetches from offset `from`; returns the offset up to which it did. */
   look(segment: Segment, from: number): number {
     const units = this.#units;
     const { view, tail } = segment;
@@ -56,8 +56,8 @@ export class CopyLookahead {
   }
 
   /**
-   * Where the record begins that is in force within `unit`, if what was worked out still holds; the index has found it
-   * then. 0: not known. Units are asked for in their order.
+   * The offset of the live record in `unit` if the index confirms the guess, else 0. On success the index is positioned
+   * at the record. Ask for units in ascending order.
    */
   found(segment: Segment, unit: number): number {
     const { index, segments } = this.#directory;

@@ -6,11 +6,11 @@ import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { REST_LIVE_SHARE_MAX } from './choose-segments.js';
 
-/** How often it is looked whether a segment can be compressed. */
+/** How often to look for a segment to compress. */
 const POLL_MS = 1000;
-/** After a full disk. */
+/** Pause after the disk was found full. */
 const RETRY_MS = 10_000;
-/** A file that does not shrink to this part is left as it is. */
+/** A file that does not shrink to this fraction stays uncompressed. */
 const WORTH_SHARE = 0.9;
 
 export interface SegmentCompressionOptions {
@@ -19,13 +19,13 @@ export interface SegmentCompressionOptions {
   readonly files: SealedFiles;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
-  /** Compaction is at work: it has the disk, and may be about to leave the segment behind. */
+  /** Whether compaction is running. It uses the disk, and may be about to release the segment. */
   readonly isBusy: () => boolean;
 }
 
 /**
- * Compresses the files of sealed segments that compaction will leave alone, one after the other, off the event loop. Memory
- * is not touched by it, and a segment whose file is compressed is compacted like any other.
+ * Compresses the files of sealed segments that compaction will leave alone, one at a time, off the event loop. Memory
+ * stays uncompressed, and such a segment is compacted like any other.
  */
 export class SegmentCompression {
   readonly #options: SegmentCompressionOptions;

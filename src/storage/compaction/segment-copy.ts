@@ -9,33 +9,33 @@ import { damagedMemory, verifyRecord } from '../log/verify-record.js';
 import { CopyLookahead } from './copy-lookahead.js';
 
 /**
- * Work of one slice: a record passed over counts 1 where all are looked at, one copied 3 and 1 more for each KiB. About 100 ns each on the
- * reference machine; the clock, looked at now and then, ends a slice early where that does not hold.
+ * Work units per slice. Skipping a record costs 1; copying one costs 3, plus 1 per KiB. A unit takes about 100 ns on
+ * the reference machine. On a slower one, the clock ends the slice early.
  */
 export const SLICE_UNITS = 3000;
 const CLOCK_UNITS = 250;
 const UNITS_PER_RECORD = 3;
 const UNIT_BYTES = 1024;
-/** What is dead is passed by its bits. */
+/** Dead records are skipped by the live bitmap, without being read. */
 const SKIPPED_BYTES_PER_UNIT = 8192;
 /** A long record is copied in pieces. */
 const PIECE_BYTES: number = 256 * 1024;
 
 /**
- * Copies what must be kept of segments that follow each other into a new one, a slice at a time. The index follows
- * record by record: what was copied is read from the copy, the rest where it was.
+ * Copies the records that must be kept from consecutive segments into a new one, a slice at a time. The index is
+ * updated record by record, so reads work throughout.
  *
- * Invariant: LSNs, stamps and contents stay; records stay in the order of their LSNs.
+ * Invariant: LSNs, stamps and contents do not change, and records stay in LSN order.
  */
 export class SegmentCopy {
   readonly group: readonly Segment[];
-  /** In the table of segments from the start; not in its order before the copy is complete. */
+  /** Has a slot in the segment table from the start, but joins `ordered` only when it is complete. */
   readonly copy: Segment;
   readonly #directory: KeyDirectory;
   /** Whether purged versions may still hide older ones. */
   readonly #carries: () => boolean;
   readonly #lookahead: CopyLookahead;
-  /** Looked ahead up to here. */
+  /** Offset up to which records were prefetched. */
   #aheadTo = 0;
   #index = 0;
   #next: number = SEGMENT_HEADER_BYTES;
@@ -60,15 +60,12 @@ export class SegmentCopy {
     directory.segments.reserve(this.copy);
   }
 
-  /** Whether anything was kept. */
+  /** Whether nothing was kept. */
   get isEmpty(): boolean {
     return this.copy.tail === COPY_OVERHEAD_BYTES;
   }
 
-  /**
-   * One slice of about so many units of work, ended early by `isOver`; true when everything is copied. The header is
-   * missing until `seal`.
-   */
+  /** Does about `unitsMax` of work, or less if `isOver` says so. True when the copy is ready for `sealCopy`. */
   step(unitsMax: number, isOver: () => boolean): boolean {
     const { group } = this;
     const carries = this.#carries();
@@ -91,7 +88,7 @@ export class SegmentCopy {
     return true;
   }
 
-  /** Goes past one record, or one piece of it; returns the work that it took. */
+  /** Examines the next record and, if it must be kept, copies it or a piece of it. Returns the work units. */
   #pass(segment: Segment, carries: boolean): number {
     const offset = this.#next;
     if (this.#piece === 0) verifyRecord(segment, offset);
@@ -104,7 +101,7 @@ export class SegmentCopy {
     return this.#move(segment, offset, fate);
   }
 
-  /** Goes on to the next record in force and copies it, or a piece of it; returns the work that it took. */
+  /** Jumps to the next live record and copies it, or a piece of it. Returns the work units. */
   #hop(segment: Segment): number {
     if (this.#next >= this.#aheadTo) this.#aheadTo = this.#lookahead.look(segment, this.#next);
     const unit = segment.nextLive(this.#next);
@@ -151,7 +148,7 @@ export class SegmentCopy {
   #move(segment: Segment, offset: number, fate: number): number {
     const { copy } = this;
     const size = segment.sizeAt(offset);
-    // Room was counted by lengths: a bit had flipped in one when its record was replaced.
+    // The copy was sized by record lengths, so a bit had flipped in a length when its record was replaced.
     if (size > copy.capacity - copy.tail) throw damagedMemory(segment, offset);
     const bytes = Math.min(PIECE_BYTES, size - this.#piece);
     const from = offset + this.#piece;
@@ -161,7 +158,7 @@ export class SegmentCopy {
     return UNITS_PER_RECORD + bytes / UNIT_BYTES;
   }
 
-  /** The record lies in the copy as a whole. */
+  /** Finishes a record whose bytes are all in the copy. */
   #settle(segment: Segment, offset: number, size: number, fate: number): void {
     const { copy } = this;
     const to = copy.tail;

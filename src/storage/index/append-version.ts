@@ -1,4 +1,4 @@
-/** Appends one version of a key or of a counter's entry and returns its LSN; `Store.append` says what each word means. */
+/** The signature of `Store.append`. */
 export type AppendVersion = (
   kind: number,
   counter: number,

@@ -32,23 +32,21 @@ import type { AppendVersion } from './append-version.js';
 import type { KeyDirectory } from './key-directory.js';
 
 const PREFIX = 'counters/';
-/** Generations that one start of a node may open: a generation is (starts of the data directory, opened in this one). */
+/** Generations that one start may open. A generation is `starts * OPENED_MAX + opened`. */
 const OPENED_MAX: number = 2 ** 20;
 
-/** What `CounterEntries` appends through: the store. */
+/** The part of the store that `CounterEntries` appends through. */
 export interface EntryKeeper {
   putMeta(name: string, value: Uint8Array): number;
   readonly append: AppendVersion;
 }
 
 /**
- * The entries of counters in the index and the log, and which of them this node may continue
- * (docs/design/quorum.md#counters).
+ * Counter entries in the index and the log, and which of them this node may continue (docs/design/quorum.md#counters).
  *
- * Invariants: this node continues an entry only in a generation in which all that it ever let out stands in its own log.
- * Where a partition was dropped, or is given an entry of this node back that it does not hold, a new
- * generation is opened, and that stands in the log before anything that comes. A newer state of an entry never has a
- * smaller sum.
+ * Invariants: this node continues an entry only in a generation for which its log holds every state that it ever sent.
+ * It opens a new generation when a partition is dropped, or when a peer sends a state of its own entry that it lacks,
+ * and logs the generation before anything that follows. A newer state of an entry never has a smaller sum.
  */
 export class CounterEntries {
   readonly #directory: KeyDirectory;
@@ -57,19 +55,19 @@ export class CounterEntries {
   #self = 0;
   #starts = 0;
   #opened = 0;
-  /** By partition; 0 until another was opened. */
+  /** By partition; 0 until `open` is called for it. */
   #generations: Float64Array = new Float64Array(0);
   /** Key and value of the record that is appended next. */
   #record: Uint8Array = new Uint8Array(256);
   #recordView: DataView = viewOf(this.#record);
-  /** What `collect` looks for, and into what. */
+  /** Arguments of the running `collect`. */
   #name: DataView = this.#recordView;
   #nameStart = 0;
   #nameLength = 0;
   #into: CounterEntryList | undefined;
   /** After `collect`: the highest LSN among what it found. */
   lastLsn = 0;
-  /** After `collect`: whether this node knows of a value that was accepted for the register of the counter, and that value. */
+  /** After `collect`: whether the counter's register has an accepted value here, and that value. */
   hasRegister = false;
   registerHigh = 0;
   registerLow = 0;
@@ -79,7 +77,7 @@ export class CounterEntries {
     this.#keeper = keeper;
   }
 
-  /** This node is a member, with that number, in the `starts`-th start of its data directory; the placement is known. */
+  /** Call once this node is a member with number `self` and the placement is known. `starts` counts its starts. */
   begin(self: number, starts: number): void {
     this.#self = self;
     this.#starts = starts;
@@ -103,9 +101,9 @@ export class CounterEntries {
     return this.#generations[partition];
   }
 
-  /** This node's entries in a partition are not continued: those that follow are others. */
+  /** Opens a new generation: this node starts new entries in the partition and does not continue its old ones. */
   open(partition: number): void {
-    // Before it belongs to a cluster it has none.
+    // A node outside a cluster has no entries.
     if (this.#self === 0) return;
     if (++this.#opened >= OPENED_MAX) throw new Error('too many generations of counters were opened in one run');
     const generation = this.#starts * OPENED_MAX + this.#opened;
@@ -117,8 +115,8 @@ export class CounterEntries {
   }
 
   /**
-   * Adds every entry of the counter `view[nameStart, +nameLength)` to the list, durable or not, and looks at its register:
-   * `lastLsn` says up to where the log must be, before anybody is told.
+   * Adds every entry of the counter `view[nameStart, +nameLength)` to the list, durable or not, and reads its register.
+   * The log must be durable up to `lastLsn` before the result is sent.
    */
   collect(hash: number, view: DataView, nameStart: number, nameLength: number, into: CounterEntryList): void {
     this.#name = view;
@@ -162,7 +160,7 @@ export class CounterEntries {
     this.lastLsn = Math.max(this.lastLsn, segment.lsnAt(offset));
   };
 
-  /** A promise alone is no value. */
+  /** A register with only a promise has no value. */
   #noteRegister(segment: Segment, offset: number): void {
     const { view } = segment;
     const body = serialBodyAt(view, offset);
@@ -174,14 +172,14 @@ export class CounterEntries {
     this.lastLsn = Math.max(this.lastLsn, segment.lsnAt(offset));
   }
 
-  /** Bytes of the record of an entry: asked of `Store.room`. */
+  /** Size of an entry's record, to pass to `Store.room`. */
   bytesOf(nameLength: number): number {
     return recordBytes(nameLength + ENTRY_ID_BYTES, ENTRY_VALUE_BYTES);
   }
 
   /**
-   * Appends the entry at `index` of the list as a state of the counter `bytes[nameStart, +nameLength)`; returns its LSN.
-   * This node's own, raised. There is room.
+   * Appends this node's own updated entry, at `index` of the list, for the counter `bytes[nameStart, +nameLength)`.
+   * Returns its LSN. Call `Store.room` first.
    */
   append(
     hash: number,
@@ -210,8 +208,8 @@ export class CounterEntries {
   }
 
   /**
-   * Keeps the entry at `index` of the list, as another node holds it, unless a state at least as new is held; says whether
-   * it did. There is room. Throws when the two cannot be states of one entry.
+   * Stores another node's state of the entry at `index` of the list if it is newer than the held one; returns whether
+   * it was. Call `Store.room` first. Throws when the two states contradict each other.
    */
   merge(
     hash: number,
@@ -226,10 +224,7 @@ export class CounterEntries {
     return this.mergeRecord(hash, this.#record, this.#recordView, 0, keyLength, list.counter(index), list.node(index));
   }
 
-  /**
-   * As `merge`, of an entry whose record's key is `bytes[keyStart, +keyLength)`, with its value right behind. Says whether
-   * it was kept.
-   */
+  /** As `merge`, for an entry encoded as a record's key, `bytes[keyStart, +keyLength)`, followed by its value. */
   mergeRecord(
     hash: number,
     bytes: Uint8Array,
@@ -246,7 +241,7 @@ export class CounterEntries {
     return true;
   }
 
-  /** Key and value of a record of the entry, into `#record`. */
+  /** Writes the entry's record key and value into `#record`. */
   #encode(bytes: Uint8Array, nameStart: number, nameLength: number, list: CounterEntryList, index: number): void {
     const keyLength = nameLength + ENTRY_ID_BYTES;
     if (keyLength + ENTRY_VALUE_BYTES > this.#record.length) {
@@ -262,7 +257,7 @@ export class CounterEntries {
     view.setUint32(keyLength + 12, list.subtractedHigh(index), true);
   }
 
-  /** A run that was verified brings entries: looks at each before any of it is stored. */
+  /** Checks each counter entry of a verified run. Call before any of the run is stored. */
   onArriving(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     let size = 0;
     for (let at = start; at < end; at += size) {
@@ -275,7 +270,7 @@ export class CounterEntries {
     }
   }
 
-  /** An entry comes from elsewhere, its value behind its key: whether it is newer than what is held. */
+  /** Whether an entry from another node, its value following its key, is newer than the held one. */
   #judge(hash: number, view: DataView, keyStart: number, keyLength: number, counter: number, node: number): boolean {
     const { index, segments } = this.#directory;
     const held = index.find(hash, view, keyStart, keyLength, ENTRY_NAMESPACE);
@@ -302,14 +297,14 @@ export class CounterEntries {
       node === this.#self &&
       entryGeneration(view, sums - ENTRY_ID_BYTES) === this.#generations[partition]
     ) {
-      // This node let it out, and its log does not know it any more: it must not go on from less.
+      // This node once sent this state, and its log has lost it. It must not continue from a smaller sum.
       this.open(partition);
     }
     return isNewer;
   }
 }
 
-/** Whether the two sums at `at` are at least as large as those at `otherAt` (`order` 1), at most (-1), or the same (0). */
+/** Whether both sums at `at` are at least (`order` 1), at most (-1), or equal to (0) those at `otherAt`. */
 function haveGrown(view: DataView, at: number, other: DataView, otherAt: number, order: number): boolean {
   const added = compareSum(view, at, other, otherAt);
   const subtracted = compareSum(view, at + 8, other, otherAt + 8);

@@ -4,12 +4,12 @@ import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /**
- * What the store holds, for whoever must decide which of it to let go: how much it is, and which keys have not been used
- * for long. `segment` and the fields behind it describe what `next` found; they hold until the next append.
+ * Tells the evictor how much the store holds and which keys were not used recently. `segment` and the fields after it
+ * describe the result of `next`, and are valid until the next append.
  */
 export class EvictionCandidates {
   readonly #directory: KeyDirectory;
-  /** Where the clock's hand stands in the partition. */
+  /** Position of the clock hand (`KeyIndex.trackUse`) in the partition. */
   slot = 0;
   segment: Segment | undefined;
   hash = 0;
@@ -23,7 +23,7 @@ export class EvictionCandidates {
     this.#directory = directory;
   }
 
-  /** Bytes that are freed by nothing but letting versions go: the newest ones, and the index. */
+  /** Bytes that only eviction can free: live records and the index. */
   get heldBytes(): number {
     return this.#directory.segments.liveBytes + this.#directory.index.bytes;
   }
@@ -41,8 +41,7 @@ export class EvictionCandidates {
   }
 
   /**
-   * Moves the hand over at most `slots` slots of the partition, to the next value that was not used since it came by
-   * last; false when there is none among them.
+   * Moves the hand over at most `slots` slots, to the next value unused since its last pass. False if there is none.
    */
   next(partition: number, slots: number): boolean {
     const { index, segments } = this.#directory;

@@ -3,13 +3,13 @@ import { IndexWalk } from './index-walk.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /**
- * Counts the values whose deadline has come, a slice of the index at a time, round and round. They read as absent from
- * their deadline on; their memory comes back by purging, which this pass does not wait for.
+ * Counts expired values for a metric, one slice of the index at a time. Such values already read as absent; purging
+ * frees their memory.
  */
 export class ExpiredKeys {
   readonly #directory: KeyDirectory;
   readonly #walk: IndexWalk;
-  /** As the last complete round found it. */
+  /** The result of the last complete pass. */
   count = 0;
   #counted = 0;
 

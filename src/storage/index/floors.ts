@@ -11,8 +11,8 @@ import {
 import { viewOf } from '../../model/view-of.js';
 
 /**
- * How far a partition is purged (docs/design/copies.md#purging-deletions): tombstones with a stamp at or below it are
- * erased, and values that expired at or before `cutoffMs` (Unix time) with such a stamp.
+ * The purge watermark of a partition (docs/design/copies.md#purging-deletions). Tombstones with a stamp at or below it
+ * are erased, and so are values with such a stamp that expired by `cutoffMs` (Unix time).
  */
 export interface Floor {
   readonly counter: number;
@@ -29,8 +29,8 @@ const FLOOR_META_BYTES = 28;
 /** A floor as the log keeps it. */
 export interface KeptFloor extends Floor {
   /**
-   * Only what has an LSN up to here was purged: a tombstone with an older stamp may come later, as evictions do, and some
-   * owner may not have it.
+   * Only records up to this LSN were purged. A tombstone with an older stamp may arrive later, as evictions do, and
+   * some owner may not have it yet.
    */
   readonly lsn: number;
 }
@@ -41,7 +41,7 @@ export class Floors {
   counters: Float64Array = new Float64Array(0);
   nodes: Uint16Array = new Uint16Array(0);
   cutoffs: Float64Array = new Float64Array(0);
-  /** No floor has a higher counter: what is above it needs no look at its partition. */
+  /** The highest counter of any floor. A stamp above it needs no check against its partition. */
   highestCounter = 0;
   /** No purge has erased a record above this LSN. */
   highestLsn = 0;
@@ -61,7 +61,7 @@ export class Floors {
     };
   }
 
-  /** The caller keeps the meta record; a floor never falls. */
+  /** The caller writes the meta record. Throws if the floor would fall. */
   raise(partition: number, floor: KeptFloor): void {
     const own = compareStamps(floor.counter, floor.node, this.counters[partition], this.nodes[partition]);
     if (own < 0 || floor.cutoffMs < this.cutoffs[partition]) throw new Error(`floor of partition ${partition} falls`);
@@ -86,7 +86,7 @@ export class Floors {
   }
 }
 
-/** Whether a floor lets go of the version at `view[offset]`: a tombstone, or a value whose deadline has passed. */
+/** Whether a floor purges the version at `view[offset]`: a tombstone, or a value whose deadline has passed. */
 export function isRecordPurgedBy(floor: Floor, view: DataView, offset: number): boolean {
   if (compareStamps(recordCounter(view, offset), recordNode(view, offset), floor.counter, floor.node) > 0) return false;
   const kind = kindOf(recordKindLength(view, offset));
@@ -101,7 +101,7 @@ export function floorMetaName(partition: number): string {
   return `${PREFIX}${partition}`;
 }
 
-/** The partition that a meta record of this name speaks of; undefined when it holds no floor. */
+/** The partition in the name of a floor's meta record; undefined for any other name. */
 export function partitionOfFloorMeta(name: string): number | undefined {
   return name.startsWith(PREFIX) ? Number(name.slice(PREFIX.length)) : undefined;
 }

@@ -16,7 +16,7 @@ import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { Floors } from './floors.js';
 
-/** Where a record lies, as `Store.lookup` found it. One object is reused: read it before the next lookup. */
+/** The result of `Store.lookup`. The object is reused, so read it before the next lookup. */
 export class FoundRecord {
   /** Memory of the segment; valid until the next turn (segments are recycled). */
   bytes: Uint8Array = new Uint8Array(0);
@@ -24,7 +24,7 @@ export class FoundRecord {
   segment: Segment | undefined;
   offset = 0;
   kind = 0;
-  /** The key is serial: what else stands here speaks of its content, as if it were a plain version. */
+  /** The key is serial. The other fields then describe its content as if it were a plain version. */
   serial = false;
   keyStart = 0;
   keyLength = 0;
@@ -36,15 +36,15 @@ export class FoundRecord {
   counter = 0;
   node = 0;
   lsn = 0;
-  /** Whether a reply may speak of it. */
+  /** Whether the record is durable, so that a reply may reveal it. */
   durable = false;
 
-  /** Throws unless the record is what was written: ask before anything of it leaves this node. Reads all of it. Hot. */
+  /** Throws if the record's checksum does not match. Call before any of it leaves this node. Hot. */
   verify(): void {
     if (this.segment !== undefined) verifyRecord(this.segment, this.offset);
   }
 
-  /** The key is not known, hence false: it answers with its partition's floor. Hot. */
+  /** Describes an absent key, whose stamp is the floor of its partition. Hot. */
   miss(floors: Floors, partition: number): false {
     this.serial = false;
     this.counter = floors.counters[partition];
@@ -52,7 +52,7 @@ export class FoundRecord {
     return false;
   }
 
-  /** Describes the record of a key of `keyLength` bytes; `durable` is the caller's. Hot. */
+  /** Describes the record at `offset`. The caller sets `durable`. Hot. */
   read(segment: Segment, offset: number, keyLength: number): void {
     const { view } = segment;
     const kindLength = recordKindLength(view, offset);
@@ -75,7 +75,7 @@ export class FoundRecord {
     if (isConsensus(this.kind)) this.#readSerial(view, offset + RECORD_HEADER_BYTES + keyLength);
   }
 
-  /** `kind` becomes that of the content: no value is a tombstone; the stamp is the content's. */
+  /** Replaces kind, value and stamp by those of the serial state's content. No value counts as a tombstone. */
   #readSerial(view: DataView, body: number): void {
     this.serial = true;
     const end = this.valueStart + this.valueLength;

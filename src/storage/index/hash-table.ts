@@ -18,7 +18,7 @@ const GOLDEN = 0.618033988749895;
 const SLOT_SCALE: number = 2 ** -32;
 const SLOT_BYTES = 8;
 const CACHE_LINE_BYTES = 64;
-/** What is compared of a record, its header and a short key, lies in two cache lines more often than in one. */
+/** A key comparison reads the header and a short key, which usually span two cache lines. */
 const HEADER_AND_KEY_BYTES: number = RECORD_HEADER_BYTES + 12;
 /** Keys that `warm` looks at in one call; more than any caller has. */
 const WARMED_TOGETHER_MAX = 256;
@@ -27,25 +27,21 @@ const UNMIX = 0x0e8b2f51;
 /** The first position after the last mixed hash of a partition. */
 export const PARTITION_END = 4294967296;
 
-/**
- * How long a key is spared by the clock's hand, in passes: less for one that was only written than for one that was
- * read. A tombstone is passed over until something else stands there.
- */
+/** For how many passes the clock hand spares a key. A tombstone is skipped until its slot is written again. */
 const USE = { written: 1, read: 2, never: 255 } as const;
 
 /** Called for each key that `KeyIndex.window` finds. */
 export type VisitKey = (mixed: number, location: number) => void;
 
 /**
- * From a key to the location of its newest record: one open-addressing table per partition, so that growing one of
- * them takes microseconds and never stops the rest. Load is 0.64 to 0.8: 10 to 12.5 bytes a key; tables grow at
- * different moments, so the sum stays near the middle.
+ * Maps a key to the location of its newest record. Each partition has its own open-addressing table, so growing one
+ * takes microseconds. The load is 0.64 to 0.8, or 10 to 12.5 bytes a key. Tables grow at different moments, so the
+ * total stays near the middle.
  *
- * The keys of a partition share the top bits of their hash. Multiplying mixes the lower bits upwards before the hash is
- * mapped onto the slots. The mixed hash is kept, so growing reads no record. Two keys may share all 32 bits: the key
- * bytes in the segment decide.
+ * The keys of a partition share the top bits of their hash, so a multiplication mixes the lower bits upwards. Slots
+ * store this mixed hash, so growing reads no record. If two keys share all 32 bits, the key bytes decide.
  *
- * `find` leaves its place for `insertFound` and `replaceFound`. Hot: `test/micro/storage.ts` watches it.
+ * `find` remembers its slot for `insertFound` and `replaceFound`. Hot: `test/micro/storage.ts` watches it.
  */
 export class KeyIndex {
   readonly #segments: SegmentTable;
@@ -60,14 +56,14 @@ export class KeyIndex {
   /** By partition and slot: `USE`; undefined unless uses are tracked. */
   #uses: Uint8Array[] | undefined;
   #handSlot = 0;
-  /** Where `warm` looks: a partition's table, and a slot there, then a location. */
+  /** Scratch space of `warm`: each key's partition, and its slot, which is later replaced by a location. */
   readonly #warmPartitions: Uint16Array = new Uint16Array(WARMED_TOGETHER_MAX);
   readonly #warmSlots: Int32Array = new Int32Array(WARMED_TOGETHER_MAX);
-  /** Depends on all that `warm` read, so that no compiler leaves the reading out; it means nothing. */
+  /** Meaningless. It depends on every read of `warm`, so that the compiler cannot remove the reads. */
   #warmed = 0;
   /** Bytes of all tables. */
   bytes = 0;
-  /** Of the last `find` that found nothing: where a record stands with the hash, and another key; 0: nowhere. */
+  /** After a `find` that missed: the location of a record with the same hash and another key, or 0. */
   lookalike = 0;
 
   constructor(segments: SegmentTable, partitions: number) {
@@ -85,8 +81,8 @@ export class KeyIndex {
   }
 
   /**
-   * Remembers from now on which keys are in use, one byte a slot, for `unusedFrom`: the least recently used ones are
-   * found by a clock (Corbató 1968), whose hand forgives each key a few passes.
+   * Starts tracking key use for `unusedFrom`, at one byte a slot. The clock algorithm (Corbató 1968) approximates LRU:
+   * a hand sweeps over the slots, and spares a used key for a few passes.
    */
   trackUse(): void {
     this.#uses = this.#tables.map((table) => new Uint8Array(table.length >>> 1));
@@ -104,7 +100,7 @@ export class KeyIndex {
     this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = alive ? USE.written : USE.never;
   }
 
-  /** Makes the tables of the empty index large enough for so many keys: growing step by step moves each key five times. */
+  /** Sizes the tables of an empty index for `keys`. Growing step by step would move each key five times. */
   reserve(keys: number): void {
     this.#reserved = keys;
     this.reset(this.#partitions);
@@ -142,9 +138,9 @@ export class KeyIndex {
   }
 
   /**
-   * Reads what lookups of these hashes read first: the slot, and the record that it leads to, with the beginning of its
-   * value when `values`, else with what says that it is in force. The loops hold nothing that waits, so the cache misses
-   * of many keys overlap; lookups one after the other wait for each. Looks at the first `WARMED_TOGETHER_MAX` of them.
+   * Prefetches what lookups of these hashes will read: the slot, the record, and either the start of the value
+   * (`values`) or the record's live bit. No iteration waits for another, so the cache misses overlap. Handles the first
+   * `WARMED_TOGETHER_MAX` hashes.
    */
   warm(hashes: Float64Array, count: number, values: boolean): void {
     const partitions = this.#partitions;
@@ -152,7 +148,7 @@ export class KeyIndex {
     const partitionAt = this.#warmPartitions;
     const slotAt = this.#warmSlots;
     const warmed = Math.min(count, WARMED_TOGETHER_MAX);
-    // The less a loop does for a key, the more keys a processor has under way: where to look comes before looking.
+    // The shorter a loop's body, the more loads the CPU overlaps. So all slots are computed before any is read.
     for (let at = 0; at < warmed; at++) {
       const hash = hashes[at];
       const partition = partitionOfHash(hash, partitions);
@@ -170,7 +166,7 @@ export class KeyIndex {
         slot += 2;
         if (slot === slots.length) slot = 0;
       }
-      // In the place of a slot that was looked at already.
+      // Reuses an element whose slot was already read.
       if (slots[slot + 1] !== 0) slotAt[found++] = slots[slot + 1];
     }
     const segments = this.#segments;
@@ -191,7 +187,7 @@ export class KeyIndex {
     this.#warmed ^= sum;
   }
 
-  /** As `warm`, of the slots alone: for who comes from the record. */
+  /** As `warm`, for the slots only. For callers that already have the records. */
   warmSlots(hashes: Float64Array, count: number): void {
     const tables = this.#tables;
     let sum = 0;
@@ -204,8 +200,8 @@ export class KeyIndex {
   }
 
   /**
-   * Location of the key `view[keyStart, keyStart + keyLength)`; 0 when the index does not know it. What belongs
-   * to a counter and a key are never the same, whatever their bytes and hashes: `namespace` says what is looked for.
+   * Location of the key `view[keyStart, +keyLength)` in `namespace`; 0 when the index does not have it. A key and a
+   * counter never match, even with equal bytes and hashes.
    */
   find(hash: number, view: DataView, keyStart: number, keyLength: number, namespace: number): number {
     const partition = partitionOfHash(hash, this.#partitions);
@@ -234,9 +230,7 @@ export class KeyIndex {
     return 0;
   }
 
-  /**
-   * Whether a key with this hash has this location: as `find`, without a look at any key, for compaction. Hot.
-   */
+  /** Like `find`, but searches for a location and so reads no key. True if the index points there. Hot. */
   findLocation(hash: number, location: number): boolean {
     const partition = partitionOfHash(hash, this.#partitions);
     const slots = this.#tables[partition];
@@ -256,8 +250,8 @@ export class KeyIndex {
   }
 
   /**
-   * The location at the place that `find` has left, 0 when it found nothing. Throws when that was of another hash: the
-   * caller is about to change what stands there. Hot.
+   * The location that the last `find` returned. Throws if that search was for another hash, because the caller is about
+   * to change the slot. Hot.
    */
   foundFor(hash: number): number {
     const slots = this.#tables[this.#foundPartition];
@@ -283,7 +277,7 @@ export class KeyIndex {
     this.#tables[this.#foundPartition][this.#foundSlot + 1] = location;
   }
 
-  /** The record that `findLocation` has just found at `from` lies at `to` now. Throws when another one was asked for since. Hot. */
+  /** Moves the entry that `findLocation` has just found. Throws if another search came in between. Hot. */
   moveFound(from: number, to: number): void {
     const slots = this.#tables[this.#foundPartition];
     if (slots[this.#foundSlot + 1] !== from) throw new Error('the index was asked for another record since');
@@ -300,7 +294,7 @@ export class KeyIndex {
     return this.#counts.every((count) => count === 0);
   }
 
-  /** Forgets the key that `find` has just found; what was displaced by it moves up. */
+  /** Removes the key that `find` has just found, and shifts displaced keys back into the hole. */
   eraseFound(): void {
     const partition = this.#foundPartition;
     const slots = this.#tables[partition];
@@ -313,7 +307,7 @@ export class KeyIndex {
       at = at + 2 === end ? 0 : at + 2;
       if (slots[at + 1] === 0) break;
       const home = homeOf(slots[at], capacity) * 2;
-      // It may move into the hole unless its home lies behind the hole, on the way to where it stands.
+      // The key may move into the hole unless its home slot lies between the hole and its current slot.
       const fromHole = at - hole + (at < hole ? end : 0);
       const fromHome = at - home + (at < home ? end : 0);
       if (fromHome < fromHole) continue;
@@ -347,12 +341,12 @@ export class KeyIndex {
   }
 
   /**
-   * Shows `window` every key of `partition` whose mixed hash, unsigned, is at least `from` and below the return value,
-   * in no order; about `slots` slots are looked at. 2^32 is the end of the partition.
+   * Visits, in no order, every key of `partition` whose unsigned mixed hash is at least `from` and below the return
+   * value. Reads about `slots` slots. Returns `PARTITION_END` at the end.
    *
-   * The range is one of hashes and not of slots, so it means the same after growth and at other nodes. Slots are
-   * mapped from hashes in order, and no slot between a key's home and its place is empty: what belongs to the range
-   * stands between the home of `from` and the first empty slot behind the range's last home.
+   * The range is one of hashes, not of slots, so it means the same after growth and on other nodes. Hashes map to slots
+   * in order, and no slot between a key's home and its actual slot is empty. So all keys of the range lie between the
+   * home of `from` and the first empty slot after the range's last home.
    */
   window(partition: number, from: number, slots: number, visit: VisitKey): number {
     const table = this.#tables[partition];
@@ -385,8 +379,8 @@ export class KeyIndex {
   }
 
   /**
-   * Moves the clock's hand over at most `slots` slots of a partition, from `slot` on and not beyond the last. Returns the
-   * location of the first key that was not used since the hand passed it, 0 when there is none. Hot: 1 to 2 ns a slot.
+   * Moves the clock hand from `slot` over at most `slots` slots of a partition, without wrapping. Returns the location
+   * of the first key unused since the hand last passed it, or 0. Hot: 1 to 2 ns a slot.
    */
   unusedFrom(partition: number, slot: number, slots: number): number {
     const uses = this.#uses?.[partition];
@@ -416,7 +410,7 @@ export class KeyIndex {
     return hashOfMixed(this.#tables[partition][(this.#handSlot - 1) * 2]);
   }
 
-  /** What `unusedFrom` found is no value: the hand passes over it until something else stands there. */
+  /** The key that `unusedFrom` found has no value. The hand skips its slot until it is written again. */
   passOver(partition: number): void {
     if (this.#uses !== undefined) this.#uses[partition][this.#handSlot - 1] = USE.never;
   }
@@ -428,7 +422,7 @@ export class KeyIndex {
     return (
       recordKeyLength(segment.view, offset) === keyLength &&
       namespaceOf(kind) === namespace &&
-      // By a flipped bit it may be of no kind that is held here: a serial key would be taken for a plain one.
+      // A flipped bit may give an invalid kind, and a serial key would then be taken for a plain one.
       isData(kind) &&
       sameBytes(segment.view, offset + RECORD_HEADER_BYTES, view, keyStart, keyLength)
     );
@@ -464,7 +458,7 @@ export class KeyIndex {
   }
 }
 
-/** The hash of the key that stands in the index, or a window of it, with this mixed one. */
+/** The key hash that a mixed hash was made from. */
 export function hashOfMixed(mixed: number): number {
   return Math.imul(mixed, UNMIX) >>> 0;
 }
@@ -474,7 +468,7 @@ function homeOf(mixed: number, capacity: number): number {
   return ((mixed >>> 0) * SLOT_SCALE * capacity) | 0;
 }
 
-/** The lowest mixed hash whose home is the slot `home` or one behind it. */
+/** The lowest mixed hash whose home slot is `home` or later. */
 function hashOfHome(home: number, capacity: number): number {
   let hash = Math.ceil((home * PARTITION_END) / capacity);
   // The division may round either way; the mapping itself decides.

@@ -25,33 +25,32 @@ import { MetaRecords } from './meta-records.js';
 import { VersionTable } from './partition-digests.js';
 import type { Placement } from './placement.js';
 
-/** What became of a record that was shown to the directory. */
+/** How a record compares with the version that the index holds. */
 export const Verdict = { newest: 0, duplicate: 1, superseded: 2 } as const;
 
 /**
- * What compaction does with a record: drops what something newer replaced, moves what is in force, and carries on what
- * was purged from the index but must go on hiding older versions in the log
- * (docs/design/copies.md#purged-tombstones-stay-in-the-log).
+ * What compaction does with a record: it drops a superseded one, moves a live one, and carries along a purged one that
+ * must still hide older versions in the log (docs/design/copies.md#purged-tombstones-stay-in-the-log).
  */
 export const Fate = { drop: 0, move: 1, carry: 2 } as const;
 
 /**
- * Which record is the newest of each key, whatever the order in which they were appended, and which meta record is in
- * force. The directory also counts what is live, which compaction goes by.
+ * Tracks the newest record of each key and meta name, in whatever order records were appended. Also counts the live
+ * bytes of each segment, for compaction.
  */
 export class KeyDirectory {
   readonly segments: SegmentTable;
   readonly index: KeyIndex;
   readonly metas: MetaRecords = new MetaRecords();
-  /** What the index holds, for comparison with other replicas. */
+  /** Digests of the index, for comparison with other replicas. */
   readonly versions: VersionTable = new VersionTable();
   readonly floors: Floors = new Floors();
-  /** By partition: nothing with an LSN up to here counts, since the partition was dropped; 0: it never was. */
+  /** By partition: records up to this LSN were dropped with the partition; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
   hashSeed: number;
   keys = 0;
   tombstones = 0;
-  /** Keys in the index that are serial, and those among them that have no value: they stay. */
+  /** Serial keys in the index, and how many of them have no value. Those are never purged. */
   serialKeys = 0;
   serialTombstones = 0;
   /** Entries of counters, and their registers. */
@@ -84,9 +83,9 @@ export class KeyDirectory {
     return this.index.partitions === placement.partitions && this.hashSeed === placement.hashSeed;
   }
 
-  /** Changes the placement and forgets everything: the index is empty, or is built anew next. */
+  /** Changes the placement and forgets everything. Unless the index was empty, the caller rebuilds it. */
   place(placement: Placement): void {
-    // Hashes differ, but an empty index of as many partitions looks the same: building it anew costs a start 40 ms.
+    // An empty index with the same number of partitions can stay, which saves a start 40 ms.
     if (!this.isEmpty || this.index.partitions !== placement.partitions) this.index.reset(placement.partitions);
     this.hashSeed = placement.hashSeed;
     this.#reset(placement.partitions);
@@ -104,7 +103,7 @@ export class KeyDirectory {
     this.registers = 0;
   }
 
-  /** Admits what is at `offset`, a version of a key or an entry of a counter, which hashes to `hash`. Hot. */
+  /** Enters the version or counter entry at `offset` into the index if it is the newest. Returns a `Verdict`. Hot. */
   admit(segment: Segment, offset: number, hash: number): number {
     const { view } = segment;
     const kindLength = recordKindLength(view, offset);
@@ -142,8 +141,8 @@ export class KeyDirectory {
   }
 
   /**
-   * As `admit`, of a value or tombstone of the key that `locate` was asked for last, with a stamp above what that found:
-   * the index is not searched again, and no stamps are compared. Hot: nearly every write.
+   * As `admit`, for a value or tombstone of the key of the last `locate`, with a stamp above the one found. Neither
+   * searches the index again nor compares stamps. Hot: nearly every write.
    */
   admitNext(segment: Segment, offset: number, bytes: number, kind: number, counter: number, hash: number): void {
     const { index, versions, segments } = this;
@@ -177,8 +176,8 @@ export class KeyDirectory {
   }
 
   /**
-   * As `KeyIndex.find`, for an answer to others: a key whose record was damaged in memory must not be taken for an absent one,
-   * which answers with the floor of its partition.
+   * As `KeyIndex.find`, for results that leave the node. A key whose record was damaged in memory must not be reported
+   * as absent, so a miss verifies the records with the same hash.
    */
   locate(hash: number, view: DataView, keyStart: number, keyLength: number, namespace: number): number {
     const location = this.index.find(hash, view, keyStart, keyLength, namespace);
@@ -186,7 +185,7 @@ export class KeyDirectory {
     return location;
   }
 
-  /** What `admit` would say of the record at `view[offset]`, which another node sent. Hot. */
+  /** The `Verdict` that `admit` would give a peer's record at `view[offset]`. Hot. */
   judge(view: DataView, offset: number, hash: number): number {
     const kind = kindOf(recordKindLength(view, offset));
     const keyStart = offset + RECORD_HEADER_BYTES;
@@ -197,14 +196,14 @@ export class KeyDirectory {
     return this.#compare(this.segments.segmentAt(held).view, this.segments.offsetAt(held), view, offset);
   }
 
-  /** A run of records begins: what was verified in an earlier one may have been damaged since, or lie elsewhere. */
+  /** Call before each run. A record verified for an earlier run may have been damaged or moved since. */
   beginRun(): void {
     this.#verified = 0;
   }
 
   /**
-   * After a verdict other than `newest`, before the held stamp is told to another node: verifies the record with it. A run may
-   * bring thousands of older versions of one long value, which is read once.
+   * Verifies the held record after a verdict other than `newest`, before its stamp is sent to another node. Does so
+   * once per run, because a run may bring thousands of older versions of one long value.
    */
   verifyHeld(): void {
     const held = this.#held;
@@ -213,7 +212,7 @@ export class KeyDirectory {
     this.#verified = held;
   }
 
-  /** What is to become of the record at `offset` when its segment is left behind. Hot: once per record compacted. */
+  /** The `Fate` of the record at `offset` when its segment is compacted. Hot: once per record compacted. */
   fate(segment: Segment, offset: number): number {
     const { view } = segment;
     const kind = kindOf(recordKindLength(view, offset));
@@ -225,7 +224,7 @@ export class KeyDirectory {
     if (kind !== RecordKind.tombstone && recordFlags(view, offset) === 0) return Fate.drop;
     const keyStart = offset + RECORD_HEADER_BYTES;
     if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), Namespace.key) !== 0) return Fate.drop;
-    // What was dropped with its partition, a start leaves out, and all older versions with it.
+    // Recovery discards a dropped partition's records anyway, with all older versions.
     if (segment.lsnAt(offset) <= this.dropped[this.index.foundPartition]) return Fate.drop;
     if (kind === RecordKind.tombstone) return Fate.carry;
     // An expired value that was purged hides older versions too. One that no floor covers must not come back itself.
@@ -233,8 +232,8 @@ export class KeyDirectory {
   }
 
   /**
-   * Where in the 16 bytes from `unit` on the record begins that is in force there (`Segment.nextLive`); 0 when memory is
-   * damaged. A place counts only if the index leads there, so no content of a value is taken for a record. Hot.
+   * The offset of the live record that begins in the 16 bytes at `unit` (`Segment.nextLive`); 0 if memory is damaged.
+   * An offset counts only if the index points to it, so bytes of a value are never taken for a record. Hot.
    */
   liveAt(segment: Segment, unit: number): number {
     for (let offset = unit; offset < unit + 16; offset += 4) {
@@ -243,10 +242,7 @@ export class KeyDirectory {
     return 0;
   }
 
-  /**
-   * A record was copied to another place: whatever still points to the old one points to the new one. Says whether
-   * anything did. The LSN and all else stays.
-   */
+  /** Points the index, or the meta table, to the copy of a record. False if neither pointed to the original. */
   relocate(from: Segment, fromOffset: number, to: Segment, toOffset: number): boolean {
     const kindLength = recordKindLength(from.view, fromOffset);
     if (kindOf(kindLength) === RecordKind.meta) {
@@ -263,7 +259,7 @@ export class KeyDirectory {
     return true;
   }
 
-  /** As `relocate`, of a record of `bytes` that the index was asked for last, and led to. Hot. */
+  /** As `relocate`, for a record of `bytes` that `findLocation` has just found. Hot. */
   relocateFound(from: Segment, fromOffset: number, to: Segment, toOffset: number, bytes: number): void {
     const { segments } = this;
     this.index.moveFound(segments.locationOf(from, fromOffset), segments.locationOf(to, toOffset));
@@ -271,10 +267,7 @@ export class KeyDirectory {
     to.gainLive(toOffset, bytes);
   }
 
-  /**
-   * Forgets the version at `location`, with that hash in the index: its key is absent from now on. The record stays in the
-   * log until compaction may drop it.
-   */
+  /** Removes the version at `location` from the index. Its record stays in the log until compaction may drop it. */
   erase(hash: number, location: number): void {
     if (!this.index.findLocation(hash, location)) return;
     this.index.eraseFound();
@@ -283,8 +276,8 @@ export class KeyDirectory {
   }
 
   /**
-   * Raises a partition's floor and erases what it covers and has an LSN up to that of the floor; the caller keeps it.
-   * Returns how many those were.
+   * Raises a partition's floor and erases the versions that it covers, up to the floor's LSN. Returns their number. The
+   * caller writes the floor's meta record.
    */
   purge(partition: number, floor: KeptFloor): number {
     this.floors.raise(partition, floor);
@@ -308,19 +301,19 @@ export class KeyDirectory {
     this.#noteHiding(segment, offset, 1);
   }
 
-  /** Such a record is cut off where it was copied from: counted on, it would make up for something dead (`deadBytes`). */
+  /** Undoes `noteHiding` for a record that is cut off its segment. Otherwise `deadBytes` would be too low. */
   noteHidingGone(segment: Segment, offset: number): void {
     this.#noteHiding(segment, offset, -1);
   }
 
-  /** Hash of what the record at `offset` belongs to. Hot. */
+  /** Hash of the key, or of the counter, of the record at `offset`. Hot. */
   hashAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): number {
     const keyStart = offset + RECORD_HEADER_BYTES;
     const kind = kindOf(recordKindLength(view, offset));
     return recordHash(kind, bytes, view, keyStart, recordKeyLength(view, offset), this.hashSeed);
   }
 
-  /** Verifies every record with this hash. Nearly always these are two keys with one hash. */
+  /** Verifies every record with this hash. Nearly always the cause is a hash collision, not damage. */
   #verifyHash(hash: number): void {
     const { segments } = this;
     this.index.eachOfHash(hash, (location) => {
@@ -328,7 +321,7 @@ export class KeyDirectory {
     });
   }
 
-  /** As `#compare`, of two records of this log: both may be states of this node's acceptor. */
+  /** As `#compare`, for two records of this log, which may both be states of this node's acceptor. */
   #compareOwn(heldView: DataView, heldOffset: number, view: DataView, offset: number): number {
     const kind = kindOf(recordKindLength(view, offset));
     if (!isConsensus(kind) || !isConsensus(kindOf(recordKindLength(heldView, heldOffset)))) {
@@ -362,7 +355,7 @@ export class KeyDirectory {
     return order === 0 ? Verdict.duplicate : Verdict.superseded;
   }
 
-  /** Purged here, or never written here and older than all that was purged: both count as deleted at the floor. */
+  /** The verdict for an absent key at or below the floor: it counts as deleted at the floor. */
   #belowFloor(partition: number): number {
     this.heldCounter = this.floors.counters[partition];
     this.heldNode = this.floors.nodes[partition];
@@ -371,20 +364,20 @@ export class KeyDirectory {
     return Verdict.superseded;
   }
 
-  /** The clock of a node that starts stands above every ballot that it promised. */
+  /** After a restart the node's clock must be above every ballot that it promised. */
   #notePromise(view: DataView, offset: number): void {
     const counter = recordCounter(view, offset);
     const promised = serialPromised(view, serialBodyAt(view, offset), counter, recordNode(view, offset)).counter;
     if (promised > this.highestCounter) this.highestCounter = promised;
   }
 
-  /** The record is not the newest of its key from the start: compaction must know of it. */
+  /** Notes for compaction that the record was already superseded when it was appended. */
   #noteRefused(segment: Segment, offset: number): void {
     if (segment.kindAt(offset) !== RecordKind.tombstone) segment.late = true;
     this.#noteHiding(segment, offset, 1);
   }
 
-  /** The index does not point to this record (`by` 1); if it is purged, it may have to be carried on. */
+  /** Counts (`by` 1) or uncounts (-1) a record outside the index that compaction may have to carry along. */
   #noteHiding(segment: Segment, offset: number, by: number): void {
     const { view } = segment;
     const kindLength = recordKindLength(view, offset);
@@ -395,13 +388,13 @@ export class KeyDirectory {
     else if (recordFlags(view, offset) !== 0) segment.expiringBytes += bytes;
   }
 
-  /** The record is what the index points to from now on. */
+  /** Accounts for a record that entered the index. */
   #enter(partition: number, hash: number, view: DataView, offset: number): void {
     this.versions.add(partition, hash, view, offset);
     this.#count(view, offset, 1);
   }
 
-  /** The record is no longer what the index points to. */
+  /** Accounts for a record that left the index. */
   #retire(segment: Segment, offset: number, partition: number, hash: number): void {
     const { view } = segment;
     this.versions.remove(partition, hash, view, offset);
@@ -410,13 +403,13 @@ export class KeyDirectory {
     segment.loseLive(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
   }
 
-  /** No floor speaks of serial states, nor of counters, which are never deleted. */
+  /** Floors apply neither to serial states nor to counters, which are never deleted. */
   #isBelowFloor(partition: number, view: DataView, offset: number): boolean {
     if (kindOf(recordKindLength(view, offset)) >= RecordKind.serial) return false;
     return this.floors.covers(partition, recordCounter(view, offset), recordNode(view, offset));
   }
 
-  /** What stands at `offset` came into the index (`by` 1), or left it (-1). */
+  /** Counts a record that entered the index (`by` 1) or left it (-1). */
   #count(view: DataView, offset: number, by: number): void {
     const kind = kindOf(recordKindLength(view, offset));
     if (kind === RecordKind.counterEntry) {

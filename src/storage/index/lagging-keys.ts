@@ -3,20 +3,20 @@ import { SERIAL_LAGGING_KEYS_MAX } from '../../model/limits.js';
 import { viewOf } from '../../model/view-of.js';
 import type { SerialStates } from './serial-states.js';
 
-/** A serial key, or the register of a counter, of which another replica holds what a promise kept out here. */
+/** A serial key or counter register whose newer copy was refused because of this node's promise. */
 export interface LaggingKey {
   /** A `Namespace`. */
   readonly namespace: number;
   readonly key: Uint8Array;
   readonly hash: number;
-  /** What was kept out. */
+  /** The refused copy. */
   readonly refused: Holding;
 }
 
 /**
- * Keys of which a copy came that is newer than what is held here, and that the promise of this acceptor kept out (`relay`).
- * While its proposer lives that is a matter of milliseconds; when it has died, no copy can bring this replica up to date,
- * and only a round above the promise does (docs/design/serial-keys.md#owners-that-lag). In memory only: the next comparison finds them again.
+ * Keys for which this acceptor's promise kept out a newer copy (`relay`). While the proposer lives, that lasts
+ * milliseconds. If it died, only a round above the promise can update this replica
+ * (docs/design/serial-keys.md#owners-that-lag). Kept in memory only, since the next comparison finds them again.
  */
 export class LaggingKeys {
   readonly #states: SerialStates;
@@ -27,24 +27,24 @@ export class LaggingKeys {
     this.#states = states;
   }
 
-  /** Looked at in every tick. */
+  /** Read on every tick. */
   get size(): number {
     return this.#keys.size;
   }
 
-  /** A copy that is newer was kept out. Over the bound nothing is noted: the next comparison does. */
+  /** Notes a refused newer copy. Ignored when the list is full; the next comparison notes it again. */
   note(namespace: number, key: Uint8Array, hash: number, { accepted, stamp, content }: Holding): void {
     const lagging = { namespace, key: key.slice(), hash, refused: { accepted, stamp, content } };
     const name = nameOf(lagging);
     if (!this.#keys.has(name) && this.#keys.size < SERIAL_LAGGING_KEYS_MAX) this.#keys.set(name, lagging);
   }
 
-  /** What was noted; some of it may have caught up meanwhile. */
+  /** All noted keys. Some may have caught up since. */
   all(): Iterable<LaggingKey> {
     return this.#keys.values();
   }
 
-  /** Forgets a key; whether it lags still. */
+  /** Removes a key, and returns whether it still lags. */
   take(key: LaggingKey): boolean {
     this.#keys.delete(nameOf(key));
     const held = this.#states.read(key.namespace, key.hash, viewOf(key.key), 0, key.key.length);

@@ -10,7 +10,7 @@ interface MetaEntry {
 
 const UTF_8 = new TextDecoder();
 
-/** Where the node's own records lie. Of each name the one with the highest LSN is in force. */
+/** The locations of the node's meta records. For each name, the record with the highest LSN is live. */
 export class MetaRecords {
   readonly #entries: Map<string, MetaEntry> = new Map();
 
@@ -29,7 +29,7 @@ export class MetaRecords {
     return name;
   }
 
-  /** A copy of the value in force; undefined when there is none of this name. */
+  /** A copy of the current value; undefined when there is none of this name. */
   value(name: string): Uint8Array | undefined {
     const entry = this.#entries.get(name);
     if (entry === undefined) return undefined;
@@ -39,18 +39,18 @@ export class MetaRecords {
     return segment.bytes.slice(start, offset + lengthOf(recordKindLength(segment.view, offset)));
   }
 
-  /** LSN of the record in force; 0 when there is none. */
+  /** LSN of the live record; 0 when there is none. */
   lsnOf(name: string): number {
     return this.#entries.get(name)?.lsn ?? 0;
   }
 
-  /** Whether the record at `offset` is in force. */
+  /** Whether the record at `offset` is live. */
   holds(segment: Segment, offset: number): boolean {
     const held = this.#entries.get(nameAt(segment, offset));
     return held?.segment === segment && held.offset === offset;
   }
 
-  /** A record in force was copied to another place. */
+  /** Points to the copy of a live record. */
   relocate(from: Segment, fromOffset: number, to: Segment, toOffset: number): void {
     const name = nameAt(from, fromOffset);
     this.#entries.set(name, { segment: to, offset: toOffset, lsn: this.lsnOf(name) });

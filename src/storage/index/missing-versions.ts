@@ -4,9 +4,9 @@ import { compareVersions } from '../../model/version-order.js';
 import type { Floor } from './floors.js';
 
 /**
- * Which of a peer's versions in a bucket this replica lacks: those that are newer than what it holds, or of keys that it
- * does not hold. Keys are named by their hash here; where two share one, on either side, each version is judged alone.
- * What lies at or below the floor of this replica is not lacking: it was purged here, or is older than all that was.
+ * The peer's versions in a bucket that this replica lacks: newer ones, and those of keys that it does not hold. Keys
+ * are identified by hash; if two share one, on either side, each version is judged alone. An absent key at or below
+ * this replica's floor is not missing, since it counts as purged.
  */
 export function missingVersions<V extends AuditVersion>(
   own: readonly AuditVersion[],
@@ -19,7 +19,7 @@ export function missingVersions<V extends AuditVersion>(
   for (const [hash, versions] of theirsByHash) {
     const held = ownByHash.get(hash) ?? [];
     for (const version of versions) {
-      // No floor speaks of counters, nor of serial keys.
+      // Floors apply neither to counters nor to serial keys.
       const covered =
         version.kind < RecordKind.serial &&
         compareStamps(version.counter, version.node, floor.counter, floor.node) <= 0;

@@ -19,16 +19,15 @@ import type { KeyDirectory } from './key-directory.js';
 /** Index slots looked at in one slice: a cache miss or two each, 0.03 to 0.08 ms (`test/micro/storage.ts`). */
 const SCAN_SLICE_SLOTS = 256;
 /**
- * Keys held for one slice. A window of 256 slots has fewer; more come together only when thousands of keys share all
- * 32 bits of the hash, and then the lowest half is kept and the rest left to a later slice.
+ * Keys held for one slice. Only thousands of keys with the same 32-bit hash can exceed it. Then the lowest half is
+ * kept, and the rest is left to a later slice.
  */
 const ENTRIES_MAX: number = SCAN_SLICE_SLOTS * 4;
 const KEPT: number = ENTRIES_MAX / 2;
 
 /**
- * The keys, or the counters, of a short range of one partition, in the order of scans: by mixed hash, those of the same hash by
- * their bytes. One object serves all scans of a node: what it holds counts until the next `collect`, and only within a turn,
- * since locations move.
+ * The keys or counters in a short range of one partition, in scan order: by mixed hash, then by key bytes. All scans of
+ * a node share one object. Its contents are valid until the next `collect` or the end of the turn, since records move.
  */
 export class ScanWindow {
   readonly #directory: KeyDirectory;
@@ -41,26 +40,26 @@ export class ScanWindow {
   #from = 0;
   #namespace: number | undefined = Namespace.key;
   count = 0;
-  /** Keys looked at, those of other prefixes too. */
+  /** Keys examined, including those with other prefixes. */
   seen = 0;
-  /** The window reaches below this mixed hash; 2^32 is the end of the partition. */
+  /** The window ends before this mixed hash; 2^32 is the end of the partition. */
   end = 0;
-  /** It does not: it reaches up to its last key, since there were too many. */
+  /** There were too many keys, so the window ends at its last key and not at `end`. */
   truncated = false;
 
   constructor(directory: KeyDirectory) {
     this.#directory = directory;
   }
 
-  /** How far deletions of a partition are purged now: a key that is not there counts as deleted with this stamp. */
+  /** The partition's floor. An absent key counts as deleted with this stamp. */
   floorOf(partition: number): Floor {
     return this.#directory.floors.of(partition);
   }
 
   /**
-   * Collects what comes at or behind `from`, and behind the key `after` at that very hash, and starts with `prefix`. Keys
-   * are what was written; for all else of a record, ask `verify`. Of a `Namespace` it collects the keys, or each counter
-   * that has a value, once, with any record of it; when that is undefined every record, in the order of the records' keys.
+   * Collects the keys with `prefix` from the mixed hash `from` on; at exactly that hash, only those above `after`. Keys
+   * are checked against their hash; call `verify` before using the rest of a record. `Namespace.counter` yields one
+   * record for each counter that has a value. An undefined namespace yields every record, ordered by record key.
    */
   collect(partition: number, from: number, after: Uint8Array, prefix: Uint8Array, namespace: number | undefined): void {
     this.#namespace = namespace;
@@ -84,7 +83,7 @@ export class ScanWindow {
     }
   }
 
-  /** Throws unless the record at `place` is what was written. Hot: reads all of the record. */
+  /** Throws if the checksum of the record at `place` does not match. Hot: reads all of the record. */
   verify(place: number): void {
     verifyRecord(this.segmentOf(place), this.offsetOf(place));
   }
@@ -99,7 +98,7 @@ export class ScanWindow {
     const kind = kindOf(recordKindLength(view, offset));
     const keyStart = offset + RECORD_HEADER_BYTES;
     const keyLength = this.#keyLength(view, offset);
-    // A key with one flipped bit has another hash. Otherwise it might be passed over for its first letters.
+    // A flipped bit changes the key's hash. Without this check the prefix filter might skip a damaged key.
     if (scanPosition(this.#directory.hashAt(segment, offset)) !== mixed) verifyRecord(segment, offset);
     if (!this.#isWanted(kind, segment, offset)) return;
     const prefixLength = this.#prefix.length;
@@ -117,7 +116,7 @@ export class ScanWindow {
     this.count++;
   };
 
-  /** Where the key at `place` of the order lies, and its hash. */
+  /** Location and mixed hash of the key at index `place` of the scan order. */
   segmentOf(place: number): Segment {
     return this.#directory.segments.segmentAt(this.#locations[this.#order[place]]);
   }
@@ -127,7 +126,7 @@ export class ScanWindow {
   positionOf(place: number): number {
     return this.#mixed[this.#order[place]];
   }
-  /** Bytes of the key, at the beginning of that of the record. */
+  /** Length of the key or counter name, which begins the record's key. */
   keyLengthOf(place: number): number {
     return this.#keyLength(this.segmentOf(place).view, this.offsetOf(place));
   }
@@ -136,18 +135,20 @@ export class ScanWindow {
     return this.#keyAt(this.#locations[this.#order[place]]).slice();
   }
 
-  /** Whether a record of what is collected has this kind. A counter has a value once its register does, or it has an entry. */
+  /**
+   * Whether the record belongs to the namespace. A counter has a value once it has an entry, or its register has one.
+   */
   #isWanted(kind: number, segment: Segment, offset: number): boolean {
     if (this.#namespace === undefined) return true;
     const isKey = namespaceOf(kind) === Namespace.key;
     if (isKey !== (this.#namespace === Namespace.key)) return false;
     if (kind !== RecordKind.register || recordHasValue(segment.view, offset)) return true;
-    // A register that holds a promise alone is passed over, and a flipped bit may make any look so.
+    // A register with only a promise is skipped. A flipped bit can make any register look like that.
     verifyRecord(segment, offset);
     return false;
   }
 
-  /** The record of a counter's entry has more in its key than the name. */
+  /** The key of a counter entry is the counter's name followed by an id. */
   #keyLength(view: DataView, offset: number): number {
     const isEntry = kindOf(recordKindLength(view, offset)) === RecordKind.counterEntry;
     return recordKeyLength(view, offset) - (isEntry && this.#namespace === Namespace.counter ? ENTRY_ID_BYTES : 0);

@@ -2,16 +2,15 @@ import { kindOf, RecordKind, recordFlags, recordKindLength } from '../../model/r
 
 /** Buckets of a partition: 512 bytes of tables each, 128 KiB for 256 partitions; 60 keys a bucket at a million keys. */
 export const AUDIT_BUCKETS = 64;
-/** Numbers of a partition's table: two words of 32 bits per bucket. */
+/** Length of a partition's table: two 32-bit words per bucket. */
 export const AUDIT_TABLE_WORDS: number = AUDIT_BUCKETS * 2;
 
 const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
 
 /**
- * What a node holds, as a few numbers: per partition and bucket of the key hash, 64 bits that combine (key hash, stamp,
- * kind) of every newest version by XOR (docs/design/copies.md#comparison). Two replicas with equal tables hold the same
- * versions; a version goes in and comes out by the same operation, in whatever order. Flags beside the counter are left
- * out: that a value expires does not change it.
+ * Digests of a node's data. Each partition and hash bucket has 64 bits: the XOR of a mix of (key hash, stamp, kind)
+ * over all newest versions (docs/design/copies.md#comparison). Replicas with equal tables hold the same versions.
+ * Adding and removing a version are the same operation, in any order. Flags, such as expiry, are not included.
  *
  * Hot: `toggle` runs once for each version admitted and once for each it replaces, about 10 ns with its memory;
  * `test/micro/version-table.ts` watches it.
@@ -19,11 +18,11 @@ const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
 export class VersionTable {
   /** By partition × bucket × word. */
   words: Int32Array = new Int32Array(0);
-  /** By partition: tombstones, and values that expire: what may be purged one day. */
+  /** By partition: the number of tombstones and expiring values, which may be purged one day. */
   mortal: Int32Array = new Int32Array(0);
   /** By partition: serial keys. */
   serial: Int32Array = new Int32Array(0);
-  /** By partition: entries of counters alone, and registers alone. */
+  /** By partition: counter entries, and counter registers. */
   entries: Int32Array = new Int32Array(0);
   registers: Int32Array = new Int32Array(0);
   /** By partition: 1 when a version at or below the floor may have come after the floor was raised. */
@@ -43,12 +42,12 @@ export class VersionTable {
     this.#change(partition, hash, view, offset, 1);
   }
 
-  /** It no longer is. */
+  /** The version is no longer the newest of its key. */
   remove(partition: number, hash: number, view: DataView, offset: number): void {
     this.#change(partition, hash, view, offset, -1);
   }
 
-  /** A value that lasts took the place of another one of the same key: as `remove` and `add`, and nothing to count. */
+  /** `remove` and `add` for two values of one key that do not expire, so no count changes. */
   replace(
     partition: number,
     hash: number,

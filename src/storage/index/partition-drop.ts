@@ -5,7 +5,7 @@ import { hashOfMixed, PARTITION_END } from './hash-table.js';
 import type { KeyDirectory } from './key-directory.js';
 
 const PREFIX = 'dropped/';
-/** Index slots of one slice: each key that goes costs a cache miss or two, so half a millisecond. */
+/** Index slots per slice. Each erased key costs a cache miss or two, so a slice takes half a millisecond. */
 const SLICE_SLOTS = 2048;
 
 /** Name of the meta record that says up to which LSN a partition was dropped. */
@@ -13,7 +13,7 @@ export function dropMetaName(partition: number): string {
   return `${PREFIX}${partition}`;
 }
 
-/** The partition that a meta record of this name speaks of; undefined for any other. */
+/** The partition in the name of a drop's meta record; undefined for any other name. */
 export function partitionOfDropMeta(name: string): number | undefined {
   return name.startsWith(PREFIX) ? Number(name.slice(PREFIX.length)) : undefined;
 }
@@ -30,8 +30,8 @@ export function decodeDrop(bytes: Uint8Array): number {
 }
 
 /**
- * Forgets the versions of a partition that were dropped: those with an LSN up to `directory.dropped`, among the index slots
- * from position `from` on. Returns the position to go on from; 2^32 at the end.
+ * Erases a partition's versions with an LSN up to `directory.dropped`, in about `slots` slots from the mixed hash
+ * `from` on. Returns the position to continue from, or `PARTITION_END`.
  */
 export function eraseDropped(directory: KeyDirectory, partition: number, from: number, slots: number): number {
   const { index, segments } = directory;
@@ -45,7 +45,7 @@ export function eraseDropped(directory: KeyDirectory, partition: number, from: n
   return end;
 }
 
-/** Erases what was dropped a slice at a time: a partition may have a million keys, and everything else goes on. */
+/** Erases dropped partitions in slices, so that a million keys do not block the event loop. */
 export class PartitionDrops {
   readonly #directory: KeyDirectory;
   readonly #timers: Timers;
@@ -57,7 +57,7 @@ export class PartitionDrops {
     this.#timers = timers;
   }
 
-  /** The log says that the partition was dropped; `done` once nothing of it is in the index. */
+  /** Call after the drop was logged. `done` is called once the dropped versions are out of the index. */
   begin(partition: number, done: () => void): void {
     this.#jobs.push({ partition, done, position: 0 });
     this.#timer ??= this.#timers.start(0, this.#slice);

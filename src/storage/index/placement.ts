@@ -7,7 +7,7 @@ export interface Placement {
   readonly hashSeed: number;
 }
 
-/** The meta record that keeps it. */
+/** Name of the meta record that stores the placement. */
 export const PLACEMENT_META = 'placement';
 const PLACEMENT_BYTES = 8;
 

@@ -4,23 +4,24 @@ import { verifyRecord } from '../log/verify-record.js';
 import type { KeptFloor } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
 
-/** Bytes that a floor's meta record takes: asked of `Store.room` before a purge. */
+/** Size of a floor's meta record, to pass to `Store.room` before a purge. */
 export const FLOOR_RECORD_BYTES = 64;
 
-/** What a purge of a partition may erase on the evidence at hand. */
+/** The new floor of a partition. */
 export interface PurgePlan {
   readonly floor: KeptFloor;
-  /** Versions that it erases, at least one. */
+  /** Number of versions that it erases, at least one. */
   readonly versions: number;
 }
 
 /**
- * The highest floor that the evidence carries: every other owner held, durably, all that this log held up to
- * `evidenceLsn` (docs/design/copies.md#purging-deletions). A tombstone or expired value that came later may be unknown
- * to some owner: it stays, and the floor stays below it, or where it is if that came in below the present floor, as
- * evictions do. Deadlines up to `cutoffMs` have passed. A cutoff never falls, so that of the present floor may be ahead
- * of the time after a clock was. Hence a value that the cutoff covers, and that is not over, keeps the floor below
- * itself too. Undefined when nothing can go. Walks over the partition once: 30 ns a key.
+ * Finds the highest safe floor, given that every other owner durably held this log up to `evidenceLsn`
+ * (docs/design/copies.md#purging-deletions). Undefined when nothing can be purged. Costs 30 ns a key.
+ *
+ * A tombstone or expired value with a later LSN may be unknown to some owner. It stays, and the floor does not rise
+ * past it; if it arrived below the current floor, as evictions do, it does not hold the floor back. Deadlines up to
+ * `cutoffMs` have passed. A floor's cutoff never falls, so after a clock error it may lie in the future. A value that
+ * this cutoff covers but that has not expired also keeps the floor from rising past it.
  */
 export function planPurge(
   directory: KeyDirectory,
@@ -40,13 +41,13 @@ export function planPurge(
     const offset = segments.offsetAt(location);
     const { view } = segment;
     let isOver = true;
-    // What a serial key is stays, deleted or expired: `recordExpiresAtMs` is 0 for it.
+    // Serial keys are never purged, deleted or expired: `recordExpiresAtMs` is 0 for them.
     if (segment.kindAt(offset) !== RecordKind.tombstone) {
       const expiresAtMs = recordExpiresAtMs(view, offset);
       if (expiresAtMs === 0 || expiresAtMs > cutoff) return;
       isOver = expiresAtMs <= cutoffMs;
     }
-    // A flipped bit in a stamp would raise the floor to anywhere, for good.
+    // A flipped bit in a stamp could raise the floor arbitrarily, and for good.
     verifyRecord(segment, offset);
     const counter = recordCounter(view, offset);
     const node = recordNode(view, offset);

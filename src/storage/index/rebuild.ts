@@ -29,8 +29,8 @@ function admitAll(directory: KeyDirectory, segment: Segment): void {
 }
 
 /**
- * A meta record with this name was read back. If it says that a partition was dropped, what came before is forgotten, at
- * this very place of the log: a later version of a key counts although an earlier one has a higher stamp.
+ * Call for each meta record that is replayed. If it drops a partition, the earlier versions are erased at this point of
+ * the log, so that a later version counts even if a dropped one has a higher stamp.
  */
 export function applyDrop(directory: KeyDirectory, name: string): void {
   const partition = partitionOfDropMeta(name);

@@ -15,13 +15,12 @@ import { LaggingKeys } from './lagging-keys.js';
 import { type SerialStates, stateAt } from './serial-states.js';
 
 /**
- * Takes in what another replica knows of a serial key. It is no copy of bytes: what this acceptor promised stays its
- * own (docs/design/serial-keys.md#copies-obey-promises).
+ * Stores another replica's state of a serial key. The record cannot simply be copied, because this acceptor must keep
+ * its own promise (docs/design/serial-keys.md#copies-obey-promises).
  */
 export class SerialIntake {
   readonly #directory: KeyDirectory;
   readonly #states: SerialStates;
-  /** Keys that own promises keep from being brought up to date. */
   readonly lagging: LaggingKeys;
 
   constructor(directory: KeyDirectory, states: SerialStates) {
@@ -30,7 +29,7 @@ export class SerialIntake {
     this.lagging = new LaggingKeys(states);
   }
 
-  /** Whether a record must come in through here: a serial one, and any for the bare promise of an owner that joins. Hot. */
+  /** Whether `take` must handle the record: a serial state or, while joining, any version of a promised key. Hot. */
   concerns(bytes: Uint8Array, view: DataView, at: number, isJoining: boolean): boolean {
     const kind = kindOf(recordKindLength(view, at));
     if (isConsensus(kind)) return true;
@@ -39,8 +38,8 @@ export class SerialIntake {
   }
 
   /**
-   * The verified record at `at` of a run from another replica; `isJoining`: it is streamed to an owner of a pending epoch.
-   * False for a plain version that is not taken, since the key is serial.
+   * Stores the verified record at `at` of a run. `isJoining`: it is streamed to an owner of a pending epoch. False for
+   * a plain version that is refused because the key is serial.
    */
   take(bytes: Uint8Array, view: DataView, at: number, isJoining: boolean): boolean {
     const hash = this.#directory.hashAt({ bytes, view }, at);
@@ -48,7 +47,7 @@ export class SerialIntake {
     return this.takeState(namespace, hash, recordKey(bytes, view, at), stateAt({ bytes, view }, at), isJoining);
   }
 
-  /** As `take`, of a state that travels alone. */
+  /** As `take`, for a decoded state. */
   takeState(namespace: number, hash: number, key: Uint8Array, copy: SerialState, isJoining: boolean): boolean {
     const own = this.#states.read(namespace, hash, viewOf(key), 0, key.length);
     if (copy.accepted.counter !== 0) {
@@ -57,7 +56,7 @@ export class SerialIntake {
       else this.#noteRefused(namespace, hash, key, own, copy);
       return true;
     }
-    // Nothing was accepted there: what counts is the plain version under the promise.
+    // The sender has accepted nothing, so only the plain version under its promise counts.
     if (copy.content === SerialContent.never) return true;
     if (own.promised.counter === 0) {
       if (isNewerPlain(copy, own)) this.#states.keepPlain(hash, key, copy);
@@ -68,7 +67,9 @@ export class SerialIntake {
     return isJoining;
   }
 
-  /** A plain version was not taken in a comparison, since the key is serial: maybe by no more than a promise. */
+  /**
+   * A comparison brought a plain version of a serial key. If only a promise kept it out, the key is noted as lagging.
+   */
   onPlainRefused(hash: number, bytes: Uint8Array, view: DataView, at: number): void {
     const own = this.#lookAt(bytes, view, at);
     if (own.accepted.counter !== 0) return;
@@ -79,7 +80,7 @@ export class SerialIntake {
     if (isNewer(copy, own)) this.lagging.note(namespace, key, hash, copy);
   }
 
-  /** What is held here of the key of the record at `at`. */
+  /** This node's state of the key of the record at `at`. */
   #lookAt(bytes: Uint8Array, view: DataView, at: number): SerialState {
     const hash = this.#directory.hashAt({ bytes, view }, at);
     return this.#states.look(Namespace.key, hash, view, at + RECORD_HEADER_BYTES, recordKeyLength(view, at));
@@ -91,7 +92,7 @@ function recordKey(bytes: Uint8Array, view: DataView, at: number): Uint8Array {
   return bytes.subarray(keyStart, keyStart + recordKeyLength(view, at));
 }
 
-/** Whether a plain version is newer than what is held of a key that is not serial here. An absent key counts as deleted at the floor. */
+/** Whether a plain version is newer than the held plain one. An absent key counts as deleted at the floor. */
 function isNewerPlain(plain: SerialState, held: SerialState): boolean {
   if (held.content !== SerialContent.never) return isNewer(plain, held);
   return compareStamps(plain.stamp.counter, plain.stamp.node, held.stamp.counter, held.stamp.node) > 0;

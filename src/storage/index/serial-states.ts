@@ -36,14 +36,14 @@ import type { AppendVersion } from './append-version.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /**
- * What this node's acceptor knows of each key, kept in the log like any version (docs/design/serial-keys.md#rounds).
+ * This node's acceptor state for each key, stored in the log like any version (docs/design/serial-keys.md#rounds).
  *
  * Invariants, asserted: a promise never regresses, and one ballot of one key has one content.
  */
 export class SerialStates {
   readonly #directory: KeyDirectory;
   readonly #append: AppendVersion;
-  /** Where bodies of records are made. */
+  /** Scratch buffer for record bodies. */
   readonly #body: OutgoingBuffer = new OutgoingBuffer();
 
   constructor(directory: KeyDirectory, append: AppendVersion) {
@@ -51,7 +51,7 @@ export class SerialStates {
     this.#append = append;
   }
 
-  /** Keys that are serial, and those of them that have no value and stay nevertheless. */
+  /** Number of serial keys, and of those without a value, which are never purged. */
   get keys(): number {
     return this.#directory.serialKeys;
   }
@@ -59,15 +59,15 @@ export class SerialStates {
     return this.#directory.serialTombstones;
   }
 
-  /** As `look`; what it holds is a copy. */
+  /** As `look`, but returns a copy that may be kept. */
   read(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
     return ownSerialState(this.look(namespace, hash, view, keyStart, keyLength));
   }
 
   /**
-   * The state of the key `view[keyStart, +keyLength)`, or of the counter with this name, for use at once: operations and value
-   * stand in the log, which compaction moves. Of a plain key it is one that promised nothing, with the plain version as its
-   * content; of a key that is not held, with the floor of its partition as the stamp. Hot in rounds.
+   * The state of the key or counter register `view[keyStart, +keyLength)`. Use it at once: its operations and value are
+   * views of the log, which compaction moves. A plain key gives a state without a promise, with the plain version as
+   * its content. An absent key has the floor of its partition as the stamp. Hot in rounds.
    */
   look(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
     const { index, segments, floors } = this.#directory;
@@ -83,12 +83,12 @@ export class SerialStates {
     return viewAt(segment, offset);
   }
 
-  /** Bytes that the record of such a state takes: to be asked of `Store.room` before `keep`. */
+  /** Size of the state's record, to pass to `Store.room` before `keep`. */
   bytesOf(keyLength: number, state: SerialState): number {
     return recordBytes(keyLength, serialStateBytes(state));
   }
 
-  /** Appends the state that follows; returns its LSN. `held` is what `look` says of the key, for callers that have just asked. */
+  /** Appends the next state and returns its LSN. A caller that has just called `look` passes the result as `held`. */
   keep(
     namespace: number,
     hash: number,
@@ -112,7 +112,7 @@ export class SerialStates {
     body.reserve(length);
     writeSerialState(body.bytes, body.view, 0, state);
     const { counter, node } = state.accepted;
-    // What could not be read back would end this node with every start.
+    // A record that recovery cannot read would stop this node at every start.
     const isSound =
       isSerialState(body.view, 0, length, counter) &&
       (namespace === Namespace.key || isRegisterShape(body.view, 0, length));
@@ -132,12 +132,12 @@ export class SerialStates {
   }
 }
 
-/** The state that a record stands for, a plain version being one that promised nothing; what it holds is a copy. */
+/** A copy of the state in a record. A plain version gives a state without a promise. */
 export function stateAt(segment: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
   return ownSerialState(viewAt(segment, offset));
 }
 
-/** As `stateAt`; operations and value stand in the segment. */
+/** As `stateAt`, but operations and value are views of the segment. */
 function viewAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
   const kindLength = recordKindLength(view, offset);
   const kind = kindOf(kindLength);
@@ -153,14 +153,14 @@ function viewAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number
   return { ...FRESH_SERIAL_STATE, content, stamp: { counter, node }, expiresAtMs, value };
 }
 
-/** Whether two states of one ballot are one proposal: what was promised with it does not matter. */
+/** Whether two states of one ballot are the same proposal, ignoring their promises. */
 function isSame(one: SerialState, other: SerialState): boolean {
   const strip = (state: SerialState): Uint8Array =>
     encodeSerialState({ ...stampedItself(state), promised: state.accepted, isVote: true });
   return Buffer.compare(strip(one), strip(other)) === 0;
 }
 
-/** What was never written has no stamp of its own: the one that it is told with is the floor of the partition there. */
+/** A key that was never written is stored without a stamp. The stamp it arrives with is the sender's floor. */
 function stampedItself(state: SerialState): SerialState {
   return state.content === SerialContent.never ? { ...state, stamp: NO_BALLOT } : state;
 }

@@ -12,24 +12,24 @@ import { verifyRecord } from '../log/verify-record.js';
 import { IndexWalk } from './index-walk.js';
 import type { KeyDirectory } from './key-directory.js';
 
-/** A serial key, or the register of a counter, that somebody has to see to. */
+/** A serial key or counter register that needs a round to clean it up. */
 export interface UnsettledKey {
   /** A `Namespace`. */
   readonly namespace: number;
   readonly key: Uint8Array;
   readonly hash: number;
-  /** It is an old deletion, accepted in this ballot: as long as that is the last word, its operations may be forgotten. */
+  /** For an old deletion, its ballot. While no later one is accepted, its remembered operations may be forgotten. */
   readonly forgets: Ballot | undefined;
 }
 
 /**
- * Finds the serial keys that a round should see to, a slice of the index at a time: values that have expired and, once they
- * are old, bare promises whose proposer has gone, and deletions that still remember operations.
+ * Finds serial keys that need a round, a slice of the index at a time: expired values, old bare promises whose proposer
+ * is gone, and old deletions that still remember operations.
  */
 export class SerialWalk {
   readonly #directory: KeyDirectory;
   readonly #walk: IndexWalk;
-  /** Times that the walk came to its end. */
+  /** Number of complete passes over the index. */
   rounds = 0;
 
   constructor(directory: KeyDirectory) {
@@ -38,7 +38,7 @@ export class SerialWalk {
     this.#walk = new IndexWalk(index, (partition) => versions.serial[partition] + versions.registers[partition] === 0);
   }
 
-  /** Looks at about `slots` slots; what has an LSN up to `oldLsn` is old. */
+  /** Examines about `slots` slots. Records with an LSN up to `oldLsn` count as old. */
   step(slots: number, wallMs: number, oldLsn: number): UnsettledKey[] {
     const found: UnsettledKey[] = [];
     const isComplete = this.#walk.step(slots, (_mixed, location) => {

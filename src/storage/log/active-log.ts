@@ -11,7 +11,7 @@ import type { SegmentTable } from './segment-table.js';
 import type { SegmentSupply } from './spare-files.js';
 import { StorageError } from './storage-error.js';
 
-/** Files behind the log: absent when nothing is durable. */
+/** The objects that manage the log's files. Absent with durability `none`. */
 export interface LogFiles {
   readonly supply: SegmentSupply;
   readonly writer: LogWriter;
@@ -20,31 +20,31 @@ export interface LogFiles {
 
 export interface ActiveLogOptions {
   readonly segments: SegmentTable;
-  /** Undefined when nothing is durable. */
+  /** Undefined with durability `none`. */
   readonly files: LogFiles | undefined;
   readonly pool: BufferPool;
   readonly sizes: SegmentSizes;
-  /** The lowest LSN that somebody reads by its place. */
+  /** The lowest LSN that a reader may still access by segment and offset. */
   readonly readLsn: () => number;
   /** Keys in the index, for the header of a new segment. */
   readonly keysHint: () => number;
   /** Where the log ends. */
   readonly lastLsn: number;
-  /** The segment to go on in; undefined for a new one behind `previous`. */
+  /** The segment to continue in; undefined to start a new one after `previous`. */
   readonly continued: Segment | undefined;
   readonly previous: { readonly id: number; readonly end: number };
 }
 
 /**
- * The segment that takes appends, and its change to the next. Memory comes first: right after a start the active segment
- * may still wait for its file, and takes meta records meanwhile.
+ * Owns the segment that takes appends, and rolls over to the next. Right after a start the active segment may still
+ * wait for its file, and takes only meta records meanwhile.
  */
 export class ActiveLog {
   readonly #options: ActiveLogOptions;
   readonly #segments: SegmentTable;
   readonly #files: LogFiles | undefined;
   readonly #pool: BufferPool;
-  /** The largest record: what an empty segment takes, and what 28 bits can say. */
+  /** Bytes of the largest record: it must fit into an empty segment, and its length into 28 bits. */
   readonly #usableBytes: number;
   #nextId: number;
   /** Touched bytes of all segments but the active one. */
@@ -78,7 +78,7 @@ export class ActiveLog {
   room(bytes: number): Room {
     const { active } = this;
     const files = this.#files;
-    // The configuration keeps values below this: such a record never fits.
+    // Such a record never fits. The configuration keeps values below this size.
     if (bytes > this.#usableBytes) return 'memory-full';
     const needed = active.tail + BATCH_OVERHEAD_BYTES + bytes;
     if (files === undefined) {
@@ -95,7 +95,7 @@ export class ActiveLog {
     return files.supply.full ? 'disk-full' : 'busy';
   }
 
-  /** A record that ends behind its file makes it longer: it is refused while there is no space for that. */
+  /** A record that ends beyond its file makes the file grow, and is refused while the disk has no space for that. */
   #roomBeyond(fileBytes: number, end: number, bytes: number): Room {
     const files = this.#files;
     if (files === undefined || end <= fileBytes) return 'ok';
@@ -103,8 +103,8 @@ export class ActiveLog {
   }
 
   /**
-   * Whether no more room is ready than what is kept for runs of other nodes. A client that is refused tries again; a run that is
-   * refused holds up every write behind it on its way to a quorum. Hot.
+   * Whether the prepared space is down to the reserve for runs from other nodes. A refused client just retries, but a
+   * refused run delays the quorum of every write after it. Hot.
    */
   get isScarce(): boolean {
     if (this.#files === undefined) return false;
@@ -112,7 +112,7 @@ export class ActiveLog {
     return !supply.full && !writer.full && this.freeBytes + supply.count * supply.nextBytes < supply.reservedBytes;
   }
 
-  /** Whether records of `bytes` altogether, the largest of `largest`, can be appended one after the other. */
+  /** Whether a run of `bytes` in total, whose largest record has `largest` bytes, can be appended. */
   roomForRun(bytes: number, largest: number): Room {
     if (this.#files === undefined) return this.room(largest);
     const { supply } = this.#files;
@@ -122,9 +122,8 @@ export class ActiveLog {
   }
 
   /**
-   * Where the next `bytes` of records go in `active`, which may have become another segment by this call. Room for them
-   * is certain, the batch has its header. `advance` follows. Of a run, `following` says how much is to come, this record
-   * included. Hot.
+   * Returns the offset in `active` for the next record of `bytes`. Rolls over to a new segment if needed, and opens a
+   * batch. Call `advance` afterwards. For a run, `following` is its remaining size, this record included. Hot.
    */
   place(bytes: number, following: number = bytes): number {
     let segment = this.active;
@@ -142,7 +141,7 @@ export class ActiveLog {
     return active.capacity - BATCH_HEADER_BYTES - header - active.tail;
   }
 
-  /** One record of `bytes`, padded, was put at the place; returns its LSN. Hot. */
+  /** Accounts for a record of `bytes` (padded) written at the offset that `place` gave. Returns its LSN. Hot. */
   advance(bytes: number): number {
     const { active } = this;
     const lsn = this.lastLsn + 1;
@@ -154,24 +153,24 @@ export class ActiveLog {
   }
 
   /**
-   * A segment that outgrew its file holds one batch, if another file is ready: then the next segment proves where it ends,
-   * and a file that was cut off is known for damaged, although its header cannot say how long it became.
+   * A segment that outgrew its file ends with that batch if another file is ready. Its own header cannot say how long
+   * it became, but the next segment's does, so recovery detects a truncated file.
    */
   #mayLeaveOutgrown(): boolean {
     const { active } = this;
     return active.tail > active.fileBytes && active.openHeader === 0 && this.#isNextReady();
   }
 
-  /** Before the end: as `#mayLeaveOutgrown` says, for what was appended last. */
+  /** Call before closing. Ends a segment that outgrew its file, for the reason given at `#mayLeaveOutgrown`. */
   leaveOutgrown(): void {
     if (this.active.tail > this.active.fileBytes && this.#isNextReady()) this.#roll(0);
   }
 
-  /** The file of the active segment may be damaged. Then appends go to another one, so that compaction can copy the segment. */
+  /** Rolls over if the active segment's file is damaged, so that compaction can copy the segment. */
   leaveDamaged(): void {
     if (this.#files === undefined || !this.active.fileIsDamaged || !this.#isNextReady()) return;
     this.#roll(0);
-    // It proves where the damaged file ends.
+    // The new segment's batch proves where the damaged file ends.
     this.#files.writer.openBatch(this.active);
     this.#files.writer.flush();
   }
@@ -200,8 +199,8 @@ export class ActiveLog {
     if (!this.#isNextReady() || bytes > this.#usableBytes) {
       throw new StorageError('full', segmentPath(sealed.id), sealed.tail, `no room in the log for ${bytes} bytes`);
     }
-    // The file must end where the next one says that it does: not behind a header that nothing took the place of. And it must
-    // be in the chain, though the first record was too large for it and nothing was ever written.
+    // Write an empty batch in two cases. A leftover closing header must be overwritten, so that the file ends where the
+    // next one says. And a segment too small for its first record must still appear in the chain.
     if (sealed.closingHeaderAt === sealed.tail || sealed.tail === SEGMENT_HEADER_BYTES) {
       this.#files?.writer.openBatch(sealed);
     }
@@ -216,18 +215,17 @@ export class ActiveLog {
     return this.active;
   }
 
-  /** Whether nobody writes this segment or reads it by its place any more: it can be copied and left behind. */
+  /** Whether the segment has no writer and no reader by offset any more, so that it can be copied and released. */
   isAtRest(segment: Segment, readLsn: number): boolean {
     if (segment === this.active || segment.leaving || segment.pins > 0 || segment.lastLsn >= readLsn) return false;
     return this.#files === undefined || (segment.file === undefined && segment.durableOffset === segment.tail);
   }
 
-  /** The lowest LSN that somebody reads by its place. */
   get readLsn(): number {
     return this.#options.readLsn();
   }
 
-  /** A copy, complete in memory, takes the place of segments that follow each other; without one nothing is left of them. */
+  /** Replaces consecutive segments by their copy, which is complete in memory, or by nothing. */
   replace(group: readonly Segment[], copy: Segment | undefined): void {
     this.#segments.replace(group, copy);
     for (const segment of group) {
@@ -238,17 +236,17 @@ export class ActiveLog {
   }
 
   /**
-   * Takes the memory of segments in which nothing is newest any more, for segments to come: without that, overwriting
-   * always touches fresh memory, which costs more than the write itself. Their files go the same way.
+   * Recycles the memory and files of segments with nothing to keep. Otherwise overwriting would always touch fresh
+   * memory, which costs more than the write itself.
    *
-   * Invariant: the index points to no released segment, and nobody reads one: its last LSN is below `readLsn`.
+   * Invariant: the index points to no released segment, and no reader uses one: its last LSN is below `readLsn`.
    */
   #releaseDead(): void {
     const { readLsn } = this;
     const dead = this.#segments.ordered.filter(
       (segment) =>
         segment.keptBytes === 0 &&
-        // Bytes are counted by lengths, in which a bit may have flipped.
+        // The byte counts come from record lengths, where a bit may have flipped, so check the bitmap too.
         segment.nextLive(SEGMENT_HEADER_BYTES) === segment.tail &&
         this.isAtRest(segment, readLsn),
     );
@@ -257,7 +255,7 @@ export class ActiveLog {
     this.#files?.sealed.drop(dead);
   }
 
-  /** The next segment, for `bytes` of records. */
+  /** Opens the next segment, large enough for `bytes` of records. */
   #open(previousId: number, previousEnd: number, bytes: number): Segment {
     const id = this.#files?.supply.nextReadyId ?? this.#nextId++;
     const fileBytes = this.#files?.supply.nextBytes;

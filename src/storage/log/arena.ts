@@ -12,15 +12,14 @@ interface Range {
 }
 
 /**
- * One large piece of memory that is handed out in smaller ones. Each comes from the first free range that is large enough
- * (Knuth, The Art of Computer Programming 2.5, first fit), so what is in use gathers at the front, and a whole arena
- * becomes free now and then.
+ * One large buffer that is handed out in pieces, first fit (Knuth, The Art of Computer Programming 2.5). Pieces in use
+ * gather at the front, so a whole arena becomes free now and then.
  */
 export class Arena {
   readonly memory: ArrayBuffer;
-  /** In order; no two of them touch. */
+  /** Free ranges in order; no two are adjacent. */
   readonly #free: Range[];
-  /** What lies behind was never handed out and given back: it holds zeros, and costs no RAM yet. */
+  /** Free memory from this offset on was never used: it holds zeros and costs no RAM yet. */
   #usedTo = 0;
 
   constructor(bytes: number) {
@@ -28,7 +27,7 @@ export class Arena {
     this.#free = [{ start: 0, end: this.memory.byteLength }];
   }
 
-  /** `bytes` of it, which hold zeros unless `recycled`; undefined when no free range is large enough. */
+  /** A piece of `bytes`, zeroed unless `recycled`; undefined when no free range is large enough. */
   take(bytes: number): { readonly memory: Uint8Array; readonly recycled: boolean } | undefined {
     const size = pageBytes(bytes);
     const at = this.#free.findIndex(({ start, end }) => end - start >= size);
@@ -40,7 +39,7 @@ export class Arena {
     return { memory: new Uint8Array(this.memory, start, bytes), recycled: start < this.#usedTo };
   }
 
-  /** Takes a piece back. Throws when it is free already: two segments in one place would be the end of both. */
+  /** Takes a piece back. Throws if it is already free, since two segments would then overwrite each other. */
   give(piece: Uint8Array): void {
     const start = piece.byteOffset;
     const end = start + pageBytes(piece.byteLength);

@@ -4,7 +4,7 @@ import { RecordKind, recordSalt, writeRecordHeader } from '../../model/record.js
 
 /** A record header, u64 LSN of the record that follows, u32 proven segment, u32 proven offset. */
 export const BATCH_HEADER_BYTES = 40;
-/** The third word of every batch header: what a scan looks for. */
+/** The third word of every batch header. `ProofScan` searches for it. */
 export const BATCH_HEADER_WORD: number = (RecordKind.batchHeader << 28) | BATCH_HEADER_BYTES;
 /** Zeros written after the last record of a batch. They cover the lsnLow, checksum and kindLength of a header. */
 export const TERMINATOR_BYTES = 12;
@@ -13,14 +13,14 @@ const LSN_AT = 24;
 const SEGMENT_AT = 32;
 const OFFSET_AT = 36;
 
-/** Takes the place of a batch's header; it becomes valid by `completeBatchHeader`, when the batch is written. */
+/** Reserves a batch's header. `completeBatchHeader` makes it valid when the batch is written. */
 export function reserveBatchHeader(view: DataView, offset: number, nextLsn: number): void {
   view.setUint32(offset, nextLsn >>> 0, true);
   writeRecordHeader(view, offset, RecordKind.batchHeader, BATCH_HEADER_BYTES, 0, 0, 0, 0);
   writeCounter(view, offset + LSN_AT, nextLsn);
 }
 
-/** Says that everything before (`provenSegment`, `provenOffset`) was synced before this batch is written. */
+/** Records that everything before (`provenSegment`, `provenOffset`) was synced, and sets the checksum. */
 export function completeBatchHeader(
   view: DataView,
   offset: number,
@@ -33,7 +33,7 @@ export function completeBatchHeader(
   view.setInt32(offset + 4, batchHeaderChecksum(view, offset, generation), true);
 }
 
-/** Whether a valid batch header lies at `offset`, which leaves room for one. */
+/** Whether a valid batch header is at `offset`. The view must have room for one there. */
 export function isBatchHeader(view: DataView, offset: number, generation: number): boolean {
   return (
     view.getInt32(offset + 8, true) === BATCH_HEADER_WORD &&

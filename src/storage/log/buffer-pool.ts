@@ -3,39 +3,38 @@ import { Arena, pageBytes } from './arena.js';
 /** Eight huge pages. A larger segment has an arena of its own. */
 const ARENA_BYTES: number = 16 * 1024 * 1024;
 /**
- * So does a smaller one: while all data fits into a few dozens of them, the processor knows its way without huge pages, and
- * what lies free between them in shared arenas would be much beside it.
+ * A segment smaller than this also has its own arena. While all data fits into a few dozen such segments, huge pages
+ * gain nothing, and the gaps in shared arenas would be large beside the data.
  */
 const SHARING_BYTES_MIN: number = 4 * 1024 * 1024;
 /**
- * Free memory is kept for so many segments: one to write into and one to copy into, while what a group of segments leaves
- * behind waits for the next ones.
+ * Free memory is kept for this many segments: one to append to, one to copy into, and those that a compacted group
+ * frees at once.
  */
 const SPARE_SEGMENTS = 4;
 
 /**
- * Memory of segments: what those that are gone leave behind goes to those to come. A fresh buffer of 8 MiB costs 6 ms of
- * first-touch faults, a recycled one 0.1 ms, and a garbage collection for each few of them. Recycled memory is full of old
- * records: checksums cover the generation for that reason.
+ * Recycles the memory of segments. A fresh buffer of 8 MiB costs 6 ms of page faults, and every few of them a garbage
+ * collection; a recycled one costs 0.1 ms. Recycled memory is full of old records, which is why checksums cover the
+ * generation.
  *
- * Segments of some size lie side by side in arenas, which are large enough for huge pages
- * (docs/decisions/huge-pages.md).
+ * Large segments share arenas, which are big enough for huge pages (docs/decisions/huge-pages.md).
  */
 export class BufferPool {
   /** The oldest first: they are filled first, so that the youngest become free. */
   readonly #arenas: Map<ArrayBufferLike, Arena> = new Map();
   #spareBytesMax = 0;
   #pressed = false;
-  /** Memory held for later. */
+  /** Bytes of spare memory that occupy RAM. */
   bytes = 0;
 
-  /** Whether memory is short: whole arenas that are free are let go. */
+  /** While memory is short, every free arena is released. */
   set pressed(pressed: boolean) {
     this.#pressed = pressed;
     this.#trim();
   }
 
-  /** Memory for a segment of so many bytes; `recycled` when it may hold something else than zeros. */
+  /** Memory for a segment of `bytes`. It is zeroed unless `recycled`. */
   take(bytes: number): { readonly memory: Uint8Array; readonly recycled: boolean } {
     this.#spareBytesMax = SPARE_SEGMENTS * pageBytes(bytes);
     const piece = this.#takeFromArenas(bytes) ?? this.#newArena(bytes).take(bytes);
@@ -44,7 +43,7 @@ export class BufferPool {
     return piece;
   }
 
-  /** Takes it back, if it came from here. */
+  /** Takes memory back. Ignores memory that did not come from the pool. */
   give(memory: Uint8Array): void {
     this.#arenas.get(memory.buffer)?.give(memory);
     this.#trim();

@@ -17,9 +17,9 @@ import type { SegmentTable } from './segment-table.js';
 import { verifyRecord } from './verify-record.js';
 
 /**
- * Walks the log in LSN order, up to what is appended at the moment; goes on when more was. Batch headers are passed over.
- * Where compaction was at work, records that something newer replaced are missing; all others come, each once. Between
- * two calls of `next` anything may happen to the log: what the cursor says holds until the end of the turn.
+ * Walks the log in LSN order and skips batch headers. At the end it can continue once more is appended. It yields every
+ * record once, except superseded ones that compaction removed. The log may change freely between calls of `next`; the
+ * cursor's fields are valid until the end of the turn.
  *
  * ```ts
  * const cursor = store.logCursor(acknowledgedLsn);
@@ -98,13 +98,13 @@ export class LogCursor {
     return copy;
   }
 
-  /** The record that `next` has just moved to comes again. */
+  /** Makes `next` yield the current record again. */
   stepBack(): void {
     this.#nextOffset = this.offset;
     this.lsn--;
   }
 
-  /** To the segment with the next record, if there is one. A segment that was left behind is found again by LSN. */
+  /** Moves to the next segment, if any. If the current one was released, the position is found again by LSN. */
   #moveOn(): boolean {
     const { ordered } = this.#segments;
     const next = this.segment.retired

@@ -2,7 +2,7 @@ import type { Segment } from './segment.js';
 import { COPY_ID_FIRST, SEGMENT_HEADER_BYTES } from './segment-header.js';
 import type { SegmentTable } from './segment-table.js';
 
-/** A segment as far as it belongs to a snapshot. */
+/** The part of a segment that belongs to a snapshot. */
 export interface SnapshotSegment {
   readonly segment: Segment;
   /** What lies before this offset is durable and does not change any more. */
@@ -10,15 +10,14 @@ export interface SnapshotSegment {
 }
 
 /**
- * The log as it was durable at one moment, without stopping anybody: what was appended never changes, so a snapshot is
- * a list of segments and how far each had come. The segment in use is in it up to its last synced batch; nothing has
- * to be sealed for it, and the next snapshot holds the same segment with more in it.
+ * The durable log at one moment, taken without stopping writes. Appended bytes never change, so a snapshot is just a
+ * list of segments and their lengths. It includes the active segment up to its last synced batch, without sealing it.
  *
- * Compaction and the recycling of memory leave pinned segments alone, so overwritten records soon fill
- * the memory that is allowed. Therefore a reader lets each segment go once it has read it.
+ * Compaction and recycling skip pinned segments, so overwritten records would soon fill the memory bound. Therefore a
+ * reader unpins each segment once it has read it.
  */
 export class LogSnapshot {
-  /** Those that were not let go. */
+  /** The segments that are still pinned. */
   segments: readonly SnapshotSegment[];
 
   constructor(segments: readonly SnapshotSegment[]) {
@@ -26,7 +25,7 @@ export class LogSnapshot {
     for (const { segment } of segments) segment.pins++;
   }
 
-  /** Of a segment that is not there any more nothing happens. */
+  /** Unpins one segment. Does nothing if it is not pinned by this snapshot. */
   letGo(id: number, generation: number): void {
     this.segments = this.segments.filter(({ segment }) => {
       const isMeant = segment.id === id && segment.generation === generation;
@@ -35,7 +34,7 @@ export class LogSnapshot {
     });
   }
 
-  /** Lets go of all that is left. */
+  /** Unpins all remaining segments. */
   release(): void {
     for (const { segment } of this.segments) segment.pins--;
     this.segments = [];
@@ -43,11 +42,11 @@ export class LogSnapshot {
 }
 
 /**
- * Takes a snapshot of what is durable, or in memory where there are no files: of the chain up to the first segment that is
- * not durable as a whole, and what is durable of that one. Under load there always is a sealed one on its way to the disk.
+ * Takes a snapshot of the durable log, or of all of it when there are no files. It ends with the durable part of the
+ * first segment that is not fully durable; under load that is usually a sealed one.
  *
- * Undefined while a segment is being compacted (its memory goes when that is done), and while a copy is not durable as a
- * whole: a start might make another copy of the same id.
+ * Undefined while a segment is being compacted, since its memory is about to be freed, and while a copy is not fully
+ * durable, since a restart might make another copy with the same id.
  */
 export function takeSnapshot(table: SegmentTable, hasFiles: boolean): LogSnapshot | undefined {
   const segments: SnapshotSegment[] = [];

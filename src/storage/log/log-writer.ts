@@ -6,21 +6,21 @@ import type { StoreOptions } from './options.js';
 import type { Segment } from './segment.js';
 import { StorageError } from './storage-error.js';
 
-/** A write that found the disk full is tried again after this long, then after twice as long, up to the second bound. */
+/** First and longest delay before a write to a full disk is retried. The delay doubles. */
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 2000;
 const MS_PER_SECOND = 1000;
 
-/** A point of the chain: everything before it is durable. Segment 0 is before the chain. */
+/** A position in the chain of segments before which everything is durable. Segment 0 is before the chain. */
 export interface ProvenPoint {
   readonly segment: number;
   readonly offset: number;
 }
 
 export interface LogWriterEvents {
-  /** Records up to `lsn` may be spoken of. */
+  /** Records up to `lsn` are durable. */
   readonly onDurable: (lsn: number) => void;
-  /** The disk, found full before, took the batch. */
+  /** A write succeeded after the disk had been full. */
   readonly onSpace: () => void;
   readonly onFatal: (error: Error) => void;
 }
@@ -55,16 +55,16 @@ export class LogWriter {
   #retryTimer: Timer | undefined;
   #retryMs: number = RETRY_MS_MIN;
   #stopped = false;
-  /** Takes the next step towards the end. */
+  /** Set while closing: takes the next step of `close`. */
   #closing: (() => void) | undefined;
   #onClosed: ((error?: Error) => void) | undefined;
   #failure: Error | undefined;
-  /** Whether a batch was written: the last one is spoken for by no later header. */
+  /** Whether any batch was written. If so, no later header proves the last one durable. */
   #unproven = false;
   readonly #syncSeconds: Histogram;
   readonly #batches: Counter;
   readonly #writtenBytes: Counter;
-  /** The newest record in memory, in the files, and on the device. */
+  /** LSN of the newest record in memory, in the files, and on the device. */
   lastLsn: number;
   writtenLsn: number;
   syncedLsn: number;
@@ -85,7 +85,7 @@ export class LogWriter {
     this.#writtenBytes = telemetry.counter('log_written_bytes_total', 'Bytes written to the log.');
   }
 
-  /** Gives the batch that the next append belongs to a header in `segment`, when it has none there yet. Hot. */
+  /** Reserves a batch header in `segment` unless a batch is already open there. Hot. */
   openBatch(segment: Segment): void {
     if (segment.openHeader !== 0) return;
     segment.openHeader = segment.tail;
@@ -95,12 +95,12 @@ export class LogWriter {
     this.#unwritten.push(segment);
   }
 
-  /** By how much files become longer when all that was appended is written. */
+  /** Bytes by which the files will grow when everything appended is written. */
   get growingBytes(): number {
     return this.#unwritten.reduce((sum, { tail, fileBytes }) => sum + Math.max(0, tail - fileBytes), 0);
   }
 
-  /** The end of a turn: takes what was appended one step further. */
+  /** Call at the end of a turn. Writes what was appended; mode `sync` also syncs it, `interval` starts the timer. */
   commit(): void {
     if (this.#stopped || this.#unwritten.length === 0) return;
     if (this.#options.durability === 'sync') this.flush();
@@ -116,28 +116,28 @@ export class LogWriter {
     if (this.#unsynced.length > 0) this.#startSync();
   }
 
-  /** Calls `done` when everything appended so far is synced, and asks for that at once. Never called after a failure. */
+  /** Starts a sync, and calls `done` when everything appended so far is synced. No call after a failure. */
   syncNow(done: () => void): void {
     const waits = this.lastLsn > this.syncedLsn;
     this.whenSynced(done);
     if (waits) this.flush();
   }
 
-  /** Calls `done` when everything appended so far is synced, whenever that is. Never called after a failure. */
+  /** As `syncNow`, but waits for the next regular sync. */
   whenSynced(done: () => void): void {
     if (this.lastLsn <= this.syncedLsn) done();
     else this.#waiters.push({ lsn: this.lastLsn, done });
   }
 
-  /** The file of the active segment has come: what waited for it goes on. */
+  /** Call when the active segment has got its file. Writes what was waiting for it. */
   resume(): void {
     if (this.#wanted) this.flush();
     else this.commit();
   }
 
   /**
-   * Writes and syncs everything, then a last header that proves it, and calls `done`. With it the next start can tell
-   * a damaged record from a torn tail, and goes on in the same file. An error says that this was not possible.
+   * Writes and syncs everything, then a closing batch header that proves it durable, and calls `done`. That header lets
+   * the next start tell damage from a torn tail, and continue in the same file. `done` gets an error on failure.
    */
   close(active: Segment, done: (error?: Error) => void): void {
     if (this.#stopped) {

@@ -16,7 +16,7 @@ const ENTRY_BYTES = 24;
 const COMPRESSED_FLAG = 1;
 const CHECKSUM_BYTES = 4;
 
-/** A segment that is complete: all of `[64, end)` is durable, whatever lies behind does not count. */
+/** A complete segment. All of `[64, end)` is durable, and bytes after `end` are ignored. */
 export interface ManifestSegment {
   readonly id: number;
   readonly generation: number;
@@ -26,15 +26,15 @@ export interface ManifestSegment {
   readonly compressed: boolean;
 }
 
-/** What the log consists of when this was written; the chain that follows is found by the headers of its segments. */
+/** Lists the complete segments of the log. The chain of newer segments is found by their headers. */
 export interface Manifest {
   /** In the order of their LSNs, which do not overlap. */
   readonly segments: readonly ManifestSegment[];
-  /** The chain goes on in this file. Files below this id that are not named above are left over and are removed. */
+  /** The chain begins with this file. Files with a lower id that are not in `segments` are leftovers to remove. */
   readonly nextSegmentId: number;
-  /** What that file says of the one before it, which may be gone since. */
+  /** The predecessor that this file's header names. It may have been removed since. */
   readonly previous: { readonly id: number; readonly end: number };
-  /** LSN of its first record: what is named above may end earlier, once the newest records were superseded. */
+  /** LSN of this file's first record. `segments` may end earlier if their newest records were superseded. */
   readonly nextLsn: number;
   /** The placement that the index was built for; 0 partitions when it is not known yet. */
   readonly partitions: number;
@@ -43,7 +43,7 @@ export interface Manifest {
   readonly keysHint: number;
 }
 
-/** The part of a manifest that lets a start make the index in its final form from the first key on. */
+/** The part of a manifest that lets recovery partition and size the index before it reads the first key. */
 export type ManifestPlacement = Pick<Manifest, 'partitions' | 'hashSeed' | 'keysHint'>;
 
 export const EMPTY_MANIFEST: Manifest = {
@@ -88,7 +88,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
 export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
   const view = viewOf(bytes);
   const end = bytes.length - CHECKSUM_BYTES;
-  // Magic and version stand there in every version, the checksum at the end; the header may have been shorter.
+  // Every version has magic and version first and the checksum last, but its header may be shorter.
   if (end < VERSION_AT + 4 || bytes.length % 4 !== 0) return undefined;
   if (view.getUint32(0, true) !== MAGIC_LOW || view.getUint32(4, true) !== MAGIC_HIGH) return undefined;
   if (view.getInt32(end, true) !== contentHash(view, 0, end)) return undefined;
@@ -129,5 +129,5 @@ export function readManifest(disk: Disk): Manifest | undefined {
   throw new StorageError('corrupt', MANIFEST_PATH, 0, `${MANIFEST_PATH} is damaged. ${CORRUPTION_VERDICT}`);
 }
 
-/** What to do about it depends on whether others have the same, which a log does not know. */
+/** Gives no advice, because that depends on whether other nodes have the data, which the log does not know. */
 export const CORRUPTION_VERDICT = 'Acknowledged data may be lost here, so the node does not start.';

@@ -3,8 +3,8 @@ import { recordChecksum, recordLsnLow, recordSalt } from '../../model/record.js'
 import type { Segment } from './segment.js';
 
 /**
- * Appends a copy of the record at `segment.bytes[offset, offset + bytes)` to a run of records that a peer is sent, as if
- * it stood at this offset of generation 0. Its checksum is moved, not made anew: damage stays visible.
+ * Appends a copy of the record `segment.bytes[offset, offset + bytes)` to a run for a peer, salted for its offset in
+ * the run and generation 0. The checksum is adjusted, not recomputed, so damage stays detectable.
  */
 export function appendMoved(run: OutgoingBuffer, segment: Segment, offset: number, bytes: number): void {
   const at = run.reserve(bytes);

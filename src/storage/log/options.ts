@@ -5,12 +5,12 @@ import type { Timers } from '../../ports/timers.js';
 import type { Segment } from './segment.js';
 
 /**
- * When a record may be spoken of: `sync` after it was synced, `interval` after it was written to the file (synced
- * every `syncIntervalMs`), `none` at once (there are no files).
+ * When a record counts as durable: `sync` after it was synced, `interval` after it was written to the file (which is
+ * synced every `syncIntervalMs`), `none` at once (there are no files).
  */
 export type Durability = 'sync' | 'interval' | 'none';
 
-/** Whether a record can be appended: `busy` passes by itself within moments, `disk-full` when space comes back. */
+/** Whether a record can be appended. `busy` ends by itself within moments, `disk-full` when space is freed. */
 export type Room = 'ok' | 'busy' | 'disk-full' | 'memory-full';
 
 /** What happens at the bounds on memory and entries: new values are refused, or the least recently used keys go. */
@@ -24,13 +24,13 @@ export interface StoreOptions {
   readonly telemetry: Telemetry;
   readonly durability: Durability;
   readonly syncIntervalMs: number;
-  /** Bytes of a segment: a power of two that holds the largest record and `SEGMENT_OVERHEAD_BYTES` beside it. */
+  /** Largest size of a segment: a power of two that holds the largest record plus `SEGMENT_OVERHEAD_BYTES`. */
   readonly segmentBytes: number;
-  /** No file of the log is made smaller, however little data there is: a power of two up to `segmentBytes`. */
+  /** Smallest size of a log file: a power of two up to `segmentBytes`. */
   readonly fileBytesMin?: number;
-  /** Compress the files of sealed segments. The disk must be able to. */
+  /** Compress the files of sealed segments. Needs an LZ4 codec. */
   readonly compression?: boolean;
-  /** Used until `configurePlacement`; what the log says of an earlier one wins. */
+  /** Used until `configurePlacement` is called, unless the log already holds a placement. */
   readonly partitions: number;
   readonly hashSeed: number;
   /** Bound on `accountedBytes`; 0 for none. */
@@ -40,16 +40,16 @@ export interface StoreOptions {
   /** With `lru` the store remembers which keys are used, and the owner of the store evicts. */
   readonly eviction: EvictionMode;
   /**
-   * The lowest LSN that somebody may still read, through a cursor or a segment kept from an append; nobody does by
-   * default. Memory of segments below it is recycled once nothing in them is newest.
+   * The lowest LSN that a reader may still access, through a cursor or a segment kept from an append; by default there
+   * is no reader. Only segments below it are recycled.
    */
   readonly readLsn?: () => number;
   /**
-   * Records up to `lsn` may now be spoken of. Called at the end of a sync, in modes `interval` and `none` from inside
-   * `commit`; never from inside `append`.
+   * Records up to `lsn` are now durable. Called at the end of a sync, or inside `commit` in modes `interval` and
+   * `none`; never inside `append`.
    */
   readonly onDurable: (lsn: number) => void;
-  /** Space came back, or a segment is ready again, after `room` said otherwise. */
+  /** Called when there may be room again after `room` refused a record. */
   readonly onRoom: () => void;
   /** A sync failed or an invariant broke: nothing more may be acknowledged, the node ends itself. */
   readonly onFatal: (error: Error) => void;
@@ -84,7 +84,7 @@ export interface Appended {
   bytes: number;
 }
 
-/** The bounds of `StoreOptions` as they are in force. */
+/** The current values of the bounds in `StoreOptions`. */
 export interface StorageBounds {
   memoryBytesMax: number;
   entriesMax: number;

@@ -22,21 +22,21 @@ import {
 import type { SegmentSupply } from './spare-files.js';
 import { damagedMemory, verifyRecords } from './verify-record.js';
 
-/** A full disk is asked again after this long, then after twice as long, up to the second bound. */
+/** First and longest delay before a write to a full disk is retried. The delay doubles. */
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 8000;
-/** Between two slices of a copy that is verified everything else has its turn. */
+/** Pause between two slices of verifying a copy. */
 const VERIFY_PAUSE_MS = 1;
 
-/** A file that the log is read back from. */
+/** A file that recovery reads. */
 interface SealedFile {
   readonly segment: Segment;
   readonly compressed: boolean;
-  /** Of the file, which may be longer than what counts in it. */
+  /** Size of the file, which may exceed that of its records. */
   readonly bytes: number;
-  /** A copy takes the place of others once all up to here is synced: what they do not hold any more is newer. */
+  /** A copy replaces its sources once the log is synced up to here, since newer records supersede what it omits. */
   readonly countsFromLsn: number;
-  /** The file is not needed once all up to here is synced; infinity while it is. */
+  /** The file can go once the log is synced up to here; infinity while it is needed. */
   droppedAtLsn: number;
 }
 
@@ -46,22 +46,22 @@ export interface SealedFilesOptions {
   readonly telemetry: Telemetry;
   readonly writer: LogWriter;
   readonly supply: SegmentSupply;
-  /** The segment that takes appends: the chain behind the manifest begins there, or before it. */
+  /** The segment that takes appends. The chain after the manifest begins there at the latest. */
   readonly active: () => Segment;
   readonly placement: () => ManifestPlacement;
   readonly onFatal: (error: Error) => void;
 }
 
 /**
- * The files of sealed segments, and the manifest that says which of them count.
+ * The files of sealed segments, and the manifest that lists them.
  *
- * A file is removed, or becomes that of a segment to come, in this order: everything that made it superfluous is synced;
- * the copy of what was still needed is durable; the manifest does not name it any more, durably. A crash between any two
- * of these steps leaves files that the manifest does not name, and the next start removes them.
+ * A file is removed or recycled only after these steps, in order: the records that superseded its contents are synced;
+ * the copy of its remaining records is durable; a manifest without it is durable. A crash in between leaves files that
+ * the manifest does not list, and the next start removes them.
  */
 export class SealedFiles {
   readonly #options: SealedFilesOptions;
-  /** In the order of LSNs. Of a copy and what it replaces exactly one side counts. */
+  /** In LSN order. A manifest lists either a copy or its sources, never both. */
   #files: SealedFile[];
   /** A manifest is on its way, or waits for a sync or for space. */
   #replacing = false;
@@ -79,7 +79,7 @@ export class SealedFiles {
     this.#manifests = options.telemetry.counter('log_manifests_total', 'Manifests written while serving.');
   }
 
-  /** Bytes on disk, those included that are on their way in or out. */
+  /** Bytes on disk, including files that are being written or removed. */
   get bytes(): number {
     return this.#files.reduce((sum, file) => sum + file.bytes, this.#removingBytes + this.#copyingBytes);
   }
@@ -89,12 +89,12 @@ export class SealedFiles {
     return this.#replacing;
   }
 
-  /** The next segment is in use. */
+  /** Adds a segment that was just sealed. */
   add(segment: Segment): void {
     this.#files.push(fileOf(segment, 0));
   }
 
-  /** Nothing in these segments counts any more, given what was appended so far. */
+  /** Removes the files of segments whose records are all superseded by what was appended so far. */
   drop(segments: readonly Segment[]): void {
     const { lastLsn } = this.#options.writer;
     this.#dropAll(segments, lastLsn);
@@ -102,8 +102,8 @@ export class SealedFiles {
   }
 
   /**
-   * Makes a copy durable, in the place of the segments that it was made from; `done` when their files are not needed for
-   * it any more. On a full disk it tries again: the old files count until then.
+   * Writes a copy to disk, and calls `done` when it is durable and replaces the files of `group`. On a full disk it
+   * retries, and the old files stay valid meanwhile.
    */
   replace(group: readonly Segment[], copy: Segment, done: () => void): void {
     this.#copyingBytes += copy.tail;
@@ -112,8 +112,8 @@ export class SealedFiles {
   }
 
   /**
-   * Writes a compressed file of a sealed segment, in the place of the one that it has, unless that has gone meanwhile;
-   * `done` says how large it is, undefined when there was no room. It counts only if it is small enough.
+   * Compresses the file of a sealed segment. The result replaces the file if it has at most `bytesMax` and the segment
+   * still exists. `done` gets the compressed size; undefined if the disk was full or the file was gone.
    */
   compress(segment: Segment, bytesMax: number, done: (bytes: number | undefined) => void): void {
     const { disk } = this.#options;
@@ -122,7 +122,7 @@ export class SealedFiles {
     disk.compress(segmentPath(segment.id), path, segment.tail, (error, stored) => {
       if (!this.#end()) return;
       const index = this.#files.findIndex((file) => file.segment === segment && isNeeded(file));
-      // It waits behind others that are made: compaction may have let go of the segment before it was read.
+      // The request queues behind other disk work, so compaction may have removed the file before it was read.
       const hasGone = index === -1 && error?.kind === 'missing';
       if (error !== undefined && error.kind !== 'full' && !hasGone) {
         this.#options.onFatal(error);
@@ -138,7 +138,7 @@ export class SealedFiles {
     const raw = this.#files[index];
     raw.segment.compressed = true;
     raw.segment.fileBytes = stored;
-    // Both hold the same: it counts from the next manifest on, whatever is synced.
+    // Both files hold the same records, so the next manifest can switch without waiting for a sync.
     raw.droppedAtLsn = 0;
     this.#files.splice(index, 0, fileOf(raw.segment, raw.countsFromLsn));
     this.#reclaim();
@@ -148,7 +148,7 @@ export class SealedFiles {
     for (const file of this.#files) if (segments.includes(file.segment) && isNeeded(file)) file.droppedAtLsn = lsn;
   }
 
-  /** Begins nothing more; calls `done` once no operation of the disk runs that would meet the next process. */
+  /** Starts nothing more. Calls `done` once no disk operation is running that could disturb the next process. */
   close(done: () => void): void {
     this.#closed = true;
     for (const timer of this.#timers) this.#options.timers.stop(timer);
@@ -180,8 +180,8 @@ export class SealedFiles {
   }
 
   /**
-   * Verifies a copy that was written, from `offset` on. A bit that flipped before lies in the file too: this throws, and the
-   * next start reads the old files, which still count.
+   * Verifies a written copy in memory, from `offset` on. A bit that flipped before the write is in the file too. Then
+   * this throws, and the next start reads the old files, which the manifest still lists.
    */
   #verifyCopy(copy: Segment, offset: number, done: () => void): void {
     const next = verifyRecords(copy, offset, copy.tail, SCRUB_SLICE_BYTES_MAX);
@@ -213,7 +213,7 @@ export class SealedFiles {
     const { disk, writer } = this.#options;
     const { syncedLsn } = writer;
     const manifest = this.#manifestAt(syncedLsn);
-    // Exactly what this manifest leaves out: more may be dropped while it is on its way.
+    // Exactly the files that this manifest omits. More may be dropped while it is being written.
     const gone = this.#files.filter((file) => file.droppedAtLsn <= syncedLsn);
     this.#begin();
     disk.replaceLater(MANIFEST_PATH, encodeManifest(manifest), (error) => {
@@ -231,7 +231,7 @@ export class SealedFiles {
     });
   }
 
-  /** What a start may go by when everything up to `syncedLsn` is durable. */
+  /** The manifest that is valid once everything up to `syncedLsn` is durable. */
   #manifestAt(syncedLsn: number): Manifest {
     const segments: ManifestSegment[] = [];
     let first = this.#options.active();
@@ -253,7 +253,7 @@ export class SealedFiles {
     };
   }
 
-  /** The manifest does not name these files any more. */
+  /** Recycles or removes files that the manifest no longer lists. */
   #letGo(gone: readonly SealedFile[]): void {
     const { supply } = this.#options;
     this.#files = this.#files.filter((file) => !gone.includes(file));
@@ -294,7 +294,7 @@ export class SealedFiles {
     this.#running++;
   }
 
-  /** One operation has ended. False when nothing is to follow from it. */
+  /** Notes the end of a disk operation. False after `close`, when its result must be ignored. */
   #end(): boolean {
     this.#running--;
     if (!this.#closed) return true;

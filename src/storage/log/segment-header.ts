@@ -1,18 +1,18 @@
 import { readCounter, writeCounter } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 
-/** First byte behind the segment's header. */
+/** Size of the header, and so the offset of the first record. */
 export const SEGMENT_HEADER_BYTES = 64;
 const LOG_FORMAT_VERSION = 1;
 /**
- * Ids from here on belong to segments that were copied together from others and count only while the manifest names
- * them. All others follow each other without a gap, so that a file that was lost is missed.
+ * Ids from here on belong to copies, which are part of the log only while the manifest lists them. All other segments
+ * form the chain and have consecutive ids, so that a lost file is noticed.
  */
 export const COPY_ID_FIRST = 0x80000000;
 
 /**
- * Of a copy that is begun when the log ends at `lastLsn`. Once the last copies have gone, a start gives their ids again; by
- * then something newer stands in the log, so id and generation together still name one content. No other segment has it.
+ * The generation of a copy begun when the log ends at `lastLsn`. A restart may reuse the ids of removed copies, but the
+ * log has grown by then, so id and generation together stay unique. No chain segment has such a generation.
  */
 export function copyGeneration(lastLsn: number): number {
   return COPY_ID_FIRST + (lastLsn % COPY_ID_FIRST);
@@ -33,7 +33,7 @@ export interface SegmentHeader {
   /** The segment before it in the chain and where that one ends; 0 and 0 for the first. */
   readonly previousId: number;
   readonly previousEnd: number;
-  /** Keys in the index when the segment was begun: a start makes its tables for so many. Nothing else depends on it. */
+  /** Keys in the index when the segment was begun. Only used to size the index during recovery. */
   readonly keysHint: number;
 }
 
@@ -83,7 +83,7 @@ export function readSegmentHeader(view: DataView): SegmentHeader | 'unused' | 'd
   };
 }
 
-/** Bytes of the file, as the header in the first 64 bytes says. */
+/** Size of the file when the segment was begun, from its header. */
 export function segmentCapacity(view: DataView): number {
   return view.getUint32(32, true);
 }
@@ -109,7 +109,7 @@ export function segmentFile({ id, compressed }: { readonly id: number; readonly 
   return compressed ? compressedPath(id) : segmentPath(id);
 }
 
-/** Whether a name is that of a file which earlier versions made to repair a compressed one. */
+/** Whether this is a temporary file that earlier versions made while they repaired a compressed one. */
 export function isRepairFile(name: string): boolean {
   return name.endsWith('.repair');
 }

@@ -3,28 +3,28 @@ import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 import { slotsFor } from './segment-table.js';
 
 /**
- * Kept free in the last segment that has a file, for meta records: 600 extensions of the clock's lease of 100 bytes, or
- * a few topologies, while the disk is full.
+ * Reserved for meta records in the last segment that has a file. On a full disk it lasts for 600 extensions of the
+ * clock's lease, at 100 bytes each, or a few topologies.
  */
 export const META_RESERVE_BYTES: number = 64 * 1024;
-/** A batch header in front and the closing one behind; with the header, what a segment needs beside one record. */
+/** The batch header before a record, and the closing one after it. */
 export const BATCH_OVERHEAD_BYTES: number = 2 * BATCH_HEADER_BYTES;
 export const SEGMENT_OVERHEAD_BYTES: number = SEGMENT_HEADER_BYTES + BATCH_OVERHEAD_BYTES + META_RESERVE_BYTES;
 
-/** Segments that the live data would fill, at least: what lies between full and empty is then small beside the data. */
+/** Segments are sized so that live data fills at least this many. Partly filled ones then waste little. */
 const SEGMENTS_PER_LIVE = 24;
-/** Fewer where segments may become so large that there cannot be many (`SegmentTable`): up to twice as many are in use. */
+/** Fewer if the `SegmentTable` has few slots: an eighth of them, since up to twice as many are in use. */
 const SLOTS_PER_LIVE_SEGMENT = 8;
 /** Below this a buffer of its own costs more than it saves. */
 const SEGMENT_BYTES_MIN: number = 512 * 1024;
 
 /**
- * How large the next segment is: a power of two that grows with the data. The active segment and those that are being
- * copied are never full, and 16 MiB of each is much beside 14 MB of data; a small segment is also still in the processor's
- * cache when it is used again.
+ * Chooses the size of the next segment: a power of two that grows with the data. The active segment and unfinished
+ * copies are never full, and 16 MiB for each would be much beside 14 MB of data. A small segment is also still in the
+ * CPU cache when it is reused.
  *
- * A file is made before anybody knows what will be put into it. A record that is larger than the next one gets memory of its
- * size, and its file becomes longer by being written (`ActiveLog`).
+ * Files are made in advance. A record too large for the next file gets a larger segment in memory, and the file grows
+ * when it is written (`ActiveLog`).
  */
 export class SegmentSizes {
   /** Powers of two. */
@@ -49,18 +49,18 @@ export class SegmentSizes {
     return bytes;
   }
 
-  /** The same of one that holds a record of `recordBytes`. */
+  /** As `bytes`, for a segment that must hold a record of `recordBytes`. */
   bytesFor(recordBytes: number): number {
     return Math.max(this.bytes, segmentBytesMin(this.bytesMax, recordBytes));
   }
 
-  /** The same where there is a file of `fileBytes` already: more than that only for what does not fit into it. */
+  /** As `bytesFor`, when a file of `fileBytes` exists. Larger than the file only if the record does not fit. */
   bytesIn(fileBytes: number, recordBytes: number): number {
     return Math.max(fileBytes, segmentBytesMin(this.bytesMax, recordBytes));
   }
 }
 
-/** The smallest segment, where none exceeds `bytesMax` and each holds a record of `recordBytes`. */
+/** The smallest segment size, up to `bytesMax`, that holds a record of `recordBytes`. */
 export function segmentBytesMin(bytesMax: number, recordBytes: number): number {
   const bytes = Math.max(SEGMENT_BYTES_MIN, recordBytes + SEGMENT_OVERHEAD_BYTES);
   return Math.min(bytesMax, 2 ** Math.ceil(Math.log2(bytes)));

@@ -1,9 +1,9 @@
 import { strict as assert } from 'node:assert';
 import type { Segment } from './segment.js';
 
-/** Segments in a table of 2^32 words of 4 bytes: 16 GiB altogether, whatever the size of one. */
+/** A location addresses one of 2^32 words of 4 bytes, so all segments together have at most 16 GiB. */
 const LOCATION_BITS = 32;
-/** One slot in so many, and two more, are for copies and for what a start goes on in: without a copy nothing becomes free. */
+/** One slot in 64, plus two, is reserved for copies and restarts. Without a copy, nothing could be freed. */
 const SLOTS_PER_COPY = 64;
 
 /** How many segments there may be at once, where none exceeds `segmentBytesMax`, a power of two. */
@@ -12,9 +12,9 @@ export function slotsFor(segmentBytesMax: number): number {
 }
 
 /**
- * Turns (segment, offset) into a 32-bit location and back: the upper bits name a slot of this table, the lower ones
- * the word inside the segment. No record lies at offset 0, so location 0 means nothing.
- * Locations are kept as signed numbers: those are never boxed.
+ * Turns (segment, offset) into a 32-bit location and back. The upper bits select a slot of this table, the lower ones
+ * the word inside the segment. No record is at offset 0, so location 0 means "none". Locations are signed integers,
+ * which the engine never boxes.
  */
 export class SegmentTable {
   readonly shift: number;
@@ -30,7 +30,7 @@ export class SegmentTable {
   /** `segmentBytesMax`: a power of two that no segment exceeds. */
   constructor(segmentBytesMax: number) {
     this.segmentBytesMax = segmentBytesMax;
-    // As small integers: what floating-point operations return is kept in a box, and unpacked at each lookup.
+    // `| 0` makes small integers. A floating-point result would be boxed, and unboxed at each lookup.
     this.shift = Math.log2(segmentBytesMax / 4) | 0;
     this.#mask = (2 ** this.shift - 1) | 0;
     this.slotsMax = slotsFor(segmentBytesMax);
@@ -42,12 +42,12 @@ export class SegmentTable {
     return this.#slotsUsed < this.slotsMax;
   }
 
-  /** Whether another one may be begun for what is appended. */
+  /** Whether another segment may be opened for appends. */
   get mayGrow(): boolean {
     return this.#slotsUsed < this.#slotsToFill;
   }
 
-  /** Bytes of all records that are in force. */
+  /** Bytes of all live records. */
   get liveBytes(): number {
     return this.#slots.reduce((sum, segment) => sum + (segment?.liveBytes ?? 0), 0);
   }
@@ -58,7 +58,7 @@ export class SegmentTable {
     this.ordered.push(segment);
   }
 
-  /** Gives the segment a slot: locations in it are understood, and it takes its place in the order by `replace`. */
+  /** Gives the segment a slot, so that it can have locations. `replace` later puts it into `ordered`. */
   reserve(segment: Segment): void {
     assert(this.hasFreeSlot, 'a location has room for this segment');
     let slot = 0;
@@ -68,7 +68,7 @@ export class SegmentTable {
     segment.locationBase = slot << this.shift;
   }
 
-  /** Puts `copy` in the place of segments that follow each other, or nothing when there is nothing to keep of them. */
+  /** Replaces consecutive segments by `copy`, or by nothing. */
   replace(group: readonly Segment[], copy: Segment | undefined): void {
     const first = this.ordered.indexOf(group[0]);
     const found = this.ordered.slice(first, first + group.length);
@@ -88,7 +88,7 @@ export class SegmentTable {
     this.release(segment);
   }
 
-  /** Takes the slot back: nothing points into the segment. */
+  /** Frees the segment's slot. No location may point into it any more. */
   release(segment: Segment): void {
     this.#slots[segment.locationBase >>> this.shift] = undefined;
     this.#slotsUsed--;

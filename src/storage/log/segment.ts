@@ -3,9 +3,7 @@ import { viewOf } from '../../model/view-of.js';
 import type { DiskFile } from '../../ports/disk.js';
 import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 
-/**
- * Bytes that share one bit of `Segment.live`, as a power of two: 16. A record takes 28 or more, so no two begin there.
- */
+/** One bit of the live bitmap covers 16 bytes. A record has at least 28, so no two begin in the same unit. */
 const LIVE_UNIT_SHIFT = 4;
 const LIVE_WORD_SHIFT: number = LIVE_UNIT_SHIFT + 5;
 export const LIVE_UNIT_BYTES: number = 1 << LIVE_UNIT_SHIFT;
@@ -31,34 +29,34 @@ export class Segment {
   durableOffset = 0;
   /** Where the header of the batch that is not written yet lies; 0 when there is none. */
   openHeader = 0;
-  /** The header of a clean end lies there, behind the tail, until the next batch takes its place; 0 when there is none. */
+  /** Offset of the closing header from a clean stop, which the next batch overwrites; 0 when there is none. */
   closingHeaderAt = 0;
   /** No more appends: the next segment is in use. */
   sealed = false;
-  /** Snapshots that read it: while there are any, its memory and its file stay. */
+  /** Number of snapshots that read it. While there are any, its memory and its file stay. */
   pins = 0;
   /** Record bytes that the index points to. */
   liveBytes = 0;
-  /** One bit for each 16 bytes: whether such a record begins there. 1/128 of the segment. */
+  /** One bit for each 16 bytes, set if a live record begins there. Takes 1/128 of the segment's size. */
   readonly #live: Int32Array;
   headerBytes = 0;
   /**
-   * Bytes of tombstones and of expiring values that the index does not point to. Purged ones among them must outlive
-   * that, as long as they hide something (docs/design/copies.md#purged-tombstones-stay-in-the-log).
+   * Bytes of tombstones and expiring values that the index does not point to. Purged ones among them must be kept as
+   * long as they hide an older version (docs/design/copies.md#purged-tombstones-stay-in-the-log).
    */
   tombstoneBytes = 0;
   expiringBytes = 0;
-  /** Holds a value that was superseded when it came: an older version of a key behind a newer one. */
+  /** Holds a value that was already superseded when it was appended. */
   late = false;
-  /** A copy whose file is on its way: until it is durable, the files of the segments that it was made from count. */
+  /** A copy whose file is not durable yet. Until it is, recovery reads the files of its sources. */
   awaitsFile = false;
-  /** Its file was found damaged, and a start would still read it: what must be kept is copied to another segment next. */
+  /** The scrub found its file damaged, and the manifest still lists it. Compaction copies this segment next. */
   fileIsDamaged = false;
-  /** A copy is being made of what must be kept of it. */
+  /** Compaction is copying it. */
   leaving = false;
   /** Not part of the log any more: its memory may hold something else by now. */
   retired = false;
-  /** Memory that was touched up to here, whatever `tail` says: recycled buffers, files read as a whole. */
+  /** Memory is in RAM up to here even if `tail` is lower, as in a recycled buffer or a file that was read whole. */
   touchedBytes = 0;
   /** Where locations in this segment begin (see `SegmentTable`). */
   locationBase = 0;
@@ -80,32 +78,31 @@ export class Segment {
     this.lastLsn = firstLsn - 1;
   }
 
-  /** A record of `bytes` at `offset` is in force. Hot. */
+  /** Marks the record of `bytes` at `offset` as live: the index points to it. Hot. */
   gainLive(offset: number, bytes: number): void {
     this.#live[offset >>> LIVE_WORD_SHIFT] |= 1 << (offset >>> LIVE_UNIT_SHIFT);
     this.liveBytes += bytes;
   }
 
-  /** It no longer is. Hot. */
+  /** Marks it as dead. Hot. */
   loseLive(offset: number, bytes: number): void {
     this.#live[offset >>> LIVE_WORD_SHIFT] &= ~(1 << (offset >>> LIVE_UNIT_SHIFT));
     this.liveBytes -= bytes;
   }
 
-  /** The bits around that of a record at `offset`. Hot. */
+  /** The word of the live bitmap that covers `offset`. Hot. */
   liveBits(offset: number): number {
     return this.#live[offset >>> LIVE_WORD_SHIFT];
   }
 
-  /** Nothing here is in force. */
   loseAllLive(): void {
     this.#live.fill(0);
     this.liveBytes = 0;
   }
 
   /**
-   * Where the next 16 bytes begin in which a record in force begins, at `from` or behind it; `tail` when none follows.
-   * What is dead in between is not looked at. Hot.
+   * Offset of the next 16-byte unit, from that of `from` on, in which a live record begins; `tail` if there is none.
+   * Reads only the bitmap. Hot.
    */
   nextLive(from: number): number {
     const live = this.#live;
@@ -118,12 +115,12 @@ export class Segment {
     return Math.min(this.tail, (word * 32 + 31 - Math.clz32(bits & -bits)) << LIVE_UNIT_SHIFT);
   }
 
-  /** Whether something of it may have to be carried on although the index does not point to it. */
+  /** Whether a copy may have to carry along records that the index does not point to. */
   get mayHide(): boolean {
     return this.tombstoneBytes + this.expiringBytes > 0;
   }
 
-  /** Bytes that a copy takes over, at most. */
+  /** Most bytes that a copy would keep. */
   get keptBytes(): number {
     return this.liveBytes + this.tombstoneBytes + this.expiringBytes;
   }
@@ -134,7 +131,7 @@ export class Segment {
     return Math.max(0, tail - SEGMENT_HEADER_BYTES - headerBytes - liveBytes - tombstoneBytes);
   }
 
-  /** Bytes of memory beside the segment itself. */
+  /** Memory of the live bitmap. */
   get liveMapBytes(): number {
     return this.#live.byteLength;
   }

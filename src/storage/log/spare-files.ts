@@ -4,14 +4,14 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import { segmentPath } from './segment-header.js';
 import type { SegmentSizes } from './segment-sizes.js';
 
-/** A durable file of zeros that waits to become a segment. */
+/** A durable file, zeroed or recycled, that waits to become a segment. */
 export interface PreparedFile {
   readonly id: number;
   readonly file: DiskFile;
   readonly bytes: number;
 }
 
-/** A file under a name that nothing needs any more. */
+/** The file of a released segment, kept for recycling. */
 interface SpareFile {
   readonly id: number;
   readonly bytes: number;
@@ -25,46 +25,46 @@ export interface SegmentSupplyOptions {
   /** The id of the next file to be made. */
   readonly nextId: number;
   readonly prepared: PreparedFile[];
-  /** Files of segments that are gone will be offered soon: making one is not urgent while half of them are ready. */
+  /** Whether spare files will be offered soon. If so, no new file is made while half of the target is ready. */
   readonly expectsSpare: () => boolean;
   readonly onReady: () => void;
   readonly onFatal: (error: Error) => void;
 }
 
-/** Files kept ready: while one is being filled at disk speed, the next must exist and another be in the making. */
+/** Files kept ready. While one is filled at disk speed, the next must exist and another be in preparation. */
 const READY_MIN = 2;
 /**
- * The same in bytes, for segments that are smaller than they may become: 6 MiB for clients, since the disk may stop for a tenth
- * of a second while 60 MB/s are written, and 3 MiB for other nodes.
+ * Bytes kept ready while segments are below their largest size: 6 MiB for clients, since the disk may stall for 0.1 s
+ * at 60 MB/s, and 3 MiB for other nodes.
  */
 const READY_BYTES_MIN: number = 9 * 1024 * 1024;
-/** A third of what is ready is kept for what other nodes send: writes of their clients are on their way already. */
+/** A third of the ready bytes is reserved for records from other nodes, whose writes are already in flight. */
 const RESERVED_PARTS = 3;
-/** Files of segments that are gone which are kept for later, beside those that are ready. */
+/** Spare files kept in addition to the ready ones. */
 const SPARE_MAX = 1;
-/** What a file system may take beside the content of a file that becomes longer: whole blocks, and the lists of them. */
+/** Extra space that a file system may need when a file grows: whole blocks, and their lists. */
 const GROWTH_RESERVE_BYTES: number = 64 * 1024;
-/** A full disk is asked again after this long, then after twice as long, up to the second bound. */
+/** First and longest delay before a full disk is tried again. The delay doubles. */
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 2000;
 
 /**
- * Makes the files of future segments ahead of time, one after the other, and asks again when the disk is full. The file of
- * a segment that is gone is given a new name, which is far cheaper than to fill one with zeros: it is full of old
- * records, which no checksum of the new segment accepts.
+ * Prepares the files of future segments, one at a time, and retries when the disk is full. It renames the file of a
+ * released segment if it can, which is far cheaper than writing zeros. The old records in it are harmless, since their
+ * checksums do not match in the new segment.
  */
 export class SegmentSupply {
   readonly #options: SegmentSupplyOptions;
   readonly #ready: PreparedFile[];
   readonly #spare: SpareFile[] = [];
   #nextId: number;
-  /** Bytes of the next file, while it is being made or somebody counts on it. */
+  /** Size of the next file, fixed once it is being made or `nextBytes` has reported it. */
   #pendingBytes: number | undefined;
   #preparing = false;
   #retryMs: number = RETRY_MS_MIN;
   #retryTimer: Timer | undefined;
   #closed = false;
-  /** Operations of the disk that run. */
+  /** Number of running disk operations. */
   #running = 0;
   #onIdle: (() => void) | undefined;
   readonly #made: Counter;
@@ -110,13 +110,13 @@ export class SegmentSupply {
     return this.#options.disk.freeBytes() >= bytes + GROWTH_RESERVE_BYTES;
   }
 
-  /** Whether a file of so many bytes, of a segment that is gone, would be used. */
+  /** Whether a spare file of this size would be used. */
   wantsSpare(bytes: number): boolean {
     if (this.#closed || bytes !== this.#options.sizes.bytes) return false;
     return this.#ready.length + this.#spare.length < this.#readyTarget() + SPARE_MAX;
   }
 
-  /** Takes over the file of a segment that is gone: no manifest names it. `refill` follows. */
+  /** Takes over a released segment's file, which no manifest lists. Call `refill` afterwards. */
   offer(id: number, bytes: number): void {
     this.#spare.push({ id, bytes });
     if (this.#retryTimer === undefined) return;
@@ -125,12 +125,12 @@ export class SegmentSupply {
     this.#prepare();
   }
 
-  /** The oldest prepared file, if there is one. `refill` follows. */
+  /** The oldest prepared file, if there is one. Call `refill` afterwards. */
   take(): PreparedFile | undefined {
     return this.#ready.shift();
   }
 
-  /** Bytes of room in the log that clients of this node are not given. */
+  /** Bytes of prepared space that writes of this node's clients may not use. */
   readonly reservedBytes: number;
 
   #readyTarget(): number {
@@ -146,7 +146,7 @@ export class SegmentSupply {
     this.#prepare();
   }
 
-  /** Makes nothing more; calls `done` once no operation of the disk runs that would meet the next process. */
+  /** Starts nothing more. Calls `done` once no disk operation is running that could disturb the next process. */
   close(done: () => void): void {
     this.#closed = true;
     if (this.#retryTimer !== undefined) this.#options.timers.stop(this.#retryTimer);
@@ -180,7 +180,7 @@ export class SegmentSupply {
     else disk.rename(segmentPath(spare.id), path, prepared);
   }
 
-  /** A spare file of this size; those of another size are of no use any more. */
+  /** Takes a spare file of this size, and removes those of other sizes that come before it. */
   #takeSpare(bytes: number): SpareFile | undefined {
     while (this.#spare.length > 0) {
       const spare = this.#spare.shift() as SpareFile;
@@ -227,7 +227,7 @@ export class SegmentSupply {
     this.onFull?.();
   }
 
-  /** An operation of the disk has ended. False when nothing is to follow from it. */
+  /** Notes the end of a disk operation. False after `close`, when its result must be ignored. */
   #end(): boolean {
     this.#running--;
     if (!this.#closed) return true;

@@ -13,22 +13,22 @@ import type { Segment } from './segment.js';
 import { segmentFile } from './segment-header.js';
 import { StorageError } from './storage-error.js';
 
-/** Whether the record at `offset` is what was appended there. */
+/** Whether the checksum of the record at `offset` matches. */
 function recordIsSound(segment: Segment, offset: number): boolean {
   return isSoundAt(segment.view, offset, segment.tail, segment.generation, offset);
 }
 
 /**
- * Throws unless the record at `offset` is what was appended there. Asked of every record before it leaves this node. Nothing
- * catches the error: the process ends with exit code 70, is started again, and reads its log anew. Hot.
+ * Throws if the record's checksum does not match. Every record is verified before it leaves this node. Nothing catches
+ * the error: the process exits with code 70, is restarted, and reads its log anew. Hot.
  */
 export function verifyRecord(segment: Segment, offset: number): void {
   if (!recordIsSound(segment, offset)) throw damagedMemory(segment, offset);
 }
 
 /**
- * Verifies the records from `offset` to `end`, or until `budget` bytes are used up, one record more at most. Returns where it
- * stopped. Throws as `verifyRecord`.
+ * Verifies the records from `offset` to `end`, stopping after the record that uses up `budget` bytes. Returns where it
+ * stopped. Throws like `verifyRecord`.
  */
 export function verifyRecords(segment: Segment, offset: number, end: number, budget: number): number {
   const stop = Math.min(end, offset + budget);
@@ -40,14 +40,14 @@ export function verifyRecords(segment: Segment, offset: number, end: number, bud
   return at;
 }
 
-/** Memory does not hold what was written to it; `offset` is where in the segment that was noticed. */
+/** The error for damaged memory, noticed at `offset` of the segment. */
 export function damagedMemory(segment: Segment, offset: number): StorageError {
   const file = segmentFile(segment);
   const message = `Memory is damaged: what belongs to ${file} at byte ${offset} does not verify. The node ends; started again, it reads its log anew. If this happens more than once, test the memory of this machine.`;
   return new StorageError('damaged-memory', file, offset, message);
 }
 
-/** The same for a copy: it lies at `view[at]`, and belongs to `offset` of a segment of `generation`. */
+/** Whether the record at `view[at]` ends by `end` and has the right checksum for this `generation` and `offset`. */
 export function isSoundAt(view: DataView, at: number, end: number, generation: number, offset: number): boolean {
   if (end - at < RECORD_HEADER_BYTES) return false;
   const length = lengthOf(recordKindLength(view, at));
@@ -57,7 +57,9 @@ export function isSoundAt(view: DataView, at: number, end: number, generation: n
   return (contentHash(view, at + 8, at + size) + salt) >>> 0 === recordChecksum(view, at);
 }
 
-/** Whether a value, tombstone or meta record may lie at `offset`, and be read. Whether it does, only its checksum or the index can say. */
+/**
+ * Whether a record could begin at `offset` and be read within bounds. Only its checksum or the index can confirm it.
+ */
 export function headerIsPlausible(segment: Segment, offset: number): boolean {
   if (segment.tail - offset < RECORD_HEADER_BYTES) return false;
   const kindLength = recordKindLength(segment.view, offset);

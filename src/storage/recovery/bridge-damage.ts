@@ -23,13 +23,13 @@ const FILLER_NAME = 0x74736f6c;
 interface BridgedPlace {
   readonly offset: number;
   readonly bytes: number;
-  /** How many records lay there, as far as those around them tell. */
+  /** Number of lost records, estimated from the LSNs around them. */
   readonly records: number;
 }
 
 /**
- * Puts records that mean nothing in the place of those that do not verify in a file, so that what stands behind them is read:
- * for `memdb salvage`. Where nothing verifies behind a place, the records end there.
+ * For `memdb salvage`: overwrites the damaged records of a file with fillers, so that the records after them can be
+ * read. If nothing verifies after the damage, the records end there.
  */
 export function bridgeDamage(bytes: Uint8Array, { generation, firstLsn }: SegmentHeader): BridgedPlace[] {
   const view = viewOf(bytes);
@@ -55,7 +55,7 @@ export function bridgeDamage(bytes: Uint8Array, { generation, firstLsn }: Segmen
   return places;
 }
 
-/** The first place behind the damage at `start` where something verifies. */
+/** The offset of the first valid record after the damage at `start`. */
 function nextSound(view: DataView, start: number, end: number, generation: number): number | undefined {
   for (let at = start + RECORD_HEADER_BYTES; at + RECORD_HEADER_BYTES <= end; at += 4) {
     const kind = kindOf(recordKindLength(view, at));
@@ -66,7 +66,7 @@ function nextSound(view: DataView, start: number, end: number, generation: numbe
   return undefined;
 }
 
-/** Fills `[start, end)` with one record for each LSN; without any, with a batch header. */
+/** Fills `[start, end)` with one filler per lost LSN, or with a batch header if none was lost. */
 function fill(bytes: Uint8Array, start: number, end: number, generation: number, lsn: number, records: number): void {
   const view = viewOf(bytes);
   const kind = records === 0 ? RecordKind.batchHeader : RecordKind.meta;

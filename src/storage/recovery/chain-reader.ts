@@ -20,21 +20,20 @@ import type { Segment } from '../log/segment.js';
 import { COPY_ID_FIRST, SEGMENT_HEADER_BYTES, segmentPath } from '../log/segment-header.js';
 import { StorageError } from '../log/storage-error.js';
 
-/** As many cache misses as a processor keeps under way at once, and some to spare. */
+/** A few more than the cache misses that a CPU can have outstanding. */
 const ADMITTED_TOGETHER = 64;
 /**
- * A segment is read in pieces of so many bytes, one call each: the engine compiles a loop that goes on and on while it runs, and
- * again whenever it ends otherwise than before; a function that is called often it compiles once.
+ * Bytes read per call of `#readPiece`. The engine compiles a function that is called often only once, but recompiles a
+ * long-running loop whenever it exits in a new way.
  */
 const PIECE_BYTES: number = 64 * 1024;
 
 /**
- * Reads segments in log order at start-up, verifies each record and admits it to the directory. Nothing is allocated per
- * record; `test/micro/storage.ts` watches it.
+ * Reads segments in log order at start-up, verifies each record and admits it to the directory. Nothing is allocated
+ * per record; `test/micro/storage.ts` watches it.
  *
- * Looking up a key costs a cache miss or two, and a start does it for every record. So records that were verified wait
- * until there are some, the index brings what their lookups need into the cache at once, and then they are admitted, in
- * their order.
+ * Each index lookup costs a cache miss or two. So verified records are collected, their lookups are prefetched
+ * together, and then they are admitted in order.
  */
 export class ChainReader {
   readonly #directory: KeyDirectory;
@@ -52,7 +51,7 @@ export class ChainReader {
     this.#directory = directory;
   }
 
-  /** Reads records up to `end`; sets the segment's tail to where the first thing lies that is none, and its last LSN. */
+  /** Reads records up to `end` or the first invalid one, and sets the segment's `tail` and `lastLsn`. */
   read(segment: Segment, end: number): void {
     segment.headerBytes = 0;
     segment.tail = SEGMENT_HEADER_BYTES;
@@ -60,11 +59,11 @@ export class ChainReader {
     segment.lastLsn = this.nextLsn - 1;
   }
 
-  /** Goes on at the tail. False when no record follows. Hot. */
+  /** Reads one piece from `tail` on. False when no record follows. Hot. */
   #readPiece(segment: Segment, end: number): boolean {
     const { view, generation } = segment;
     const directory = this.#directory;
-    // What was dropped from a copy left a gap; in a segment of the chain a gap is damage.
+    // A copy has gaps in its LSNs where records were dropped. In a chain segment a gap is damage.
     const mayHaveGaps = segment.id >= COPY_ID_FIRST;
     let offset = segment.tail;
     let lsn = this.nextLsn;
@@ -93,7 +92,7 @@ export class ChainReader {
         this.#noteProof(view, offset);
         segment.headerBytes += BATCH_HEADER_BYTES;
       } else if (kind === RecordKind.meta) {
-        // It may say how keys are hashed from here on.
+        // A meta record may change how keys are hashed, so the waiting records go first.
         this.#admitWaiting(segment);
         segment.tail = offset + size;
         const name = directory.metas.admit(segment, offset, lsn);
@@ -128,7 +127,7 @@ export class ChainReader {
     }
   }
 
-  /** The placement comes before the first key as a rule: then the index can be built for it from the start. */
+  /** The placement usually precedes the first key, so the index can be built for it from the start. */
   #placeIfEmpty(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
     if (placement !== undefined && this.#directory.isEmpty) this.#directory.place(placement);
@@ -141,7 +140,7 @@ export class ChainReader {
   }
 }
 
-/** Whether the first point of the chain lies behind the second. */
+/** Whether the first position is later in the chain than the second. */
 export function isAfter(segment: number, offset: number, otherSegment: number, otherOffset: number): boolean {
   return segment > otherSegment || (segment === otherSegment && offset > otherOffset);
 }

@@ -12,8 +12,8 @@ import { isAfter } from './chain-reader.js';
 const WORD_AT = 8;
 
 /**
- * Looks through bytes that no chain of records leads to: a valid batch header among them speaks of what was durable
- * before it, and so tells damage from a torn tail.
+ * Searches the bytes after the last valid record for batch headers. A valid one says how far the log was durable before
+ * it was written, which tells damage from a torn tail.
  */
 export class ProofScan {
   /** The furthest point that any header found so far proves; segment 0 when there was none. */

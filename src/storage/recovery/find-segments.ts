@@ -22,11 +22,11 @@ import type { StartReader } from './start-reader.js';
 export interface UsedFile {
   readonly header: SegmentHeader;
   readonly file: DiskFile;
-  /** As long as its header says, or longer: a large record makes it so. */
+  /** Size of the file: what its header says, or more if a large record made it grow. */
   readonly bytes: number;
 }
 
-/** What a start finds in the log's folder, by what the manifest and the headers say. Each list is in order of ids. */
+/** The files in the log's folder, classified by the manifest and their headers. Each list is ordered by id. */
 export interface LogFilesFound {
   /** Younger than the manifest, with a valid header. */
   readonly used: UsedFile[];
@@ -45,10 +45,7 @@ export function corrupt(file: string, offset: number, what: string): StorageErro
   return new StorageError('corrupt', file, offset, `${file}: ${what} at byte ${offset}. ${CORRUPTION_VERDICT}`);
 }
 
-/**
- * Throws `corrupt` for a file that is missing or shorter than it ever was, and `unsupported-format` for a later
- * version's.
- */
+/** Throws `corrupt` for a missing or truncated file, and `unsupported-format` for a later version's. */
 export function findLogFiles(disk: Disk, manifest: Manifest): LogFilesFound {
   const named = new Map(manifest.segments.map((segment) => [segment.id, segment.compressed] as const));
   const found = { used: [], unused: [], damaged: [], leftovers: [] as string[] };
@@ -90,7 +87,7 @@ function classify(disk: Disk, id: number, found: Pick<LogFilesFound, 'used' | 'u
   } else {
     if (size < header.capacity)
       throw corrupt(path, size, `the file ends, but its header says ${header.capacity} bytes,`);
-    // Words: what a torn write left behind them is no record.
+    // Rounded down to whole words. The rest is left by a torn write and is no record.
     found.used.push({ header, file, bytes: size & ~3 });
   }
 }
@@ -110,8 +107,8 @@ function readHeader(file: DiskFile): SegmentHeader | 'unused' | 'damaged' {
 }
 
 /**
- * The start of a segment that the manifest names, up to its end, and the size of its file. Throws `corrupt` when it is not
- * there as a whole, `no-codec` when it is compressed and nothing is installed that reads it.
+ * Reads a segment that the manifest lists, up to its `end`. Throws `corrupt` if it is missing or incomplete, and
+ * `no-codec` if it is compressed and no codec is installed.
  */
 export function readNamed(
   disk: Disk,
@@ -154,7 +151,7 @@ function readCompressed(
   return { memory: content, fileBytes };
 }
 
-/** Opens a segment that the manifest names. Throws `corrupt` when it is not there as a whole. */
+/** Opens a segment that the manifest lists. Throws `corrupt` if it is missing or incomplete. */
 function openNamed(disk: Disk, segment: ManifestSegment): DiskFile {
   const path = segmentPath(segment.id);
   let file: DiskFile;
@@ -178,7 +175,7 @@ function isHeaderOf(header: ReturnType<typeof readSegmentHeader>, segment: Manif
   );
 }
 
-/** What segments may not exceed: a power of two. */
+/** A power of two that neither the configured size nor any existing segment exceeds. */
 export function largestSegment(segmentBytes: number, manifest: Manifest, used: readonly UsedFile[]): number {
   let largest = segmentBytes;
   for (const { bytes } of used) while (largest < bytes) largest *= 2;

@@ -1,6 +1,6 @@
 import type { Disk } from '../../ports/disk.js';
 
-/** In the data directory: which node it belongs to, and how often that was started. */
+/** The file that says which node a data directory belongs to, and how often that node was started. */
 export const IDENTITY_FILE = 'identity.json';
 
 export interface NodeIdentity {
@@ -8,7 +8,7 @@ export interface NodeIdentity {
   readonly generation: number;
 }
 
-/** Who the node of a data directory is, without a start of it; undefined when it never had one. */
+/** Reads the identity without counting a start; undefined when the directory has none. */
 export function readIdentity(disk: Disk): NodeIdentity | undefined {
   return disk.exists(IDENTITY_FILE) ? parse(disk.read(IDENTITY_FILE)) : undefined;
 }

@@ -33,15 +33,15 @@ import { endsCleanly, ProofScan } from './durable-proof.js';
 
 export interface LogProblem {
   /**
-   * `damage`: something that was durable does not verify. `torn-tail`: the last records do not verify and nothing in this
-   * file says that they ever were durable, as after a crash; a start cuts them.
+   * `damage`: a durable record does not verify. `torn-tail`: the last records do not verify and nothing in this file
+   * proves them durable, as after a crash. Recovery cuts a torn tail.
    */
   readonly kind: 'damage' | 'torn-tail';
   readonly offset: number;
   readonly reason: string;
 }
 
-/** What a segment file holds, by itself. */
+/** The contents of one segment file. */
 export interface SegmentReport {
   /** Undefined for a prepared file that was not used yet, and for one whose header is damaged. */
   readonly header: SegmentHeader | undefined;
@@ -62,15 +62,15 @@ export interface DescribedRecord {
   /** Padded. */
   readonly bytes: number;
   readonly kind: 'batch' | 'value' | 'tombstone' | 'meta' | 'serial' | 'counterEntry' | 'register';
-  /** Of a batch header: that of the record behind it. */
+  /** For a batch header, the LSN of the next record. */
   readonly lsn: number;
   readonly counter: number;
   readonly node: number;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Of a serial key, or of the register of a counter: counter and node are its content's stamp, and it may have no value. */
+  /** Set for a serial key or counter register. `counter` and `node` above are then the stamp of its content. */
   readonly serial?: {
-    /** Counter 0: a bare promise over the plain version that stands here. */
+    /** Counter 0 means a bare promise over a plain version. */
     readonly accepted: WireStamp;
     readonly hasValue: boolean;
     /** No lower ballot is answered any more. */
@@ -78,7 +78,7 @@ export interface DescribedRecord {
   };
   /** Unix milliseconds from which on the value counts as absent; undefined when it never does. */
   readonly expiresAtMs?: number;
-  /** Of a batch header: everything before this point was durable when the batch was written. */
+  /** For a batch header: everything before this point was durable when the batch was written. */
   readonly proven?: { readonly segment: number; readonly offset: number };
 }
 
@@ -94,8 +94,8 @@ const KIND_NAMES: readonly (DescribedRecord['kind'] | undefined)[] = [
 ];
 
 /**
- * Checks the bytes of a segment file: behind `memdb log verify`. It sees one file only: whether a torn tail is damage
- * because a later segment follows, only the start of the node can tell.
+ * Checks one segment file, for `memdb log verify`. A torn tail is really damage if a later segment follows, but only
+ * recovery sees all files and can tell.
  */
 export function verifySegment(bytes: Uint8Array, compressed: boolean = false): SegmentReport {
   const view = viewOf(bytes);
@@ -132,7 +132,7 @@ export function* dumpSegment(bytes: Uint8Array): Generator<DescribedRecord, void
   if (typeof header === 'object') yield* walk(bytes, view, header);
 }
 
-/** Describes the record at `offset`, which `dumpSegment` has found before; undefined when it does not verify any more. */
+/** Describes a record that `dumpSegment` found at `offset`; undefined if it no longer verifies. */
 export function describeRecordAt(bytes: Uint8Array, offset: number): DescribedRecord | undefined {
   const view = viewOf(bytes);
   const header = headerOf(view);
@@ -162,7 +162,7 @@ function* walk(bytes: Uint8Array, view: DataView, header: SegmentHeader): Genera
   }
 }
 
-/** The LSN of the record at `offset`, where `lsn` would come next: records keep theirs in a copy, so it has gaps. */
+/** The LSN of the record at `offset` if it is the expected `lsn`, or a later one in a copy, which may have gaps. */
 function lsnAt(view: DataView, header: SegmentHeader, offset: number, lsn: number): number | undefined {
   const lsnLow = recordLsnLow(view, offset);
   if (lsnLow === lsn >>> 0) return lsn;
@@ -243,7 +243,7 @@ function problemAt(view: DataView, header: SegmentHeader, end: number, compresse
       reason: 'a record does not verify, and a later batch says that it was durable',
     };
   }
-  // Behind the zeros that end the chain lies what the file held in an earlier use.
+  // After the zeros that end the records, a recycled file still holds its old contents.
   if (rest.sawBytes && (rest.segment !== 0 || !endsCleanly(view, end)))
     return { kind: 'torn-tail', offset: end, reason: 'what follows does not verify and is not proven durable' };
   return undefined;

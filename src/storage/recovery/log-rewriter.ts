@@ -5,7 +5,7 @@ import { addCopiedRecord, beginCopy, COPY_OVERHEAD_BYTES, sealCopy } from '../lo
 import type { Segment } from '../log/segment.js';
 import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 
-/** Records in log order, batch headers passed over, from a point of one segment to the end of the last. */
+/** Iterates over the records from an offset in the first segment to the end of the last, skipping batch headers. */
 class RecordSource {
   readonly #segments: readonly Segment[];
   #index = 0;
@@ -38,15 +38,15 @@ class RecordSource {
   }
 }
 
-/** Whether any record but batch headers lies behind a point. */
+/** Whether any record other than a batch header follows offset `from` of the first segment. */
 export function hasRecordsBehind(segments: readonly Segment[], from: number): boolean {
   return new RecordSource(segments, from).next();
 }
 
 /**
- * Copies the records behind a point into new segments of at most `segmentBytes`, each just as long as it must be, and
- * lets the directory point there. LSNs, stamps and contents stay; checksums get the salt of the new place.
- * The new segments are in the directory's table, behind all others; nothing is on disk yet.
+ * Copies the records after `from` into new segments of at most `segmentBytes`, each exactly as long as needed, and
+ * points the directory there. LSNs, stamps and contents do not change. The new segments are added last to the segment
+ * table, and are not on disk yet.
  */
 export function copyRecords(
   directory: KeyDirectory,

@@ -7,16 +7,15 @@ import { StorageError } from '../log/storage-error.js';
 
 /** Meta records in which earlier versions noted acceptors that had forgotten their promises, by partition. */
 const PREFIX = 'forgotten/';
-/** The hash of the key, and the counter above which ballots are new to the acceptor. */
+/** An entry is the key's hash and a ballot counter above all that the acceptor may have promised. */
 const ENTRY_BYTES = 16;
 
 const MESSAGE =
   'Damage has cost this node what it promised for a serial key. Start the version before this one on this data directory, wait until its metric memdb_lost_keys is 0, and upgrade then. Where that is not possible, start this version with an empty data directory, and run "memdb replace NODE".';
 
 /**
- * Throws where an earlier version lost the promises of a serial key to damage, and nothing was accepted for it since. This
- * version would take part in rounds as if it had promised nothing, and a decided value could be lost. A partition that was
- * dropped since has no promises to keep.
+ * Throws if an earlier version lost a serial key's promises to damage, and has accepted nothing for it since. This
+ * version would vote as if it had promised nothing, and a decided value could be lost. Dropped partitions are exempt.
  */
 export function refuseLostPromises(directory: KeyDirectory): void {
   const { metas, dropped } = directory;

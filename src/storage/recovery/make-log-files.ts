@@ -36,12 +36,12 @@ export function closeLogFiles(files: LogFiles, active: Segment, done: (error?: E
     giveUp();
     return;
   }
-  // Right after a start the file may still be on its way, and turn out not to have room.
+  // Right after a start the file may still be in preparation, and the disk may turn out to be full.
   supply.onFull = giveUp;
   writer.close(active, finish);
 }
 
-/** What takes the log to its files; undefined when nothing is durable. */
+/** Creates the objects that manage the log's files; undefined with durability `none`. */
 export function makeLogFiles(
   options: StoreOptions,
   recovered: RecoveredLog,

@@ -10,7 +10,7 @@ import { type RecoveredLog, recoverLog } from './recovery.js';
 /** A location has 32 bits for words of 4 bytes, 16 GiB: 16 segments of this size. */
 const SEGMENT_BYTES_MAX: number = 2 ** 30;
 
-/** Reads the log back, or makes an empty one where nothing is durable. See `Store.open` for what it throws. */
+/** Recovers the log, or makes an empty one with durability `none`. See `Store.open` for what it throws. */
 export function openLog(options: StoreOptions, pool: BufferPool): RecoveredLog {
   const { disk, clock, telemetry } = options;
   checkOptions(options);

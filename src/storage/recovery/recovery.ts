@@ -34,12 +34,12 @@ import { copyRecords, hasRecordsBehind } from './log-rewriter.js';
 import { StartReader } from './start-reader.js';
 
 /**
- * A start copies small segments together up to this part of a segment, so that many crashes do not leave many files; on a disk
- * that is nearly full it copies no more than it must.
+ * Recovery merges small segments up to a quarter of a segment, so that many crashes do not leave many files. On a
+ * nearly full disk it copies only what it must.
  */
 const FOLD_PART = 4;
 
-/** A hint is believed up to this: 2^27 keys of at least 24 bytes already fill 3 GiB of log. */
+/** Cap on the hint of how many keys there are. 2^27 keys of at least 24 bytes already fill 3 GiB of log. */
 const KEYS_HINT_MAX: number = 2 ** 27;
 
 export interface RecoveryOptions {
@@ -50,11 +50,11 @@ export interface RecoveryOptions {
   readonly pool: BufferPool;
 }
 
-/** What a start goes on from. All of it is durable. */
+/** The state that a store starts from. All of it is durable. */
 export interface RecoveredLog {
   readonly directory: KeyDirectory;
   readonly lastLsn: number;
-  /** The segment to append to, after a clean end; otherwise a new one follows `previous`. */
+  /** The segment to append to after a clean stop. Otherwise a new one follows `previous`. */
   readonly continued: Segment | undefined;
   readonly previous: { readonly id: number; readonly end: number };
   readonly proven: ProvenPoint;
@@ -66,13 +66,13 @@ export interface RecoveredLog {
 }
 
 /**
- * Reads the log back (docs/design/log.md#torn-tail-or-damage). A record that does not verify is the torn tail and is
- * cut, unless something durable says that it had been durable: then the log is damaged, and this throws `corrupt` with
- * file and offset. Records that verify but that nothing proves are copied to a new file: after a failed sync the page
+ * Reads the log back (docs/design/log.md#torn-tail-or-damage). An invalid record begins the torn tail, which is cut. If
+ * a later header proves that the record was durable, the log is damaged, and this throws `corrupt` with file and
+ * offset. Valid records that nothing proves durable are copied to a new file, because after a failed sync the page
  * cache may show what the device never got.
  *
- * Synchronous: the node has nothing else to do yet. It may crash at any point: until the manifest is replaced the old
- * files count, from then on the new ones do.
+ * Synchronous, since the node has nothing else to do yet. A crash at any point is safe: the old files are valid until
+ * the manifest is replaced, and the new ones from then on.
  */
 export function recoverLog(options: RecoveryOptions): RecoveredLog {
   const { disk } = options;
@@ -89,7 +89,7 @@ function prepareDirectory(disk: Disk): Manifest {
   disk.syncDirectory('');
   const manifest = readManifest(disk);
   if (manifest !== undefined) return manifest;
-  // It is written before the first segment is made.
+  // The manifest is written before the first segment, so a segment without it means damage.
   const first = disk.list(LOG_DIRECTORY).find((name) => name.endsWith('.seg'));
   if (first !== undefined) throw corrupt(MANIFEST_PATH, 0, `the file is missing although ${first} is there`);
   disk.replace(MANIFEST_PATH, encodeManifest(EMPTY_MANIFEST));
@@ -103,7 +103,7 @@ class Recovery {
   readonly #directory: KeyDirectory;
   readonly #startReader: StartReader = new StartReader();
   readonly #reader: ChainReader;
-  /** Segments younger than the manifest that hang together, and their files. */
+  /** The linked segments that are newer than the manifest. */
   readonly #chain: Segment[] = [];
   #previous: { id: number; end: number } = { id: 0, end: 0 };
   #nextId: number;
@@ -130,7 +130,7 @@ class Recovery {
     this.#reader = new ChainReader(this.#directory);
   }
 
-  /** Segments of the manifest are durable as a whole: whatever does not verify there is damage. */
+  /** Reads the segments that the manifest lists. They are fully durable, so an invalid record is damage. */
   readNamed(): void {
     for (const named of this.#manifest.segments) {
       const { memory, fileBytes } = readNamed(this.#options.disk, named, this.#startReader, this.#options.pool);
@@ -148,7 +148,7 @@ class Recovery {
     this.#reader.provenOffset = 0;
   }
 
-  /** Younger segments follow as long as each begins where the one before ends. */
+  /** Reads the newer segments, as long as each begins where the one before ends. */
   readChain(): void {
     const { used } = this.#files;
     while (used.length > 0) {
@@ -175,7 +175,7 @@ class Recovery {
     let continued: Segment | undefined;
     let rewrittenBytes = 0;
     if (clean && !unproven && last !== undefined && index === this.#chain.length - 1) {
-      // Whatever lies behind the proven point is one batch header. It is written again, with what follows it.
+      // Only a closing batch header can follow the proven point. The next batch overwrites it.
       if (last.tail > offset) {
         last.headerBytes -= BATCH_HEADER_BYTES;
         last.closingHeaderAt = offset;
@@ -205,8 +205,8 @@ class Recovery {
   }
 
   /**
-   * Looks at all that the chain does not reach. Throws `corrupt` when a header there proves something behind the
-   * chain's end. False when there is anything but zeros: then the last segment cannot be continued.
+   * Examines all bytes after the end of the chain. Throws `corrupt` if a batch header there proves more durable than
+   * the chain holds. Returns false if the last segment cannot be continued, as when anything but zeros follows it.
    */
   #examineRest(): boolean {
     const last = this.#chain.at(-1);
@@ -214,7 +214,7 @@ class Recovery {
     const endOffset = last?.tail ?? 0;
     const rest = new ProofScan();
     if (last !== undefined) {
-      // Behind what was touched all is zeros; a header may reach into them.
+      // All bytes after `touchedBytes` are zeros, but a header may extend into them.
       const end = Math.min(last.capacity, last.touchedBytes + BATCH_HEADER_BYTES);
       rest.scan(last.view, last.tail, end, last.generation);
     }
@@ -236,7 +236,7 @@ class Recovery {
     return kept && !rest.sawBytes && strays.length === 0 && (last === undefined || this.#canBeContinued(last));
   }
 
-  /** Not one that outgrew its file: such a one ends with its batch (`ActiveLog`). */
+  /** A segment that outgrew its file cannot be continued: it ends with that batch (`ActiveLog`). */
   #canBeContinued(last: Segment): boolean {
     return this.#canBeWritten(last.capacity) && segmentCapacity(last.view) === last.capacity;
   }
@@ -248,7 +248,7 @@ class Recovery {
     return bytes >= least && bytes <= segmentBytes && Number.isInteger(Math.log2(bytes));
   }
 
-  /** Files of zeros go on to be used if their sizes are possible and they lie behind all that is not. False when some do not. */
+  /** Keeps the zeroed files after `behindId`, provided that all sizes are usable. False if any is discarded. */
   #keepPrepared(behindId: number): boolean {
     const possible = this.#prepared.every(({ bytes }) => this.#canBeWritten(bytes));
     const kept = possible ? this.#prepared.filter((prepared) => prepared.id > behindId) : [];
@@ -265,7 +265,7 @@ class Recovery {
     const scan = new ProofScan();
     // The generation of a segment that is no copy is its id.
     scan.scan(new DataView(this.#strayBytes.buffer), SEGMENT_HEADER_BYTES, size, stray.id);
-    // What is proven of segments before the chain is the manifest's affair.
+    // A proof about a segment before the chain adds nothing to the manifest.
     if (scan.segment < this.#manifest.nextSegmentId) return;
     if (!isAfter(scan.segment, scan.offset, last?.id ?? 0, last?.tail ?? 0)) return;
     if (last === undefined || endsCleanly(last.view, last.tail)) {
@@ -278,14 +278,14 @@ class Recovery {
     throw corrupt(segmentPath(last.id), last.tail, 'a durable record is damaged');
   }
 
-  /** The last point of the chain that something proves: an index into the chain and an offset. */
+  /** The last position that a batch header proves durable, as an index into the chain and an offset. */
   #provenPoint(): { index: number; offset: number } {
     const { provenSegment, provenOffset } = this.#reader;
     const index = this.#chain.findIndex((segment) => segment.id === provenSegment);
     return index < 0 ? { index: 0, offset: SEGMENT_HEADER_BYTES } : { index, offset: provenOffset };
   }
 
-  /** Copies what is not proven, and small segments before it, to new files, and makes the manifest say so. */
+  /** Copies the unproven records, and small segments before them, to new files. Then replaces the manifest. */
   #rewrite(chainIndex: number, chainOffset: number): number {
     const { segments } = this.#directory;
     const { segmentBytes, pool, disk } = this.#options;
@@ -313,7 +313,7 @@ class Recovery {
     for (const [index, source] of sources.entries()) {
       if (index === 0 && from > SEGMENT_HEADER_BYTES) {
         source.tail = from;
-        // How many of them were cut is not known: none at all makes more of it count as dead, which is harmless.
+        // The number of headers cut off is unknown. Assuming none remain overstates dead bytes, which is harmless.
         source.headerBytes = 0;
         source.lastLsn = (copies[0]?.firstLsn ?? this.#reader.nextLsn) - 1;
         continue;
@@ -345,7 +345,7 @@ class Recovery {
     };
   }
 
-  /** Writes a file as a whole. On a full disk it gives up prepared files for that: they can be made again. */
+  /** Writes a whole file. On a full disk it deletes prepared files to make room, since they can be made again. */
   #replace(path: string, bytes: Uint8Array): void {
     const { disk } = this.#options;
     for (;;) {
@@ -366,7 +366,7 @@ class Recovery {
     }
   }
 
-  /** When the placement was found behind the first keys only, the index was built for another one. */
+  /** Applies the floors. If the placement was found only after the first keys, the index is rebuilt for it first. */
   #applyPlacement(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
     if (placement === undefined || this.#directory.isPlacedAs(placement)) {
@@ -401,7 +401,6 @@ class Recovery {
   }
 }
 
-/** What a manifest says of the index, so that the next start makes it in its final form from the first key on. */
 export function manifestPlacement({ metas, keys, tombstones }: KeyDirectory): ManifestPlacement {
   const placement = decodePlacement(metas.value(PLACEMENT_META));
   return {
@@ -412,8 +411,8 @@ export function manifestPlacement({ metas, keys, tombstones }: KeyDirectory): Ma
 }
 
 /**
- * How many keys there will be: each hint is their number when a file was begun. What came since is taken to be as many as
- * came between the last two.
+ * Estimates the number of keys. Each hint is the count when a file was begun. The growth since the last hint is assumed
+ * to equal that between the last two.
  */
 function keysExpected(hints: readonly number[]): number {
   const [before, last] = hints.slice(-2);

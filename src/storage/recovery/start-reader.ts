@@ -1,24 +1,20 @@
 import type { DiskFile } from '../../ports/disk.js';
 
-/** Small enough to stay in a processor's cache until it was looked at and copied, large enough for few calls. */
+/** Small enough to stay in the CPU cache until it is checked and copied, large enough for few system calls. */
 const CHUNK_BYTES: number = 64 * 1024;
 
 /**
- * Reads the files of segments at a start, piece by piece through one small buffer.
+ * Reads segment files during recovery, in chunks through one small buffer.
  *
- * A segment's file has its full size from the beginning, so much of the last one is zeros. Memory that nobody wrote to is
- * zeros as well, and costs neither RAM nor the time of a first touch: pieces of zeros are not copied. What is copied
- * gets there from a warm buffer, which is no slower than to let the system fill fresh memory, and up to a third faster where
- * first touches are dear.
+ * Files are preallocated, so much of the last one is zeros. Untouched memory is zeros too, and costs neither RAM nor
+ * page faults, so chunks of zeros are not copied. Copying the others from a cached buffer is no slower than reading
+ * into fresh memory, and up to a third faster where page faults are expensive.
  */
 export class StartReader {
   readonly #chunk: Uint8Array = new Uint8Array(CHUNK_BYTES);
   readonly #zeros: Uint8Array = new Uint8Array(CHUNK_BYTES);
 
-  /**
-   * Reads the file into `memory`, which is `fresh` when it holds zeros. Returns where in the file zeros begin that go on to
-   * the end of `memory`.
-   */
+  /** Reads the file into `memory`; `fresh` says that it is zeroed. Returns the offset after which all is zeros. */
   load(file: DiskFile, memory: Uint8Array, fresh: boolean): number {
     let end = 0;
     for (let at = 0; at < memory.length; at += CHUNK_BYTES) {
@@ -40,7 +36,7 @@ export class StartReader {
     return true;
   }
 
-  /** Bytes of the piece at `position` that is in the buffer now; 0 when they are zeros. */
+  /** Reads the chunk at `position` into the buffer. Returns its length, or 0 if it is all zeros. */
   #next(file: DiskFile, position: number, end: number): number {
     const bytes = file.read(this.#chunk, 0, Math.min(CHUNK_BYTES, end - position), position);
     return Buffer.compare(this.#chunk.subarray(0, bytes), this.#zeros.subarray(0, bytes)) === 0 ? 0 : bytes;

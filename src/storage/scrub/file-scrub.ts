@@ -10,35 +10,35 @@ export interface FileScrubOptions {
   /** Bytes of a file were compared with memory. */
   readonly onCompared: (bytes: number) => void;
   readonly onDamaged: (file: string, offset: number, why: string) => void;
-  /** What counted in that file was copied to another, which a start reads in its place. */
+  /** The live records of the file were copied to another, which replaces it in the manifest. */
   readonly onReplaced: (file: string) => void;
 }
 
 /**
- * Reads the files piece by piece, off the event loop, and compares what is durable of them with memory. Where they differ,
- * compaction is told to copy the segment: that verifies each record in memory, and so finds out which of the two is damaged.
+ * Reads the files in pieces, off the event loop, and compares their durable part with memory. On a difference,
+ * compaction copies the segment. That verifies each record in memory, and so shows which side is damaged.
  */
 export class FileScrub {
   readonly #options: FileScrubOptions;
   #segment: Segment | undefined;
   #position = 0;
-  /** The segment is compared up to here: the active one may grow meanwhile, and the others have their turn. */
+  /** Where the comparison of this segment stops. It is fixed, so that a growing segment does not starve the others. */
   #end = 0;
-  /** How much of the segment that takes appends was durable when it was last looked at. */
+  /** The active segment's `durableOffset` at the last check. */
   #activeEnd = 0;
-  /** The same place in a compressed file. */
+  /** `#position` in a compressed file. */
   #place: CompressedPlace = COMPRESSED_START;
   #isCompressed = false;
   #isReading = false;
   #allowed = 0;
-  /** Segments with a damaged file that a start would still read. */
+  /** Segments whose damaged file was not replaced yet. */
   #damaged: Segment[] = [];
 
   constructor(options: FileScrubOptions) {
     this.#options = options;
   }
 
-  /** So many bytes more may be read: does so once that is a piece worth opening the file for. */
+  /** Adds `bytes` to the read budget, and reads the next piece once the budget covers it. */
   step(bytes: number): void {
     this.#allowed = Math.min(this.#allowed + bytes, 2 * SCRUB_FILE_PIECE_BYTES);
     if (this.#damaged.length > 0) this.#noteReplaced();
@@ -62,14 +62,14 @@ export class FileScrub {
     const position = this.#position;
     const done = (error: DiskError | undefined, piece: Uint8Array, next: CompressedPlace): void => {
       this.#isReading = false;
-      // Meanwhile it may have been compressed, or have gone.
+      // The segment may have been compressed or released during the read.
       if (!isReadable(segment) || segment.compressed !== this.#isCompressed || error?.kind === 'no-descriptor') return;
       if (error !== undefined) {
         this.#onDifference(segment, error.kind === 'damaged' ? error.offset : position, error.message);
         return;
       }
       const expected = segment.bytes.subarray(position, position + Math.max(1, piece.length));
-      // A compressed file says itself how much it has in a piece.
+      // A compressed file is read in whole blocks, so the piece may have another length.
       const isWhole = segment.compressed || piece.length === length;
       if (!isWhole || Buffer.compare(piece, expected) !== 0) {
         this.#onDifference(segment, position, 'it does not hold what memory does');
@@ -89,7 +89,7 @@ export class FileScrub {
     this.#options.onDamaged(segmentFile(segment), offset, why);
   }
 
-  /** The segment to go on in, or the one behind it in the log; the first again after the last. */
+  /** The current segment or, when that is done, the next one in the log, wrapping around at the end. */
   #current(): Segment | undefined {
     const known = this.#segment;
     if (known !== undefined && isReadable(known) && this.#position < this.#end) {
@@ -102,7 +102,7 @@ export class FileScrub {
     return next;
   }
 
-  /** While appends go on the disk has enough to do with them, and the file is full soon. */
+  /** Skips the active segment while appends go on: the disk is busy, and the segment will be sealed soon. */
   #isQuiet({ sealed, durableOffset }: Segment): boolean {
     if (sealed) return true;
     const isUnchanged = durableOffset === this.#activeEnd;
@@ -119,7 +119,7 @@ export class FileScrub {
   }
 }
 
-/** Whether the segment has a file that holds what memory does, as far as is known. */
+/** Whether the segment has a file that is not known to be damaged. */
 function isReadable({ retired, durableOffset, fileIsDamaged }: Segment): boolean {
   return !retired && durableOffset > 0 && !fileIsDamaged;
 }

@@ -3,7 +3,7 @@ import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { verifyRecords } from '../log/verify-record.js';
 
-/** Walks over all records in memory, round and round, and verifies each. */
+/** Verifies all records in memory, over and over. */
 export class MemoryScrub {
   readonly #segments: SegmentTable;
   #segment: Segment | undefined;
@@ -13,10 +13,7 @@ export class MemoryScrub {
     this.#segments = segments;
   }
 
-  /**
-   * Verifies records until `budget` bytes are used up, one record more at most. Returns the bytes verified. Throws where a
-   * record does not verify.
-   */
+  /** Verifies about `budget` bytes of records and returns how many. Throws if a record does not verify. */
   slice(budget: number): number {
     let used = 0;
     while (used < budget) {
@@ -33,7 +30,7 @@ export class MemoryScrub {
     return used;
   }
 
-  /** The segment to go on in; compaction may have taken the last one away. */
+  /** The current segment, or its successor if compaction released it. */
   #current(): Segment | undefined {
     const known = this.#segment;
     if (known !== undefined && !known.retired) return known;
@@ -48,7 +45,7 @@ export class MemoryScrub {
     this.#offset = SEGMENT_HEADER_BYTES;
   }
 
-  /** To the next segment; true when all were gone through, and the walk begins again. */
+  /** Moves to the next segment. True when the walk wraps around to the first. */
   #moveOn(segment: Segment): boolean {
     const { ordered } = this.#segments;
     const next = ordered[ordered.indexOf(segment) + 1];

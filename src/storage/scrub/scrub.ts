@@ -14,16 +14,13 @@ import { MemoryScrub } from './memory-scrub.js';
 
 export interface ScrubOptions {
   readonly segments: SegmentTable;
-  /** Undefined when nothing is durable. */
+  /** Undefined with durability `none`. */
   readonly disk: Disk | undefined;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
 }
 
-/**
- * Looks for bits that flipped, in memory and in the files, all the time and in small slices
- * (docs/design/log.md#flipped-bits).
- */
+/** Searches memory and files for flipped bits, continuously and in small slices (docs/design/log.md#flipped-bits). */
 export class Scrub {
   readonly #options: ScrubOptions;
   readonly #memory: MemoryScrub;
@@ -40,7 +37,7 @@ export class Scrub {
       file: telemetry.counter(name, help, { where: 'file' }),
     });
     const verified = counter('scrub_bytes_total', 'Bytes of the log that were verified.');
-    // Those of memory stay at 0, for dashboards that ask for them: a node whose memory is damaged ends.
+    // The series for memory stay at 0, since damaged memory ends the node. They exist for dashboards.
     const corrupt = counter('scrub_corrupt_total', 'Damaged places that were found.');
     const repaired = counter('scrub_repaired_total', 'Damaged files whose records were copied to another.');
     telemetry.gauge('lost_keys', 'Always 0: dashboards and alert rules of earlier versions ask for it.', () => 0);
