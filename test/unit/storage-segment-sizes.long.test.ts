@@ -53,7 +53,7 @@ test('the largest value that may come finds room at once, however little data th
     world.settle();
     world.run();
   }
-  t.is(world.store.room(RECORD_BYTES + 4 * MIB, RecordKind.value), 'memory-full');
+  t.is(world.store.room(LARGEST_SEGMENT_BYTES, RecordKind.value), 'memory-full');
   world.crash({ powerLoss: true });
   world.open();
   t.is(world.get('small'), 'x');
