@@ -187,7 +187,7 @@ export class Evictor {
     const { limits, store } = this.#options;
     const { memoryBytesMax, entriesMax } = limits;
     if (memoryBytesMax !== 0 && store.accountedBytes > memoryBytesMax * EVICTION_URGENT_PART) return true;
-    return entriesMax !== 0 && store.candidates.keys > entriesMax + entriesSlack(entriesMax) / 2;
+    return entriesMax !== 0 && store.keys > entriesMax + entriesSlack(entriesMax) / 2;
   }
 
   /** The greatest excess of any node, this one included. */
@@ -207,7 +207,7 @@ export class Evictor {
   #excess(): number {
     const { limits, store } = this.#options;
     const { candidates } = store;
-    const entries = limits.entriesMax === 0 ? 0 : candidates.keys - limits.entriesMax;
+    const entries = limits.entriesMax === 0 ? 0 : store.keys - limits.entriesMax;
     if (limits.memoryBytesMax === 0) return entries;
     const bytes = candidates.heldBytes - this.#ceiling;
     return bytes <= 0 ? entries : Math.max(entries, Math.ceil(bytes / candidates.versionBytes));

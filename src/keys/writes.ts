@@ -143,7 +143,7 @@ export class KeyWrites extends WriteQueues {
       replies.error(target, opcode, correlation, NO_ROOM[room]);
       return;
     }
-    if (kind === RecordKind.value && store.candidates.full && !(known && store.found.kind === RecordKind.value)) {
+    if (kind === RecordKind.value && store.isFull && !(known && store.found.kind === RecordKind.value)) {
       replies.error(target, opcode, correlation, ENTRIES_FULL);
       return;
     }

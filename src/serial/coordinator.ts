@@ -165,7 +165,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     if (store.room(recordBytes(key.length, bytes), RecordKind.value) === 'memory-full') {
       return NO_ROOM['memory-full'];
     }
-    if (namespace !== Namespace.key || !store.candidates.full) return undefined;
+    if (namespace !== Namespace.key || !store.isFull) return undefined;
     const has = store.lookup(hash, viewOf(key), 0, key.length);
     return has && store.found.kind === RecordKind.value ? undefined : ENTRIES_FULL;
   }

@@ -237,7 +237,7 @@ export class Replication {
 
   /** Whether lookups miss the processor's cache; below this many keys it holds what they read. */
   get worthWarming(): boolean {
-    return this.#options.store.candidates.keys >= WARM_KEYS_MIN;
+    return this.#options.store.keys >= WARM_KEYS_MIN;
   }
 
   /** Several keys are looked up next: see `Store.warm`. Hot. */

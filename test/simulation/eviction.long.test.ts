@@ -126,7 +126,7 @@ test('lru: what is read stays, what is not goes', (t) => {
   });
   t.is(present(session, 'n2', read), 100);
   t.true(present(session, 'n2', idle) < 5);
-  const keys = cluster.names.map((name) => cluster.node(name).store?.candidates.keys ?? 0);
+  const keys = cluster.names.map((name) => cluster.node(name).store?.keys ?? 0);
   t.true(
     keys.every((count) => count <= 600 + 550),
     `${keys}`,
