@@ -279,7 +279,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   protected override finish(read: KeyRead): void {
-    const { target, opcode, correlation, counter, node, value, expiresAtMs } = read;
+    const { target, opcode, correlation, counter, node } = read;
     const { replies, turn } = this.#options;
     if (target === undefined) return;
     if (read.answers !== undefined) {
@@ -290,8 +290,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
       replies.quorumGet(target, correlation, read.report(turn.wallMs));
     } else if (!read.hasValue(turn.wallMs)) replies.stamp(target, opcode, Flag.absent, correlation, counter, node);
     else if (opcode === Opcode.contains) replies.stamp(target, opcode, 0, correlation, counter, node);
-    else
-      replies.value(target, opcode, correlation, counter, node, value.bytes, value.view, 0, value.length, expiresAtMs);
+    else replies.value(target, opcode, correlation, read);
     this.release(read);
   }
 }

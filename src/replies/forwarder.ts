@@ -19,6 +19,7 @@ import { SERIAL_VALUES_BYTES_MAX } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
+import type { Asker } from './request.js';
 import { SERIAL_UNKNOWN } from './serial-errors.js';
 import type { Traces } from './traces.js';
 
@@ -30,8 +31,17 @@ export interface ForwarderOptions {
   readonly traces: Traces;
 }
 
+/** Extra arguments for a serial operation. If its owner is lost, it goes on under the same id at another one. */
+interface SerialForwarding {
+  /** It may have been applied already, so no refusal may say `not-applied`. */
+  readonly isRepeated: boolean;
+  /** If given, it is called when the owner is lost, and no other owner is tried. */
+  readonly resume: (() => void) | undefined;
+}
+
 /** A request that another node does in the place of this one. */
 export interface Forwarded {
+  readonly slot: number;
   target: ReplyTarget | undefined;
   /** Grows with each use of the slot, so that a late reply is told apart. */
   use: number;
@@ -94,25 +104,11 @@ export class Forwarder {
     return this.#slots.length - this.#free.length;
   }
 
-  /**
-   * Forwards a request whose body is `bytes[bodyStart, end)` and whose key has this hash to the first owner that can be
-   * reached. A serial operation goes on at another owner when this one is lost, under its id, or here by `resume`.
-   * `isRepeated`: it may have had its effect already, so that no refusal says that it had none.
-   */
-  forward(
-    target: ReplyTarget,
-    opcode: number,
-    correlation: number,
-    deadlineMs: number,
-    owners: Uint16Array,
-    hash: number,
-    bytes: Uint8Array,
-    bodyStart: number,
-    end: number,
-    isSerial = false,
-    isRepeated = false,
-    resume?: () => void,
-  ): void {
+  /** Sends a request with this body, on a key with this hash, to the first of `owners` that can be reached. */
+  forward(asker: Asker, owners: Uint16Array, hash: number, body: Uint8Array, serial?: SerialForwarding): void {
+    const { target, opcode, correlation, deadlineMs } = asker;
+    const isSerial = serial !== undefined;
+    const isRepeated = serial?.isRepeated === true;
     const member = this.choose(owners);
     const slot = this.#free.pop() ?? this.#newSlot();
     const write = !isRead(opcode);
@@ -132,13 +128,13 @@ export class Forwarder {
     forwarded.owners = owners;
     forwarded.isSerial = isSerial;
     if (isSerial) this.serialUnderWay++;
-    forwarded.body = write && !isSerial ? undefined : bytes.slice(bodyStart, end);
+    forwarded.body = write && !isSerial ? undefined : body.slice();
     this.#bodyBytes += forwarded.body?.length ?? 0;
     forwarded.isRepeated = isRepeated;
     forwarded.order = ++this.#order;
-    forwarded.resume = resume;
+    forwarded.resume = serial?.resume;
     this.underWay.add(forwarded);
-    this.#send(slot, forwarded, member, bytes, bodyStart, end - bodyStart);
+    this.#send(forwarded, member, body);
   }
 
   /** A reply of an owner to a forwarded request. */
@@ -150,7 +146,7 @@ export class Forwarder {
     const { target } = forwarded;
     const bodyBytes = end - start - FRAME_HEADER_BYTES;
     const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires);
-    this.#settle(correlation & 0xffff, forwarded);
+    this.#release(forwarded);
     if (target.closed) {
       target.inflight--;
       return;
@@ -169,30 +165,28 @@ export class Forwarder {
 
   /** The link to a member went down: reads go to another owner, writes have an unknown outcome. */
   onLost(member: number): void {
-    const lost = [...this.#slots.entries()].filter(
-      ([, { target, member: at }]) => target !== undefined && at === member,
-    );
-    for (const [slot, forwarded] of lost.sort(([, a], [, b]) => a.order - b.order)) {
+    const lost = this.#slots.filter((forwarded) => forwarded.target !== undefined && forwarded.member === member);
+    for (const forwarded of lost.sort((a, b) => a.order - b.order)) {
       const { body, resume, isSerial, owners } = forwarded;
       const next = owners === undefined ? 0 : this.choose(owners, member);
       if (resume !== undefined) {
-        this.#settle(slot, forwarded);
+        this.#release(forwarded);
         resume();
       } else if (body !== undefined && next !== 0) {
         if (isSerial && !isRead(forwarded.opcode)) {
           body[1] |= RequestOption.repeated;
           forwarded.isRepeated = true;
         }
-        this.#send(slot, forwarded, next, body, 0, body.length);
-      } else this.#fail(slot, forwarded, isRead(forwarded.opcode) ? LOST_READ : isSerial ? SERIAL_UNKNOWN : LOST_WRITE);
+        this.#send(forwarded, next, body);
+      } else this.#fail(forwarded, isRead(forwarded.opcode) ? LOST_READ : isSerial ? SERIAL_UNKNOWN : LOST_WRITE);
     }
   }
 
   sweep(nowMs: number): void {
-    for (const [slot, forwarded] of this.#slots.entries()) {
+    for (const forwarded of this.#slots) {
       if (forwarded.target === undefined || forwarded.deadlineMs > nowMs) continue;
       const write = forwarded.isSerial ? SERIAL_UNKNOWN : TIMEOUT_WRITE;
-      this.#fail(slot, forwarded, isRead(forwarded.opcode) ? TIMEOUT_READ : write);
+      this.#fail(forwarded, isRead(forwarded.opcode) ? TIMEOUT_READ : write);
     }
   }
 
@@ -204,6 +198,7 @@ export class Forwarder {
   #newSlot(): number {
     if (this.#slots.length === FORWARDED_MAX) return -1;
     this.#slots.push({
+      slot: this.#slots.length,
       target: undefined,
       use: 0,
       opcode: 0,
@@ -243,35 +238,35 @@ export class Forwarder {
     return 0;
   }
 
-  #send(slot: number, forwarded: Forwarded, member: number, bytes: Uint8Array, start: number, length: number): void {
+  #send(forwarded: Forwarded, member: number, body: Uint8Array): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) {
-      this.#fail(slot, forwarded, forwarded.isRepeated ? SERIAL_UNKNOWN : NO_OWNER);
+      this.#fail(forwarded, forwarded.isRepeated ? SERIAL_UNKNOWN : NO_OWNER);
       return;
     }
     forwarded.use = (forwarded.use + 1) & 0xffff;
     forwarded.member = member;
     const remainingMs = Math.max(1, Math.ceil(forwarded.deadlineMs - this.#options.turn.nowMs));
-    const correlation = ((forwarded.use << 16) | slot) >>> 0;
+    const correlation = ((forwarded.use << 16) | forwarded.slot) >>> 0;
     const trace = forwarded.target?.trace;
     if (trace !== undefined) {
       trace.mark(`sent to node ${member}`);
       this.#options.traces.tell(member, trace, TraceAbout.forwarded, correlation);
     }
-    const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, length);
-    link.out.bytes.set(bytes.subarray(start, start + length), at);
+    const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, body.length);
+    link.out.bytes.set(body, at);
     // An owner without the feature answers without a deadline.
     const mayTell = forwarded.opcode === Opcode.get || forwarded.opcode === Opcode.quorumGet;
     if (mayTell && (link.features & Feature.deadline) === 0) link.out.bytes[at + 1] &= ~RequestOption.deadline;
   }
 
-  #fail(slot: number, forwarded: Forwarded, error: ReplyError): void {
+  #fail(forwarded: Forwarded, error: ReplyError): void {
     const { target, opcode, correlation } = forwarded;
-    this.#settle(slot, forwarded);
+    this.#release(forwarded);
     if (target !== undefined) this.#options.replies.error(target, opcode, correlation, error);
   }
 
-  #settle(slot: number, forwarded: Forwarded): void {
+  #release(forwarded: Forwarded): void {
     this.underWay.remove(forwarded);
     forwarded.target = undefined;
     forwarded.owners = undefined;
@@ -279,7 +274,7 @@ export class Forwarder {
     this.#bodyBytes -= forwarded.body?.length ?? 0;
     forwarded.body = undefined;
     forwarded.resume = undefined;
-    this.#free.push(slot);
+    this.#free.push(forwarded.slot);
   }
 }
 

@@ -45,6 +45,14 @@ export interface ReplyError {
   readonly message: string;
 }
 
+/** A version of a key; its value is the first `length` bytes of a buffer. */
+interface ValueVersion {
+  readonly counter: number;
+  readonly node: number;
+  readonly expiresAtMs: number;
+  readonly value: { readonly bytes: Uint8Array; readonly view: DataView; readonly length: number };
+}
+
 /** The error of a request that had no effect; the sentence tells what to do. */
 export function refusal(code: ErrorCodeName, message: string): ReplyError {
   return { code, outcome: 'not-applied', message };
@@ -94,19 +102,10 @@ export class Replies {
     writeStamp(target.out.view, at, counter, node);
   }
 
-  /** A reply of a stamp and `bytes[start, start + length)`; `expiresAtMs` is told to who asked for it. */
-  value(
-    target: ReplyTarget,
-    opcode: number,
-    correlation: number,
-    counter: number,
-    node: number,
-    bytes: Uint8Array,
-    view: DataView,
-    start: number,
-    length: number,
-    expiresAtMs: number,
-  ): void {
+  /** The reply to a get: stamp and value, and the time of expiry if the client asked for it. */
+  value(target: ReplyTarget, opcode: number, correlation: number, version: ValueVersion): void {
+    const { counter, node, expiresAtMs } = version;
+    const { bytes, view, length } = version.value;
     if (target.closed) {
       target.inflight--;
       return;
@@ -121,7 +120,7 @@ export class Replies {
     const at = this.begin(target, opcode, told === 0 ? 0 : Flag.expires, correlation, bodyBytes);
     const { out } = target;
     writeStamp(out.view, at, counter, node);
-    copyBytes(out.bytes, out.view, at + STAMP_BYTES, bytes, view, start, length);
+    copyBytes(out.bytes, out.view, at + STAMP_BYTES, bytes, view, 0, length);
     if (told !== 0) writeDeadline(out.view, at + STAMP_BYTES + length, told);
   }
 

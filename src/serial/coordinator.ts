@@ -387,17 +387,18 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     if (target === undefined) return;
     const { replies } = this.options;
     const { stamp, value, expiresAtMs } = result;
+    const { counter, node } = stamp;
     if (opcode === Opcode.quorumGet) {
       // The acceptors that answered hold what was decided. What the others hold does not matter.
-      const responses = key.holders.map((node) => ({ node, kind: 'same' }) as const);
+      const responses = key.holders.map((holder) => ({ node: holder, kind: 'same' }) as const);
       const reply = { agreed: true, stamp, value, expiresAtMs, responses };
       replies.quorumGet(target, correlation, reply);
-    } else if (task.kind !== 'read') replies.stamp(target, opcode, 0, correlation, stamp.counter, stamp.node);
-    else if (value === undefined) replies.stamp(target, opcode, Flag.absent, correlation, stamp.counter, stamp.node);
-    else if (opcode === Opcode.contains) replies.stamp(target, opcode, 0, correlation, stamp.counter, stamp.node);
+    } else if (task.kind !== 'read') replies.stamp(target, opcode, 0, correlation, counter, node);
+    else if (value === undefined) replies.stamp(target, opcode, Flag.absent, correlation, counter, node);
+    else if (opcode === Opcode.contains) replies.stamp(target, opcode, 0, correlation, counter, node);
     else {
-      const { counter, node } = stamp;
-      replies.value(target, opcode, correlation, counter, node, value, viewOf(value), 0, value.length, expiresAtMs);
+      const whole = { bytes: value, view: viewOf(value), length: value.length };
+      replies.value(target, opcode, correlation, { counter, node, expiresAtMs, value: whole });
     }
   }
 }

@@ -80,7 +80,7 @@ export class SerialRouter {
   /** `isForwarded`: another node has chosen this one, which drives it itself; it did so in `epoch`. */
   submit(operation: SerialOperation, isForwarded: boolean, epoch = 0): void {
     const { self, sets, forwarder, coordinator } = this.#options;
-    const { target, opcode, hash, task } = operation;
+    const { target, opcode, correlation, deadlineMs, hash, task } = operation;
     const member = this.placeOf(hash, opcode, isForwarded || target === undefined);
     if (member === self) {
       coordinator.add(operation);
@@ -110,20 +110,9 @@ export class SerialRouter {
       operation.isElsewhere = true;
       this.submit(operation, true);
     };
-    forwarder.forward(
-      target,
-      operation.opcode,
-      operation.correlation,
-      operation.deadlineMs,
-      isOwner ? Uint16Array.of(member) : sets.preferenceOfHash(hash),
-      hash,
-      body,
-      0,
-      body.length,
-      true,
-      mayBeApplied,
-      isOwner ? resume : undefined,
-    );
+    const owners = isOwner ? Uint16Array.of(member) : sets.preferenceOfHash(hash);
+    const serial = { isRepeated: mayBeApplied, resume: isOwner ? resume : undefined };
+    forwarder.forward({ target, opcode, correlation, deadlineMs }, owners, hash, body, serial);
   }
 
   /**

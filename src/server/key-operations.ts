@@ -147,7 +147,7 @@ export class KeyOperations {
 
   /** One of the owners does it. */
   #forward(request: Request): void {
-    const { target, opcode, correlation, deadlineMs, keyValue } = request;
+    const { target, opcode, correlation, keyValue } = request;
     const { forwarder, sets, replies } = this.#options;
     // It was an owner when the request began to wait.
     if (request.isForwarded) {
@@ -157,8 +157,7 @@ export class KeyOperations {
     const { hash } = keyValue;
     const body = this.#body;
     writeKeyBody(body, request);
-    const owners = sets.preferenceOfHash(hash);
-    forwarder.forward(target, opcode, correlation, deadlineMs, owners, hash, body.bytes, 0, body.end);
+    forwarder.forward(request, sets.preferenceOfHash(hash), hash, body.bytes.subarray(0, body.end));
     body.clearAndShrink();
   }
 }

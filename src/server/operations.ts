@@ -186,10 +186,7 @@ export class Operations {
         amount === undefined
           ? encodeCounterGet(consistency, name)
           : encodeCounterAdd(consistency, name, signed(amount));
-      const { forwarder, sets } = replication;
-      const { correlation, deadlineMs } = request;
-      const owners = sets.preferenceOfHash(hash);
-      forwarder.forward(target, opcode, correlation, deadlineMs, owners, hash, body, 0, body.length);
+      replication.forwarder.forward(request, replication.sets.preferenceOfHash(hash), hash, body);
       return undefined;
     }
     const { adds, reads } = replication.counters;

@@ -2,6 +2,7 @@ import { Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { SERIAL_VALUES_BYTES_MAX } from '../../src/model/limits.js';
 import type { ReplyError, ReplyTarget } from '../../src/replies/replies.js';
+import type { Asker } from '../../src/replies/request.js';
 import { type SerialOperation, serialOperation } from '../../src/serial/operation.js';
 import { SerialRouter, type SerialRouterOptions } from '../../src/serial/router.js';
 
@@ -29,7 +30,7 @@ test('long values wait for the next epoch only as far as there is room for them'
       fail: (_: SerialOperation, error: ReplyError) => refused.push(error),
       expire: (operation: SerialOperation) => expired.push(operation),
     },
-    forwarder: { choose: () => 2, forward: (_: ReplyTarget, opcode: number) => forwarded.push(opcode) },
+    forwarder: { choose: () => 2, forward: ({ opcode }: Asker) => forwarded.push(opcode) },
   } as unknown as SerialRouterOptions);
   const value = new Uint8Array(MiB);
   const fits = SERIAL_VALUES_BYTES_MAX / MiB + 1;
