@@ -64,9 +64,10 @@ export class Traces {
     writeTrace(link.out.view, at, { ...id, about, opcode, selector, keyHash, place });
   }
 
-  /** A write was appended as the record at `lsn`, unless it was refused: its stages are those of that record. */
-  followWrite(trace: Trace, set: ReplicaSet, lsn: number): void {
-    const { self } = this.#options;
+  /** Traces the write that was just appended, unless it was refused: each acknowledgement of it is a stage. */
+  followWrite(trace: Trace, set: ReplicaSet): void {
+    const { self, store } = this.#options;
+    const lsn = store.lastLsn;
     const others = set.members.filter((member) => member !== self);
     for (const member of others) this.tell(member, trace, TraceAbout.record, lsn);
     if (trace.isOver) return;

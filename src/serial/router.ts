@@ -4,7 +4,9 @@ import {
   encodeKeyChange,
   encodeSerialAdd,
   encodeSerialRequest,
+  Namespace,
   Opcode,
+  type OperationId,
   operationIdOfStamp,
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
@@ -13,24 +15,25 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { SERIAL_EARLY_MAX, SERIAL_VALUES_BYTES_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import type { Forwarder } from '../replies/forwarder.js';
-import type { Replies } from '../replies/replies.js';
+import type { Request } from '../replies/request.js';
 import { TOO_MANY_EARLY } from '../replies/serial-errors.js';
 import { LEASE_SHORT } from '../replies/write-errors.js';
 import type { SerialCoordinator } from './coordinator.js';
-import { heldBytesOf, isSerialWrite, type SerialOperation } from './operation.js';
+import { heldBytesOf, isSerialWrite, type SerialAsker, type SerialOperation, serialOperation } from './operation.js';
 
 export interface SerialRouterOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly lamport: LamportClock;
   readonly turn: Turn;
-  readonly replies: Replies;
   readonly forwarder: Forwarder;
   readonly coordinator: SerialCoordinator;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
 }
+
+const READ = { kind: 'read' } as const;
 
 /** An operation that was sent here in an epoch which this node is not in yet. */
 interface EarlyOperation {
@@ -81,7 +84,7 @@ export class SerialRouter {
   submit(operation: SerialOperation, isForwarded: boolean, epoch = 0): void {
     const { self, sets, forwarder, coordinator } = this.#options;
     const { target, opcode, correlation, deadlineMs, hash, task } = operation;
-    const member = this.placeOf(hash, opcode, isForwarded || target === undefined);
+    const member = this.proposerOf(hash, opcode, isForwarded || target === undefined);
     if (member === self) {
       coordinator.add(operation);
       return;
@@ -115,65 +118,68 @@ export class SerialRouter {
     forwarder.forward({ target, opcode, correlation, deadlineMs }, owners, hash, body, serial);
   }
 
+  /** Turns a plain write into a serial one. With an `id` it was sent to other owners before, and may be applied. */
+  submitWrite(request: Request, id: OperationId | undefined): void {
+    const { opcode, keyValue } = request;
+    const value = opcode === Opcode.delete ? undefined : keyValue.copyValue();
+    const task = { kind: 'write', value, expiresAtMs: keyValue.expiresAtMs } as const;
+    const name = { namespace: Namespace.key, key: keyValue.copyKey(), hash: keyValue.hash };
+    this.submit(serialOperation(name, task, request, id, id !== undefined), false);
+  }
+
+  /** Turns a plain read into a serial one. */
+  submitRead(asker: SerialAsker, key: Uint8Array, hash: number): void {
+    this.submit(serialOperation({ namespace: Namespace.key, key, hash }, READ, asker, undefined, false), false);
+  }
+
+  /** Finishes the quorum read of a counter: reads its register, and adds `entries`, the sum of its entries. */
+  submitSum(asker: SerialAsker, key: Uint8Array, hash: number, entries: bigint): void {
+    const task = { kind: 'sum', entries } as const;
+    const operation = serialOperation({ namespace: Namespace.counter, key, hash }, task, asker, undefined, false);
+    // It stays here, because another node would read the entries again.
+    this.submit(operation, true);
+  }
+
   /**
    * The member that drives an operation on a key with this hash, as things stand; `isChosen`: another node has chosen this one.
    * While operations on the key are under way here, later ones stay here too, so that they do not overtake them.
    */
-  placeOf(hash: number, opcode: number, isChosen: boolean): number {
+  proposerOf(hash: number, opcode: number, isChosen: boolean): number {
     const { self, sets, forwarder, coordinator } = this.#options;
-    const preference = sets.preferenceOfHash(hash);
-    if (!sets.ofHash(hash).coordinates) return forwarder.choose(preference);
+    if (!sets.ofHash(hash).coordinates) return forwarder.choose(sets.preferenceOfHash(hash));
     // A quorumGet cannot be asked of another node in this form.
     if (isChosen || opcode === Opcode.quorumGet || coordinator.isBusy(hash)) return self;
-    return preference.find((member) => member === self || this.#isLive(member)) ?? self;
+    return this.preferredOwner(hash);
   }
 
-  #isLive(member: number): boolean {
-    const { links, reachable } = this.#options;
-    return reachable(member) && links[member]?.isUp === true;
+  /** The first live owner of a key that this node owns. */
+  preferredOwner(hash: number): number {
+    const { self, sets, links, reachable } = this.#options;
+    const isLive = (member: number): boolean => member === self || (reachable(member) && links[member]?.isUp === true);
+    return sets.preferenceOfHash(hash).find(isLive) ?? self;
   }
 
   /** Undefined when the operation needs an id and none can be given right now. */
   #bodyOf(operation: SerialOperation): Uint8Array | undefined {
     const { lamport, self, turn } = this.#options;
-    const { task, namespace, key } = operation;
+    const { task, namespace, key, target } = operation;
     if (isSerialWrite(operation) && operation.id === undefined) {
       const counter = lamport.next(0);
       if (counter === 0) return undefined;
       operation.id = operationIdOfStamp({ counter, node: self });
     }
     const { id, isRepeated } = operation;
+    if (task.kind === 'add') return encodeSerialAdd({ name: key, amount: task.amount, id, isRepeated });
+    if (task.kind === 'sum') return encodeCounterGet(Consistency.quorum, key);
+    const bare = { namespace, key, ttlMs: 0, id: undefined, isRepeated: false, expected: undefined, value: undefined };
     switch (task.kind) {
       case 'read':
-      case 'settle': {
-        const tellsDeadline = operation.target?.tellsDeadline === true;
-        return encodeSerialRequest(
-          {
-            namespace,
-            key,
-            ttlMs: 0,
-            id: undefined,
-            isRepeated: false,
-            expected: undefined,
-            value: undefined,
-            tellsDeadline,
-          },
-          false,
-        );
-      }
+      case 'settle':
+        return encodeSerialRequest(Object.assign(bare, { tellsDeadline: target?.tellsDeadline === true }), false);
       case 'resolve':
-        return encodeSerialRequest(
-          { namespace, key, ttlMs: 0, id: task.of, isRepeated: false, expected: undefined, value: undefined },
-          false,
-        );
-      case 'change': {
-        const value = encodeKeyChange(task.change);
-        return encodeSerialRequest({ namespace, key, ttlMs: 0, id, isRepeated, expected: undefined, value }, false);
-      }
-      case 'add':
-        return encodeSerialAdd({ name: key, amount: task.amount, id, isRepeated });
-      case 'sum':
-        return encodeCounterGet(Consistency.quorum, key);
+        return encodeSerialRequest({ ...bare, id: task.of }, false);
+      case 'change':
+        return encodeSerialRequest({ ...bare, id, isRepeated, value: encodeKeyChange(task.change) }, false);
       case 'write':
       case 'cas': {
         const { expiresAtMs } = task;

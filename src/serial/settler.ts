@@ -1,5 +1,4 @@
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import type { PeerLink } from '../cluster/links/peer-link.js';
 import {
   SERIAL_LAGGING_AFTER_MS,
   SERIAL_SETTLE_AFTER_MS,
@@ -12,15 +11,14 @@ import type { UnsettledKey } from '../storage/index/serial-walk.js';
 import type { Store } from '../storage/store.js';
 import type { SerialCoordinator } from './coordinator.js';
 import { serialOperation } from './operation.js';
+import type { SerialRouter } from './router.js';
 
 export interface SerialSettlerOptions {
   readonly self: number;
   readonly store: Store;
   readonly sets: ReplicaSets;
   readonly coordinator: SerialCoordinator;
-  /** By member number. */
-  readonly links: readonly (PeerLink | undefined)[];
-  readonly reachable: (member: number) => boolean;
+  readonly router: SerialRouter;
 }
 
 /** Such a round is given up after this long; the next walk finds the key again. */
@@ -99,9 +97,7 @@ export class SerialSettler {
   }
 
   #isPreferred(hash: number): boolean {
-    const { self, sets, links, reachable } = this.#options;
-    if (!sets.ofHash(hash).coordinates) return false;
-    const preference = sets.preferenceOfHash(hash);
-    return preference.find((member) => member === self || (reachable(member) && links[member]?.isUp === true)) === self;
+    const { self, sets, router } = this.#options;
+    return sets.ofHash(hash).coordinates && router.preferredOwner(hash) === self;
   }
 }

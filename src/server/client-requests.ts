@@ -54,14 +54,14 @@ import {
   tooManyInFlight,
   unknownOpcode,
 } from './refusals.js';
-import type { Replication } from './replication.js';
+import type { ReplicationComponents } from './replication-components.js';
 
 export interface ClientRequestsOptions {
   readonly operations: Operations;
   readonly replies: Replies;
   readonly lamport: LamportClock;
   /** Undefined until the cluster is founded. */
-  readonly replication: () => Replication | undefined;
+  readonly replication: () => ReplicationComponents | undefined;
   readonly topology: () => WireTopology | undefined;
   readonly limits: () => RequestLimits;
   /** Why nothing is accepted any more; undefined while the node serves. */

@@ -33,7 +33,7 @@ import { Request } from '../replies/request.js';
 import type { ListedPage, NameRead, WatchReads } from '../watch/watch-reads.js';
 import { LISTED } from '../watch/watch-tokens.js';
 import type { Operations } from './operations.js';
-import type { Replication } from './replication.js';
+import type { ReplicationComponents } from './replication-components.js';
 
 /** A reply frame: its body is `bytes[start, end)`. */
 interface Answer {
@@ -94,11 +94,11 @@ const NO_STAMP = { counter: 0, node: 0 };
 /** Reads keys and lists them for watches, by the operations that clients ask for. */
 export class OperationsForWatches implements WatchReads {
   readonly #operations: Operations;
-  readonly #replication: Replication;
+  readonly #replication: ReplicationComponents;
   readonly #timers: Timers;
   readonly #request: Request = new Request();
 
-  constructor(operations: Operations, replication: Replication, timers: Timers) {
+  constructor(operations: Operations, replication: ReplicationComponents, timers: Timers) {
     this.#timers = timers;
     this.#operations = operations;
     this.#replication = replication;

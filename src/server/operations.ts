@@ -35,7 +35,7 @@ import {
   type RequestLimits,
   valueTooLarge,
 } from './refusals.js';
-import type { Replication } from './replication.js';
+import type { ReplicationComponents } from './replication-components.js';
 
 export interface OperationsOptions {
   readonly replies: Replies;
@@ -44,7 +44,7 @@ export interface OperationsOptions {
   readonly telemetry: Telemetry;
   readonly operationLog: OperationLog;
   /** Undefined until the cluster is founded. */
-  readonly replication: () => Replication | undefined;
+  readonly replication: () => ReplicationComponents | undefined;
   readonly watches: () => Watches | undefined;
   readonly limits: () => RequestLimits;
 }
@@ -192,7 +192,7 @@ export class Operations {
     const { adds, reads } = replication.counters;
     if (amount !== undefined) {
       adds.add(request, set, amount);
-      if (target.trace !== undefined) replication.traces.followWrite(target.trace, set, replication.lastLsn);
+      if (target.trace !== undefined) replication.traces.followWrite(target.trace, set);
       return undefined;
     }
     // One owner, and no change pending: what it holds is that of every quorum.
@@ -241,7 +241,7 @@ export class Operations {
     key: Uint8Array,
     task: SerialTask,
     { id, isRepeated }: Pick<SerialAdd, 'id' | 'isRepeated'>,
-    replication: Replication,
+    replication: ReplicationComponents,
   ): void {
     const hash = nameHash(namespace, key, replication.hashSeed);
     request.keyValue.hash = hash;
@@ -252,7 +252,7 @@ export class Operations {
   }
 
   /** Times and traces the operation if it is one of the sample. Hot. */
-  #sample(request: Request, path: string, { traces }: Replication): void {
+  #sample(request: Request, path: string, { traces }: ReplicationComponents): void {
     if (this.metrics.isDue()) this.metrics.watch(request, path, () => traces.nextId());
   }
 }

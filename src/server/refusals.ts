@@ -90,3 +90,12 @@ export function isSoundTtl(ttlMs: number): boolean {
 export function badTtl(ttlMs: number): ReplyError {
   return refusal('bad-request', `ttlMs is ${ttlMs}; it must be from 1 to ${TTL_MS_MAX} milliseconds (10 years)`);
 }
+
+export const TOO_MANY_BEHIND: ReplyError = refusal(
+  'overloaded',
+  'too many operations wait for earlier ones of their connections on the same keys; have fewer under way at once',
+);
+export const EARLIER_UNANSWERED: ReplyError = refusal(
+  'timeout',
+  'an earlier operation of this connection on the key was not answered before the deadline of this one; try again',
+);

@@ -9,8 +9,7 @@ import { ReplySink, testReplies } from '../support/reply-sink.js';
 
 test('a forwarded write to a node that has just lost the partition is told so, though earlier ones wait there', (t) => {
   const topology = { epoch: 2, partitions: 1, replicas: 1, owners: Uint16Array.of(2) } as unknown as WireTopology;
-  const order = { hasLine: () => false, mayBegin: () => false };
-  const replication = { hashSeed: 7, sets: new ReplicaSets(topology, 1), order };
+  const replication = { hashSeed: 7, sets: new ReplicaSets(topology, 1) };
   const clock = { monotonicMs: () => 1, wallMs: () => 1 };
   const options = {
     replies: testReplies(),

@@ -3,7 +3,9 @@ import { Flag, frameCorrelation, frameEpoch, frameFlags, frameOpcode, Opcode, pa
 import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 import { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { Counters } from '../counters/counters.js';
+import { CounterAdds } from '../counters/adds.js';
+import { CounterReads } from '../counters/reads.js';
+import { CounterReplica } from '../counters/replica.js';
 import { type EvictionLimits, Evictor } from '../keys/evictor.js';
 import { LocalReads } from '../keys/local-reads.js';
 import { KeyReads } from '../keys/reads.js';
@@ -31,13 +33,15 @@ import type { OperationLog } from '../replies/operation-log.js';
 import type { Replies } from '../replies/replies.js';
 import { Traces } from '../replies/traces.js';
 import { NODE_REMOVED } from '../replies/write-errors.js';
-import { SerialReplication } from '../serial/serial.js';
+import { SerialAcceptor } from '../serial/acceptor.js';
+import { SerialCoordinator } from '../serial/coordinator.js';
+import { SerialRouter } from '../serial/router.js';
+import { SerialSettler } from '../serial/settler.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
-import type { Durability, Store } from '../storage/store.js';
-import { KeyOperations } from './key-operations.js';
-import { SessionOrder } from './session-order.js';
+import type { Store } from '../storage/store.js';
+import { KeyRouter } from './key-router.js';
 
-export interface ReplicationOptions {
+export interface ReplicationComponentsOptions {
   readonly self: number;
   readonly topology: WireTopology;
   readonly store: Store;
@@ -53,7 +57,6 @@ export interface ReplicationOptions {
   /** Undefined when nothing is evicted. */
   readonly eviction: EvictionLimits | undefined;
   readonly random: Random;
-  readonly durability: Durability;
   /** Restart count of the data directory. */
   readonly generation: number;
   /** Operations that a serial key remembers at most. */
@@ -67,20 +70,23 @@ export interface ReplicationOptions {
  * What a node does for the data of its cluster: writes and reads of keys, counters, serial keys and scans, each driven by a part
  * of its own, and a stream to every other member. This class makes the parts and tells each what happens to the cluster.
  */
-export class Replication {
+export class ReplicationComponents {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly hashSeed: number;
   readonly writes: KeyWrites;
   readonly reads: KeyReads;
-  readonly localReads: LocalReads;
   readonly forwarder: Forwarder;
   /** The operations that are followed. */
   readonly traces: Traces;
-  readonly counters: Counters;
-  readonly serial: SerialReplication;
-  readonly order: SessionOrder;
-  readonly keys: KeyOperations;
+  readonly counters: { readonly adds: CounterAdds; readonly reads: CounterReads; readonly replica: CounterReplica };
+  readonly serial: {
+    readonly acceptor: SerialAcceptor;
+    readonly coordinator: SerialCoordinator;
+    readonly router: SerialRouter;
+  };
+  readonly #settler: SerialSettler;
+  readonly keys: KeyRouter;
   readonly audit: Comparison;
   readonly #evictor: Evictor | undefined;
   /** Makes this replica's pages of scans. */
@@ -88,75 +94,62 @@ export class Replication {
   readonly scans: Scans;
   /** By member number. */
   readonly streams: (OutgoingStream | undefined)[] = [];
-  readonly #options: ReplicationOptions;
-  readonly #owed: StreamPositions;
+  readonly #options: ReplicationComponentsOptions;
+  readonly #positions: StreamPositions;
   #topology: WireTopology;
   readonly #refusedStreams: Counter;
   #sweepTimer: Timer | undefined;
   #cursorTimer: Timer | undefined;
 
-  constructor(options: ReplicationOptions) {
+  constructor(options: ReplicationComponentsOptions) {
     this.#options = options;
     const { topology, self, store, timers } = options;
     this.#topology = topology;
     this.self = self;
     this.hashSeed = topology.hashSeed;
     this.sets = new ReplicaSets(topology, self);
-    this.#owed = new StreamPositions(store, self);
+    this.#positions = new StreamPositions(store, self);
     this.#refusedStreams = options.telemetry.counter(
       'streams_refused_total',
       'Streams to a peer that had no room for what it was sent; each begins again.',
     );
     this.#makeStreams(topology);
-    this.traces = new Traces({ ...options, log: options.operationLog });
-    this.forwarder = new Forwarder({ ...options, traces: this.traces });
-    this.serial = new SerialReplication({
-      ...options,
-      traces: this.traces,
-      sets: this.sets,
-      forwarder: this.forwarder,
-      hashSeed: this.hashSeed,
+    const { sets, streams, hashSeed } = this;
+    const { replies, turn, eviction } = options;
+    const onReturned = (): void => this.onReturned();
+    const traces = new Traces({ ...options, log: options.operationLog });
+    const forwarder = new Forwarder({ ...options, traces });
+    this.traces = traces;
+    this.forwarder = forwarder;
+    const shared = { ...options, sets, streams, hashSeed, traces, forwarder, onReturned };
+
+    const acceptor = new SerialAcceptor(store, replies, hashSeed, turn);
+    const coordinator = new SerialCoordinator({
+      ...shared,
+      acceptor,
+      reroute: (operation) => router.submit(operation, false),
     });
-    this.writes = new KeyWrites({
-      ...options,
-      sets: this.sets,
-      streams: this.streams,
-      onSerial: this.serial.onWrite,
-    });
-    this.reads = new KeyReads({
-      ...options,
-      sets: this.sets,
-      traces: this.traces,
-      onSerial: (asker, key, hash) => this.keys.onSerial(asker, key, hash),
-    });
-    this.counters = new Counters({
-      ...options,
-      sets: this.sets,
-      streams: this.streams,
-      traces: this.traces,
-      onReturned: () => this.onReturned(),
-      onRegister: this.serial.onSum,
-    });
-    this.localReads = new LocalReads(options);
-    this.order = new SessionOrder(this);
-    const { sets, order, writes, reads, localReads, serial, forwarder, traces } = this;
-    this.keys = new KeyOperations({ ...options, sets, order, writes, reads, localReads, serial, forwarder, traces });
-    this.audit = new Comparison({ ...options, sets: this.sets, onReturned: () => this.onReturned() });
-    options.replica.onStored = (node) => {
-      if (node === self) this.onReturned();
+    const router: SerialRouter = new SerialRouter({ ...shared, coordinator });
+    this.serial = { acceptor, coordinator, router };
+    this.#settler = new SerialSettler({ ...shared, coordinator, router });
+
+    this.writes = new KeyWrites({ ...shared, onSerial: (request, id) => router.submitWrite(request, id) });
+    this.reads = new KeyReads({ ...shared, onSerial: (asker, key, hash) => this.keys.onSerial(asker, key, hash) });
+    const { writes, reads } = this;
+    this.keys = new KeyRouter({ ...shared, writes, reads, localReads: new LocalReads(options), coordinator, router });
+    this.counters = {
+      adds: new CounterAdds(shared),
+      reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitSum(...read) }),
+      replica: new CounterReplica(store, replies, hashSeed, onReturned),
     };
-    this.scanPages = new ScanPages(store.scanWindow, timers, options.turn);
-    this.scans = new Scans({
-      ...options,
-      sets: this.sets,
-      traces: this.traces,
-      hashSeed: this.hashSeed,
-      pages: this.scanPages,
-    });
-    const { eviction } = options;
-    if (eviction !== undefined) {
-      this.#evictor = new Evictor({ ...options, limits: eviction, sets: this.sets, streams: this.streams });
-    }
+
+    this.audit = new Comparison(shared);
+    options.replica.onStored = (node) => {
+      if (node === self) onReturned();
+    };
+    this.scanPages = new ScanPages(store.scanWindow, timers, turn);
+    this.scans = new Scans({ ...shared, pages: this.scanPages });
+    if (eviction !== undefined) this.#evictor = new Evictor({ ...shared, limits: eviction });
     this.#sweep();
     this.#saveCursors();
   }
@@ -166,7 +159,7 @@ export class Replication {
     const oldest = new Map<number, number>();
     this.writes.noteOldest(oldest);
     this.counters.adds.noteOldest(oldest);
-    this.#owed.onLogging(this.#topology, next, lsn, oldest);
+    this.#positions.onLogging(this.#topology, next, lsn, oldest);
   }
 
   /**
@@ -191,10 +184,12 @@ export class Replication {
     }
     if (isMember) this.#makeStreams(topology);
     this.writes.onEpoch();
-    this.#owed.onEpoch(topology.epoch, this.streams);
+    this.#positions.onEpoch(topology.epoch, this.streams);
     this.reads.onEpoch();
-    this.counters.onEpoch();
-    this.serial.onEpoch();
+    this.counters.adds.onEpoch();
+    this.counters.reads.onEpoch();
+    this.serial.coordinator.onEpoch();
+    this.serial.router.onEpoch();
     this.scans.onEpoch();
     this.audit.onEpoch(topology);
     this.#evictor?.onLiveness();
@@ -219,20 +214,14 @@ export class Replication {
 
   /** From where on in the log an owner of a partition is to be sent what this node coordinated. */
   owedFrom(owner: number, partition: number): number {
-    return this.#owed.from(owner, partition);
+    return this.#positions.from(owner, partition);
   }
 
   /** Requests of clients that are not answered yet. */
   get pending(): number {
-    return (
-      this.writes.pending +
-      this.reads.pending +
-      this.counters.pending +
-      this.forwarder.pending +
-      this.scans.pending +
-      this.serial.pending +
-      this.order.pending
-    );
+    const { writes, reads, counters, forwarder, scans, serial, keys } = this;
+    const parts = [writes, reads, counters.adds, counters.reads, forwarder, scans, serial.coordinator, keys];
+    return parts.reduce((sum, { pending }) => sum + pending, serial.router.waiting);
   }
 
   /** Whether lookups miss the processor's cache; below this many keys it holds what they read. */
@@ -257,7 +246,7 @@ export class Replication {
     this.audit.stop();
     this.#evictor?.stop();
     this.scanPages.stop();
-    this.serial.stop();
+    this.serial.coordinator.stop();
     for (const stream of this.streams) stream?.close();
   }
 
@@ -293,13 +282,20 @@ export class Replication {
     this.writes.release();
     this.reads.onDurable(lsn);
     this.scans.onDurable(lsn);
-    this.counters.onSynced();
+    this.#releaseCounters();
   }
 
-  /** LSN of the newest record. */
-  get lastLsn(): number {
-    return this.#options.store.lastLsn;
+  /** Counters wait for the sync of the log, whatever `storage.durability` is. */
+  #releaseCounters(): void {
+    this.counters.adds.release();
+    this.counters.reads.onDurable(this.#options.store.syncedLsn);
   }
+
+  readonly #onCountersSynced = (): void => {
+    this.#releaseCounters();
+    // The streams may now send the entries that they held back.
+    this.#options.turn.wake();
+  };
 
   /** A member holds so many keys beyond its bounds. */
   onPressure(member: number, keys: number): void {
@@ -354,14 +350,14 @@ export class Replication {
 
   /** End of turn: the records of this turn leave for the peers. */
   flush(): void {
-    this.order.flush();
-    this.counters.flush();
+    this.keys.flush();
+    this.counters.adds.flush(this.#onCountersSynced);
     for (const stream of this.streams) stream?.flush();
   }
 
   /** Saves the cursors now; part of an orderly stop. */
   saveCursors(): void {
-    this.#owed.save(this.streams);
+    this.#positions.save(this.streams);
   }
 
   #makeStreams(topology: WireTopology): void {
@@ -371,7 +367,7 @@ export class Replication {
       const stream: OutgoingStream = new OutgoingStream(number, {
         store,
         timers,
-        cursor: this.#owed.cursorOf(number),
+        cursor: this.#positions.cursorOf(number),
         concerns: (bytes, view, cursor) => this.#concerns(number, bytes, view, cursor),
         onRefused: (peer, lsn, held, serial) => this.writes.onRefused(peer, lsn, held, serial),
         onProgress: () => {
@@ -416,7 +412,7 @@ export class Replication {
     if (cursor.node !== this.#options.self) return false;
     const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, this.hashSeed);
     if (!this.sets.ofHash(hash).members.includes(peer)) return false;
-    return cursor.lsn > this.#owed.from(peer, partitionOfHash(hash, this.sets.partitions));
+    return cursor.lsn > this.#positions.from(peer, partitionOfHash(hash, this.sets.partitions));
   }
 
   readonly #sweep = (): void => {
@@ -425,18 +421,21 @@ export class Replication {
     this.writes.expire(nowMs);
     this.#options.held.expire(nowMs);
     this.reads.sweep(nowMs);
-    this.counters.sweep(nowMs);
+    this.counters.adds.expire(nowMs);
+    this.counters.reads.sweep(nowMs);
     this.forwarder.sweep(nowMs);
     this.#evictor?.tick();
     this.#options.store.expired.step(EXPIRY_SLOTS_PER_TICK, turn.wallMs);
     this.scans.sweep(nowMs);
-    this.serial.sweep(nowMs, turn.wallMs);
-    this.order.sweep(nowMs);
+    this.serial.coordinator.sweep(nowMs);
+    this.serial.router.sweep(nowMs);
+    this.#settler.tick(nowMs, turn.wallMs);
+    this.keys.sweep(nowMs);
     this.#sweepTimer = timers.start(SWEEP_INTERVAL_MS, this.#sweep);
   };
 
   readonly #saveCursors = (): void => {
-    this.#owed.save(this.streams);
+    this.#positions.save(this.streams);
     this.#options.turn.wake();
     this.#cursorTimer = this.#options.timers.start(CURSOR_SAVE_INTERVAL_MS, this.#saveCursors);
   };

@@ -1,0 +1,309 @@
+import {
+  Consistency,
+  KEY_REQUEST_FIXED_BYTES,
+  Opcode,
+  OutgoingBuffer,
+  RequestOption,
+  TTL_BYTES,
+  writeCounter,
+} from '@memdb/protocol';
+import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { LocalReads } from '../keys/local-reads.js';
+import type { KeyReads } from '../keys/reads.js';
+import type { KeyWrites } from '../keys/writes.js';
+import { HashChains } from '../model/hash-chains.js';
+import type { KeyValue } from '../model/key-value.js';
+import { ORDER_WAITING_BYTES_MAX } from '../model/limits.js';
+import type { Forwarder } from '../replies/forwarder.js';
+import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
+import type { Asker, Request } from '../replies/request.js';
+import type { Traces } from '../replies/traces.js';
+import type { SerialCoordinator } from '../serial/coordinator.js';
+import { heldBytesOf, isSerialWrite, type SerialOperation } from '../serial/operation.js';
+import type { SerialRouter } from '../serial/router.js';
+import type { Store } from '../storage/store.js';
+import { EARLIER_UNANSWERED, NOT_REPLICA, TOO_MANY_BEHIND } from './refusals.js';
+
+export interface KeyRouterOptions {
+  readonly self: number;
+  readonly sets: ReplicaSets;
+  readonly writes: KeyWrites;
+  readonly reads: KeyReads;
+  readonly localReads: LocalReads;
+  readonly coordinator: SerialCoordinator;
+  readonly router: SerialRouter;
+  readonly forwarder: Forwarder;
+  readonly store: Store;
+  readonly replies: Replies;
+  readonly traces: Traces;
+}
+
+/** An operation that cannot begin yet. */
+interface WaitingOperation {
+  readonly target: ReplyTarget;
+  readonly deadlineMs: number;
+  /** Size of its key and values. */
+  readonly bytes: number;
+  /** Tries to begin it; false if an earlier operation has to end first. */
+  readonly begin: () => boolean;
+  readonly fail: (error: ReplyError) => void;
+}
+
+/** The waiting operations of one session on one key hash, in order. */
+interface Line {
+  readonly session: object;
+  readonly hash: number;
+  following: Line | undefined;
+  waiting: WaitingOperation[];
+}
+
+/** A power of two. */
+const LINE_BUCKETS = 256;
+/** Memory that a waiting operation takes beside its key and values. */
+const FIXED_BYTES = 500;
+
+/**
+ * Routes the operations on keys that `Operations` has checked: to the plain writes or reads of this node, to a serial
+ * round, or to another node.
+ *
+ * The operations of one session (a connection) on one key take effect in the order in which they came
+ * (docs/client.md#order-and-sessions). Most begin at once, because they take the same route as the earlier ones, and
+ * each route keeps the order. The others wait in a `Line`, and begin at the end of a turn once nothing is in their way.
+ */
+export class KeyRouter {
+  readonly #options: KeyRouterOptions;
+  readonly #lines: HashChains<Line> = new HashChains(LINE_BUCKETS);
+  #waitingBytes = 0;
+  /** The body of a request that is forwarded. */
+  readonly #body: OutgoingBuffer = new OutgoingBuffer();
+
+  constructor(options: KeyRouterOptions) {
+    this.#options = options;
+  }
+
+  /** Operations that have not begun. */
+  get pending(): number {
+    return this.#lines.all().reduce((sum, { waiting }) => sum + waiting.length, 0);
+  }
+
+  /** A get, set, delete, contains or quorumGet to which its client has given no id, of a key with this set of owners. Hot. */
+  run(request: Request, set: ReplicaSet): void {
+    // Nothing is in the way of most.
+    const isPlain = request.consistency !== Consistency.serial;
+    if (isPlain && set.coordinates && this.#isIdle(request.keyValue.hash)) this.#beginPlain(request, set);
+    else this.#runInOrder(request);
+  }
+
+  #runInOrder(request: Request): void {
+    const { replies } = this.#options;
+    if (!this.#hasLine(request.target.session, request.keyValue.hash) && this.#begin(request)) return;
+    const copy = request.copy();
+    const { target, opcode, correlation, deadlineMs, keyValue } = copy;
+    const fail = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
+    const bytes = keyValue.bytes.length;
+    this.#wait(keyValue.hash, { target, deadlineMs, bytes, begin: () => this.#begin(copy), fail });
+  }
+
+  /** An operation at consistency `serial`. */
+  runSerially(operation: SerialOperation, { target, isForwarded, epoch }: Request): void {
+    const { router, coordinator } = this.#options;
+    const { task, opcode, key, hash, deadlineMs } = operation;
+    const isWrite = isSerialWrite(operation);
+    const begin = (): boolean => {
+      const member = router.proposerOf(hash, opcode, isForwarded);
+      const mayBegin = this.#mayBegin(target.session, hash, isWrite, true, member, isForwarded);
+      if (mayBegin) router.submit(operation, isForwarded, epoch);
+      return mayBegin;
+    };
+    // Adds to a counter commute, and a resolve asks about another operation.
+    if (task.kind === 'add' || task.kind === 'resolve') router.submit(operation, isForwarded, epoch);
+    else if (this.#hasLine(target.session, hash) || !begin()) {
+      const fail = (error: ReplyError): void => coordinator.fail(operation, error);
+      this.#wait(hash, { target, deadlineMs, bytes: key.length + heldBytesOf(task), begin, fail });
+    }
+  }
+
+  /**
+   * A plain read was told that the key is serial, and goes on as a round. Plain writes of its session that it began beside may
+   * become rounds at another node: it stays behind them, and in front of what waits for it.
+   */
+  onSerial(asker: Asker, key: Uint8Array, hash: number): void {
+    const { router, replies } = this.#options;
+    const { target, opcode, correlation, deadlineMs } = asker;
+    const begin = (): boolean => {
+      const mayBegin = this.#mayBegin(target.session, hash, false, true, router.proposerOf(hash, opcode, false), false);
+      if (mayBegin) router.submitRead(asker, key, hash);
+      return mayBegin;
+    };
+    const fail = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
+    if (!begin()) this.#wait(hash, { target, deadlineMs, bytes: key.length, begin, fail }, true);
+  }
+
+  /** Has the operation done, unless an earlier one of its session has to end first: then it is false. Hot. */
+  #begin(request: Request): boolean {
+    const { opcode, consistency, isForwarded, keyValue } = request;
+    const { self, sets, forwarder, router } = this.#options;
+    const { hash } = keyValue;
+    const { session } = request.target;
+    const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
+    if (consistency !== Consistency.serial || opcode === Opcode.quorumGet) {
+      const set = sets.ofHash(hash);
+      const member = set.coordinates ? self : forwarder.choose(sets.preferenceOfHash(hash));
+      if (this.#mayBegin(session, hash, isWrite, false, member, isForwarded)) {
+        this.#beginPlain(request, set);
+        return true;
+      }
+      // On a key that is known to be serial it goes the way of the serial operations in front of it.
+      if (!set.coordinates || !this.#isSerial(keyValue)) return false;
+    }
+    if (!this.#mayBegin(session, hash, isWrite, true, router.proposerOf(hash, opcode, false), isForwarded))
+      return false;
+    // The client gave it no id, so its coordinator does.
+    if (isWrite) router.submitWrite(request, undefined);
+    else router.submitRead(request, keyValue.copyKey(), hash);
+    return true;
+  }
+
+  #isSerial({ hash, view, keyStart, keyLength }: KeyValue): boolean {
+    const { store } = this.#options;
+    return store.lookup(hash, view, keyStart, keyLength) && store.found.serial;
+  }
+
+  /** Has a plain operation done. Hot. */
+  #beginPlain(request: Request, set: ReplicaSet): void {
+    const { opcode } = request;
+    if (!set.coordinates) this.#forward(request);
+    else if (opcode === Opcode.set || opcode === Opcode.delete) this.#write(request, set);
+    else {
+      // One owner, and no change pending: its version is that of every quorum.
+      const isAlone = set.majority === 1 && set.nextMajority === 0;
+      const isLocal = opcode !== Opcode.quorumGet && (isAlone || request.consistency === Consistency.one);
+      if (isLocal) this.#options.localReads.read(request);
+      else this.#options.reads.read(request);
+    }
+  }
+
+  #write(request: Request, set: ReplicaSet): void {
+    const { writes, traces } = this.#options;
+    writes.write(request, set);
+    const { trace } = request.target;
+    if (trace !== undefined) traces.followWrite(trace, set);
+  }
+
+  /** One of the owners does it. */
+  #forward(request: Request): void {
+    const { target, opcode, correlation, keyValue } = request;
+    const { forwarder, sets, replies } = this.#options;
+    // It was an owner when the request began to wait.
+    if (request.isForwarded) {
+      replies.error(target, opcode, correlation, NOT_REPLICA);
+      return;
+    }
+    const { hash } = keyValue;
+    const body = this.#body;
+    writeKeyBody(body, request);
+    forwarder.forward(request, sets.preferenceOfHash(hash), hash, body.bytes.subarray(0, body.end));
+    body.clearAndShrink();
+  }
+
+  /** Whether nothing about a key with this hash is under way, or waits, but plain writes that this node coordinates. Hot. */
+  #isIdle(hash: number): boolean {
+    const { coordinator, forwarder, reads } = this.#options;
+    return (
+      this.#lines.hasNone(hash) &&
+      coordinator.underWay.hasNone(hash) &&
+      forwarder.underWay.hasNone(hash) &&
+      reads.underWay.hasNone(hash)
+    );
+  }
+
+  /** Whether earlier operations of the session on a key with this hash wait here, so that a later one has to as well. Hot. */
+  #hasLine(session: object, hash: number): boolean {
+    return this.#lines.size !== 0 && this.#lineOf(session, hash) !== undefined;
+  }
+
+  /**
+   * Whether an operation may begin at `member` beside those of its session on the key that are not answered yet. Two reads may,
+   * and a later operation that goes the same way as the earlier one: plain ones through the store, serial ones through rounds.
+   * But a plain read could see a write that follows it.
+   *
+   * `isForwarded`: the session is that of another node, which has seen to the order of each of its clients. Hot.
+   */
+  #mayBegin(
+    session: object,
+    hash: number,
+    isWrite: boolean,
+    isSerial: boolean,
+    member: number,
+    isForwarded: boolean,
+  ): boolean {
+    const { self, writes, reads, coordinator, forwarder } = this.#options;
+    const isHere = member === self;
+    if (forwarder.isUnderWay(session, hash, isWrite, isSerial, member)) return false;
+    if (!(isHere && isSerial) && coordinator.isUnderWay(session, hash, isWrite)) return false;
+    if (isForwarded) return true;
+    if (isWrite && reads.isUnderWay(session, hash)) return false;
+    return (isHere && !isSerial) || !writes.isUnderWay(session, hash);
+  }
+
+  /** Has an operation on a key with this hash wait behind the others of its session; `isFirst`: in front of them. */
+  #wait(hash: number, operation: WaitingOperation, isFirst = false): void {
+    if (this.#waitingBytes > ORDER_WAITING_BYTES_MAX) {
+      operation.fail(TOO_MANY_BEHIND);
+      return;
+    }
+    this.#waitingBytes += operation.bytes + FIXED_BYTES;
+    const { session } = operation.target;
+    const line = this.#lineOf(session, hash);
+    if (line !== undefined) line.waiting.splice(isFirst ? 0 : line.waiting.length, 0, operation);
+    else this.#lines.add({ session, hash, following: undefined, waiting: [operation] });
+  }
+
+  /** End of turn: begins what nothing is in the way of any more. */
+  flush(): void {
+    for (const line of this.#lines.all()) {
+      // It is out of the line meanwhile: a read that begins may be told that its key is serial, and come back to the front.
+      let next = line.waiting.shift();
+      while (next?.begin() === true) {
+        next.target.trace?.mark('begun');
+        this.#waitingBytes -= next.bytes + FIXED_BYTES;
+        next = line.waiting.shift();
+      }
+      if (next === undefined) this.#lines.remove(line);
+      else line.waiting.unshift(next);
+    }
+  }
+
+  /** Answers what has waited past its deadline. */
+  sweep(nowMs: number): void {
+    for (const line of this.#lines.all()) {
+      const due = line.waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);
+      if (due.length === 0) continue;
+      line.waiting = line.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
+      for (const { bytes, fail } of due) {
+        this.#waitingBytes -= bytes + FIXED_BYTES;
+        fail(EARLIER_UNANSWERED);
+      }
+    }
+  }
+
+  #lineOf(session: object, hash: number): Line | undefined {
+    let line = this.#lines.first(hash);
+    while (line !== undefined && !(line.hash === hash && line.session === session)) line = line.following;
+    return line;
+  }
+}
+
+/** Writes the body of a get, set, delete, contains or quorumGet as clients send it. */
+function writeKeyBody(out: OutgoingBuffer, { consistency, ttlMs, tellsDeadline, keyValue }: Request): void {
+  const { bytes, view, keyStart, keyLength, valueStart, valueLength } = keyValue;
+  const options = (ttlMs === 0 ? 0 : RequestOption.ttl) | (tellsDeadline ? RequestOption.deadline : 0);
+  const at = out.reserve(KEY_REQUEST_FIXED_BYTES);
+  out.view.setUint32(at, consistency | (options << 8) | (keyLength << 16), true);
+  out.appendRange(bytes, view, keyStart, keyLength);
+  if (ttlMs !== 0) {
+    const ttlStart = out.reserve(TTL_BYTES);
+    writeCounter(out.view, ttlStart, ttlMs);
+  }
+  out.appendRange(bytes, view, valueStart, valueLength);
+}
