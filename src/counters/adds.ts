@@ -61,8 +61,8 @@ export class CounterAdds extends WriteQueues {
   #add(request: Request, set: ReplicaSet, { amountHigh, amountLow, subtracts }: CounterAdd): ReplyError | undefined {
     const { store, lamport, self, sets } = this.#options;
     const { hash, bytes, view, keyStart, keyLength } = request.keyValue;
-    const place = this.placeOf(set, request.consistency);
-    const unavailable = this.unavailable(place);
+    const lane = this.laneOf(set, request.consistency);
+    const unavailable = this.unavailable(lane);
     if (unavailable !== undefined) return unavailable;
     const room = store.roomForClient(store.entries.bytesOf(keyLength), RecordKind.counterEntry);
     if (room !== 'ok') return NO_ROOM[room];
@@ -85,7 +85,7 @@ export class CounterAdds extends WriteQueues {
     const lsn = store.entries.append(hash, bytes, keyStart, keyLength, entries, index);
     this.#appended = true;
     this.#stream(set, lsn);
-    this.queues[place].push(request, lsn, counter, store.appended);
+    this.queues[lane].push(request, lsn, counter, store.appended);
     return undefined;
   }
 

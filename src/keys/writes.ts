@@ -54,7 +54,7 @@ export interface KeyWritesOptions extends WriteQueuesOptions {
 export class KeyWrites extends WriteQueues {
   readonly #options: KeyWritesOptions;
   readonly #overtaken: OvertakenWrites;
-  /** For each queue (`placeOf`), the LSN of the latest write that went through it. */
+  /** For each queue (`laneOf`), the LSN of the latest write that went through it. */
   #latest: Float64Array = new Float64Array(0);
   /** A write that is taken out of its queue, to be stamped again or to go on as a round. */
   readonly #again: Request = new Request();
@@ -130,8 +130,8 @@ export class KeyWrites extends WriteQueues {
       this.#options.onSerial(request, undefined);
       return;
     }
-    const place = this.placeOf(set, consistency);
-    const refusal = this.unavailable(place) ?? this.load.refusal(target.inflight, valueLength);
+    const lane = this.laneOf(set, consistency);
+    const refusal = this.unavailable(lane) ?? this.load.refusal(target.inflight, valueLength);
     if (refusal !== undefined) {
       replies.error(target, opcode, correlation, refusal);
       return;
@@ -175,11 +175,11 @@ export class KeyWrites extends WriteQueues {
       expiresAtMs,
     );
     if (set.members.length !== 1) this.#stream(set, lsn);
-    this.#latest[place] = lsn;
-    const quorum = this.quorums[place];
+    this.#latest[lane] = lsn;
+    const quorum = this.quorums[lane];
     if (quorum.owners === 1 && quorum.next === 0 && lsn <= store.durableLsn) {
       replies.stamp(target, opcode, 0, correlation, counter, self);
-    } else this.queues[place].push(request, lsn, counter, store.appended);
+    } else this.queues[lane].push(request, lsn, counter, store.appended);
   }
 
   #stream(set: ReplicaSet, lsn: number): void {
@@ -212,11 +212,11 @@ export class KeyWrites extends WriteQueues {
     this.#options.lamport.observe(counter);
     // A later write of this node came first, by a read that wrote it back: the earlier one counts as done, and overwritten.
     if (node === this.#options.self && !serial) return;
-    for (let place = 0; place < this.queues.length; place++) {
-      const queue = this.queues[place];
+    for (let lane = 0; lane < this.queues.length; lane++) {
+      const queue = this.queues[lane];
       const slot = queue.find(lsn);
       if (slot === -1) continue;
-      const set = this.setAt(place);
+      const set = this.setAt(lane);
       const at = set.members.indexOf(member);
       if (at === -1) return;
       if (serial) {
@@ -226,7 +226,7 @@ export class KeyWrites extends WriteQueues {
       }
       queue.refuse(slot, at, counter);
       const possible = (set.owners | set.next) & ~queue.refused(slot);
-      if (!isEnough(set, possible, this.quorums[place])) this.supersede(queue, slot, place);
+      if (!isEnough(set, possible, this.quorums[lane])) this.supersede(queue, slot, lane);
       return;
     }
   }
@@ -235,7 +235,7 @@ export class KeyWrites extends WriteQueues {
    * Stamps the write above the version that superseded it, and counts its acknowledgements from zero. A write that a later
    * one to the same key has overtaken here keeps its stamp.
    */
-  protected override supersede(queue: PendingWrites, slot: number, place: number): void {
+  protected override supersede(queue: PendingWrites, slot: number, lane: number): void {
     const request = this.#requestOf(queue, slot);
     if (request === undefined) return;
     const { store, lamport, replies, self } = this.#options;
@@ -247,7 +247,7 @@ export class KeyWrites extends WriteQueues {
       this.#convert(keyValue);
       return;
     }
-    const later = this.#laterWrite(place, oldLsn, keyValue);
+    const later = this.#laterWrite(lane, oldLsn, keyValue);
     if (later !== 0) {
       // Writes pipelined on one connection keep their order: the earlier one must not get the higher stamp. It counts
       // as done, and overwritten, once the later one is.
@@ -257,13 +257,13 @@ export class KeyWrites extends WriteQueues {
       queue.answer(slot);
       return;
     }
-    if (this.#hasWeakerWrite(place, oldLsn) && this.#hasWrittenSince(oldLsn, keyValue)) {
+    if (this.#hasWeakerWrite(lane, oldLsn) && this.#hasWrittenSince(oldLsn, keyValue)) {
       // The later one was content with fewer owners, and may be answered: it must not be overtaken either.
       queue.answer(slot);
       replies.error(target, opcode, correlation, OVERWRITTEN);
       return;
     }
-    const set = this.setAt(place);
+    const set = this.setAt(lane);
     const mayBeAdopted = queue.mayBeAdopted(slot) || this.#mayBeAdopted(set, queue.refused(slot));
     const length = valueStart + valueLength - keyStart + RECORD_HEADER_BYTES;
     const counter = store.room(length, RecordKind.tombstone) === 'ok' ? lamport.next(queue.above(slot)) : 0;
@@ -355,16 +355,16 @@ export class KeyWrites extends WriteQueues {
   }
 
   /** LSN of the newest later write to the key that waits here for at least as many owners; 0 for none. */
-  #laterWrite(place: number, lsn: number, key: KeyValue): number {
+  #laterWrite(lane: number, lsn: number, key: KeyValue): number {
     let later = 0;
-    const end = place - (place % CONSISTENCIES) + CONSISTENCIES;
-    for (let at = place; at < end; at++) later = Math.max(later, this.queues[at].laterWrite(lsn, key));
+    const end = lane - (lane % CONSISTENCIES) + CONSISTENCIES;
+    for (let at = lane; at < end; at++) later = Math.max(later, this.queues[at].laterWrite(lsn, key));
     return later;
   }
 
   /** Whether a write that needs fewer owners was made since. */
-  #hasWeakerWrite(place: number, lsn: number): boolean {
-    for (let at = place - (place % CONSISTENCIES); at < place; at++) if (this.#latest[at] > lsn) return true;
+  #hasWeakerWrite(lane: number, lsn: number): boolean {
+    for (let at = lane - (lane % CONSISTENCIES); at < lane; at++) if (this.#latest[at] > lsn) return true;
     return false;
   }
 

@@ -165,8 +165,7 @@ export class OutgoingStream {
   enqueueOwnEntry(segment: Segment, offset: number, bytes: number, lsn: number): void {
     if (this.#state.kind !== 'live') return;
     this.enqueue(segment, offset, bytes, lsn);
-    // The stream fell behind when the peer cannot read it.
-    if (this.#runSyncLsns.length !== 0) this.#runSyncLsns[this.#runSyncLsns.length - 1] = lsn;
+    this.#runSyncLsns[this.#runSyncLsns.length - 1] = lsn;
   }
 
   /**
@@ -179,17 +178,8 @@ export class OutgoingStream {
 
   /** End of turn: sends what may be sent now. */
   flush(): void {
-    switch (this.#state.kind) {
-      case 'live':
-        this.#flushLive();
-        break;
-      case 'catching-up':
-        this.#flushCatchUp(this.#state.cursor);
-        break;
-      case 'down':
-      case 'refused':
-        break;
-    }
+    if (this.#state.kind === 'live') this.#flushLive();
+    else if (this.#state.kind === 'catching-up') this.#flushCatchUp(this.#state.cursor);
   }
 
   /** A streamAck of the peer: everything up to an LSN is durable there, or refused by name. */
@@ -245,15 +235,19 @@ export class OutgoingStream {
   }
 
   #forgetSent(): void {
+    this.#dropQueued();
+    this.#sentLastLsns.length = 0;
+    this.#sentBytes.length = 0;
+    this.#unacknowledgedBytes = 0;
+  }
+
+  #dropQueued(): void {
     this.#runSegments.length = 0;
     this.#runStarts.length = 0;
     this.#runEnds.length = 0;
     this.#runLastLsns.length = 0;
     this.#runSyncLsns.length = 0;
     this.#queuedBytes = 0;
-    this.#sentLastLsns.length = 0;
-    this.#sentBytes.length = 0;
-    this.#unacknowledgedBytes = 0;
   }
 
   #flushLive(): void {
@@ -269,8 +263,17 @@ export class OutgoingStream {
       const segment = this.#runSegments[sent];
       const start = this.#runStarts[sent];
       const bytes = this.#runEnds[sent] - start;
-      const at = this.#beginRun(link, bytes, segment.generation, start, 0, this.#runLastLsns[sent]);
-      link.out.bytes.set(segment.bytes.subarray(start, start + bytes), at);
+      const lastLsn = this.#runLastLsns[sent];
+      const at = link.begin(Opcode.streamRun, 0, 0, 0, STREAM_RUN_HEADER_BYTES + bytes);
+      writeStreamRunHeader(link.out.view, at, {
+        streamId: this.#streamId,
+        segmentGeneration: segment.generation,
+        segmentOffset: start,
+        options: 0,
+        lastLsn,
+      });
+      link.out.bytes.set(segment.bytes.subarray(start, start + bytes), at + STREAM_RUN_HEADER_BYTES);
+      this.#noteSent(bytes, lastLsn);
       this.#queuedBytes -= bytes;
       sent++;
     }
@@ -284,12 +287,7 @@ export class OutgoingStream {
   }
 
   #fallBehind(): void {
-    this.#runSegments.length = 0;
-    this.#runStarts.length = 0;
-    this.#runEnds.length = 0;
-    this.#runLastLsns.length = 0;
-    this.#runSyncLsns.length = 0;
-    this.#queuedBytes = 0;
+    this.#dropQueued();
     this.#state = { kind: 'catching-up', cursor: this.#options.store.logCursor(this.#sentLsn) };
   }
 
@@ -346,26 +344,6 @@ export class OutgoingStream {
       this.#noteSent(bytes, lastLsn);
     }
     return found;
-  }
-
-  #beginRun(
-    link: PeerLink,
-    bytes: number,
-    generation: number,
-    offset: number,
-    options: number,
-    lastLsn: number,
-  ): number {
-    const at = link.begin(Opcode.streamRun, 0, 0, 0, STREAM_RUN_HEADER_BYTES + bytes);
-    writeStreamRunHeader(link.out.view, at, {
-      streamId: this.#streamId,
-      segmentGeneration: generation,
-      segmentOffset: offset,
-      options,
-      lastLsn,
-    });
-    this.#noteSent(bytes, lastLsn);
-    return at + STREAM_RUN_HEADER_BYTES;
   }
 
   #noteSent(bytes: number, lastLsn: number): void {

@@ -24,7 +24,7 @@ const OWNERS_MAX = 16;
 /**
  * Writes that this node coordinates, until enough owners have acknowledged them. There is one queue for each replica set and
  * consistency, so that one position in the log, the commit point, releases all that stand before it
- * (docs/design/quorum.md#writes). `placeOf` gives the index of a queue.
+ * (docs/design/quorum.md#writes). `laneOf` gives the index of a queue.
  *
  * Invariant: a write is acknowledged once as many owners hold it durably as its consistency asks for, and while an epoch
  * changes as many of the next owners too. No acknowledgement counts for another stamp, or in another epoch.
@@ -53,17 +53,17 @@ export abstract class WriteQueues {
   protected abstract readonly timeouts: Counter;
 
   /** Too few owners hold this write, since others have a newer version and refused it. */
-  protected supersede(_queue: PendingWrites, _slot: number, _place: number): void {}
+  protected supersede(_queue: PendingWrites, _slot: number, _lane: number): void {}
 
   /** The write with this LSN was acknowledged. */
   protected onAcknowledged(_lsn: number): void {}
 
-  protected placeOf(set: ReplicaSet, consistency: number): number {
+  protected laneOf(set: ReplicaSet, consistency: number): number {
     return set.index * CONSISTENCIES + consistency - 1;
   }
 
-  protected setAt(place: number): ReplicaSet {
-    return this.#options.sets.sets[Math.floor(place / CONSISTENCIES)];
+  protected setAt(lane: number): ReplicaSet {
+    return this.#options.sets.sets[Math.floor(lane / CONSISTENCIES)];
   }
 
   /**
@@ -72,14 +72,14 @@ export abstract class WriteQueues {
    */
   onEpoch(): void {
     const { sets } = this.#options;
-    const pending = this.queues.flatMap((queue, place) => queue.unanswered().map((slot) => ({ queue, slot, place })));
+    const pending = this.queues.flatMap((queue, lane) => queue.unanswered().map((slot) => ({ queue, slot, lane })));
     pending.sort((one, other) => one.queue.lsn(one.slot) - other.queue.lsn(other.slot));
     this.load = new WriteLoad();
     this.quorums = sets.sets.flatMap((set) => [1, 2, 3].map((consistency) => quorumOf(set, consistency)));
     this.queues = this.quorums.map(() => new PendingWrites(this.load));
-    for (const { queue, slot, place } of pending) {
+    for (const { queue, slot, lane } of pending) {
       const set = sets.ofHash(queue.hash(slot));
-      this.queues[this.placeOf(set, (place % CONSISTENCIES) + 1)].takeOver(queue, slot);
+      this.queues[this.laneOf(set, (lane % CONSISTENCIES) + 1)].takeOver(queue, slot);
     }
     this.onLiveness();
   }
@@ -90,17 +90,17 @@ export abstract class WriteQueues {
     this.#reachable = Uint32Array.from(sets.sets, ({ members }) => {
       return members.reduce((bits, member, at) => bits | (reachable(member) ? 1 << at : 0), 0);
     });
-    this.#available = Uint8Array.from(this.quorums, (quorum, place) => {
-      const set = this.setAt(place);
+    this.#available = Uint8Array.from(this.quorums, (quorum, lane) => {
+      const set = this.setAt(lane);
       return isEnough(set, this.#reachable[set.index], quorum) ? 1 : 0;
     });
   }
 
   /** Why a write could not be acknowledged now; undefined while enough owners can be reached. Hot. */
-  protected unavailable(place: number): ReplyError | undefined {
-    if (this.#available[place] === 1) return undefined;
-    const set = this.setAt(place);
-    return unavailable(this.#reachable[set.index], this.quorums[place], set);
+  protected unavailable(lane: number): ReplyError | undefined {
+    if (this.#available[lane] === 1) return undefined;
+    const set = this.setAt(lane);
+    return unavailable(this.#reachable[set.index], this.quorums[lane], set);
   }
 
   /** Writes that are not answered yet. */
@@ -136,23 +136,23 @@ export abstract class WriteQueues {
   /** Whether a write of `session` to a key with this hash is not answered yet. */
   isUnderWay(session: object, hash: number): boolean {
     const first = this.#options.sets.ofHash(hash).index * CONSISTENCIES;
-    for (let place = first; place < first + CONSISTENCIES; place++) {
-      if (this.queues[place].isUnderWay(session, hash)) return true;
+    for (let lane = first; lane < first + CONSISTENCIES; lane++) {
+      if (this.queues[lane].isUnderWay(session, hash)) return true;
     }
     return false;
   }
 
   /** The log became durable further, or a peer acknowledged: answers what enough owners hold now. Hot. */
   release(): void {
-    for (let place = 0; place < this.queues.length; place++) {
-      if (this.queues[place].size !== 0) this.#release(this.queues[place], place);
+    for (let lane = 0; lane < this.queues.length; lane++) {
+      if (this.queues[lane].size !== 0) this.#release(this.queues[lane], lane);
     }
   }
 
-  #release(queue: PendingWrites, place: number): void {
+  #release(queue: PendingWrites, lane: number): void {
     const { replies, self } = this.#options;
-    const set = this.setAt(place);
-    const quorum = this.quorums[place];
+    const set = this.setAt(lane);
+    const quorum = this.quorums[lane];
     const commitLsn = this.#commitPoint(set, quorum);
     while (queue.size !== 0) {
       const slot = queue.headSlot;
@@ -163,7 +163,7 @@ export abstract class WriteQueues {
         // The commit point counts owners that refused the write, so the others are counted one by one. To wait for more
         // of them would hold up all writes behind this one, and they may be down.
         if (queue.refused(slot) !== 0 && !isEnough(set, this.#holders(set, lsn, queue.refused(slot)), quorum)) {
-          this.supersede(queue, slot, place);
+          this.supersede(queue, slot, lane);
         } else {
           replies.stamp(target, queue.opcode(slot), 0, queue.correlation(slot), queue.counter(slot), self);
           this.onAcknowledged(lsn);

@@ -47,10 +47,4 @@ export class PartitionRepair {
     }
     return differing;
   }
-
-  /** Begins another round: what is left after a repair is known to differ. */
-  lookAgain(dueMs: number): void {
-    this.dueMs = dueMs;
-    this.fetched = false;
-  }
 }

@@ -33,7 +33,6 @@ import { missingVersions } from '../../storage/index/missing-versions.js';
 import { AUDIT_TABLE_WORDS } from '../../storage/index/partition-digests.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
 import type { Store } from '../../storage/store.js';
-import { Evidence } from './evidence.js';
 import type { ComparisonMetrics } from './metrics.js';
 import { PartitionRepair } from './partition-repair.js';
 
@@ -56,7 +55,6 @@ interface RootsAsked {
   readonly partitions: readonly number[];
   /** Where the own log ended when the own roots were taken. */
   readonly lsn: number;
-  readonly voids: number;
   readonly askedMs: number;
 }
 
@@ -69,7 +67,11 @@ interface RootsAsked {
  * needs no care about timing: the newest stamp wins whatever arrives first.
  */
 export class PeerComparison {
-  readonly evidence: Evidence;
+  /**
+   * By partition: the peer durably had all that this node's log held up to this LSN; 0 for no evidence
+   * (docs/design/copies.md#purging-deletions). A restart or another epoch discards it, with this whole object.
+   */
+  readonly #evidence: Float64Array;
   /** The highest counter that the peer has shown with an answer. */
   peerCounter = 0;
   readonly #options: PeerComparisonOptions;
@@ -83,7 +85,11 @@ export class PeerComparison {
 
   constructor(options: PeerComparisonOptions) {
     this.#options = options;
-    this.evidence = new Evidence(options.partitions);
+    this.#evidence = new Float64Array(options.partitions);
+  }
+
+  evidenceOf(partition: number): number {
+    return this.#evidence[partition];
   }
 
   /** Partitions that were found to differ. */
@@ -168,13 +174,13 @@ export class PeerComparison {
       return { partition, floor: audit.floorOf(partition), ...audit.rootOf(partition) };
     });
     const correlation = this.#send(link, Opcode.auditRoots, encodeAuditRoots(roots));
-    this.#roots = { correlation, partitions, lsn: store.lastLsn, voids: this.evidence.voids, askedMs: nowMs };
+    this.#roots = { correlation, partitions, lsn: store.lastLsn, askedMs: nowMs };
   }
 
   #onRoots(roots: RootsAsked, differing: readonly number[], peerCounter: number, nowMs: number): void {
     const different = new Set(differing);
     const equal = roots.partitions.filter((partition) => !different.has(partition));
-    if (roots.voids === this.evidence.voids) this.#noteEqual(equal, roots.lsn, peerCounter);
+    this.#noteEqual(equal, roots.lsn, peerCounter);
     for (const partition of equal) this.#waiting.delete(partition);
     for (const partition of differing) {
       if (roots.partitions.includes(partition) && !this.#repairs.has(partition)) this.#waiting.add(partition);
@@ -190,11 +196,9 @@ export class PeerComparison {
   #noteEqual(partitions: readonly number[], lsn: number, peerCounter: number): void {
     const { store, onEqual } = this.#options;
     this.peerCounter = Math.max(this.peerCounter, peerCounter);
-    const { voids } = this.evidence;
     store.whenSynced(() => {
-      if (voids !== this.evidence.voids) return;
       for (const partition of partitions) {
-        this.evidence.note(partition, lsn);
+        this.#evidence[partition] = Math.max(this.#evidence[partition], lsn);
         onEqual(partition);
       }
     });
@@ -226,8 +230,10 @@ export class PeerComparison {
     const bucket = repair.buckets.pop();
     if (bucket === undefined) {
       // Nothing to fetch: the peer lacks something, and sees to it itself.
-      if (repair.fetched && repair.looks < AUDIT_LOOKS_MAX) repair.lookAgain(nowMs + AUDIT_TICK_MS);
-      else this.#repairs.delete(repair.partition);
+      if (repair.fetched && repair.looks < AUDIT_LOOKS_MAX) {
+        repair.dueMs = nowMs + AUDIT_TICK_MS;
+        repair.fetched = false;
+      } else this.#repairs.delete(repair.partition);
       return;
     }
     repair.askedMs = nowMs;

@@ -71,7 +71,7 @@ export class Purger {
     let blocked = 0;
     for (const [partition, members] of others) {
       if (!members.includes(member) || store.audit.mortalOf(partition) === 0) continue;
-      if (peers[member]?.canCompare !== true || peers[member].evidence.of(partition) === 0) blocked++;
+      if (peers[member]?.canCompare !== true || peers[member].evidenceOf(partition) === 0) blocked++;
     }
     return blocked;
   }
@@ -96,7 +96,7 @@ export class Purger {
     for (const member of members) {
       // Its clock has a say in what is over.
       if (peers[member]?.canCompare !== true) return;
-      evidenceLsn = Math.min(evidenceLsn, peers[member]?.evidence.of(partition) ?? 0);
+      evidenceLsn = Math.min(evidenceLsn, peers[member]?.evidenceOf(partition) ?? 0);
       clock = Math.min(clock, peers[member]?.peerCounter ?? 0);
     }
     if (evidenceLsn === 0) return;

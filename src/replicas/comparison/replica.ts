@@ -42,46 +42,48 @@ export class ComparisonReplica {
       this.#replies.error(target, opcode, correlation, { code: 'overloaded', outcome: 'not-applied', message });
       return;
     }
+    const answer = this.#answerTo(opcode, view, body, end);
+    this.#held++;
+    this.#store.whenSynced(() => {
+      this.#held--;
+      this.#replies.body(target, opcode, 0, correlation, answer);
+    });
+  }
+
+  #answerTo(opcode: number, view: DataView, body: number, end: number): Uint8Array {
+    const { audit } = this.#store;
     switch (opcode) {
       case Opcode.auditRoots: {
         const roots = decodeAuditRoots(view, body, end);
         const differing = roots.filter(({ partition, first, second }) => {
           this.#check(partition, body);
-          const root = this.#store.audit.rootOf(partition);
+          const root = audit.rootOf(partition);
           return root.first !== first || root.second !== second;
         });
-        const answer = encodeAuditDiffering(differing.map(({ partition }) => partition));
-        this.#answerSynced(target, opcode, correlation, answer);
-        return;
+        return encodeAuditDiffering(differing.map(({ partition }) => partition));
       }
       case Opcode.auditTable: {
         const { partition, floor } = decodeAuditTableRequest(view, body, end);
         this.#check(partition, body);
-        const { audit } = this.#store;
         const table = audit.tableOf(partition, floor);
-        const answer = encodeAuditTable({ partition, floor: audit.floorOf(partition), table });
-        this.#answerSynced(target, opcode, correlation, answer);
-        return;
+        return encodeAuditTable({ partition, floor: audit.floorOf(partition), table });
       }
       case Opcode.auditList: {
         const { partition, bucket } = decodeAuditListRequest(view, body, end);
         this.#check(partition, body);
         if (bucket >= AUDIT_BUCKETS) throw new ProtocolError('bad-request', body, `auditList of bucket ${bucket}`);
-        const { audit } = this.#store;
         const versions = audit.list(partition, bucket, AUDIT_LIST_MAX);
-        const answer = encodeAuditList({ partition, floor: audit.floorOf(partition), bucket, versions });
-        this.#answerSynced(target, opcode, correlation, answer);
-        return;
+        return encodeAuditList({ partition, floor: audit.floorOf(partition), bucket, versions });
       }
       default: {
         const { partition, versions } = decodeAuditFetch(view, body, end);
         this.#check(partition, body);
         const run = new OutgoingBuffer();
-        this.#store.audit.find(partition, versions, (segment, offset, bytes) => {
+        audit.find(partition, versions, (segment, offset, bytes) => {
           appendMoved(run, segment, offset, bytes);
           return run.end < STREAM_RUN_BYTES_MAX;
         });
-        this.#answerSynced(target, Opcode.auditFetch, correlation, run.bytes.subarray(0, run.end));
+        return run.bytes.subarray(0, run.end);
       }
     }
   }
@@ -89,13 +91,5 @@ export class ComparisonReplica {
   #check(partition: number, at: number): void {
     if (partition < this.#store.placement.partitions) return;
     throw new ProtocolError('bad-request', at, `there is no partition ${partition}`);
-  }
-
-  #answerSynced(target: ReplyTarget, opcode: number, correlation: number, answer: Uint8Array): void {
-    this.#held++;
-    this.#store.whenSynced(() => {
-      this.#held--;
-      this.#replies.body(target, opcode, 0, correlation, answer);
-    });
   }
 }
