@@ -75,7 +75,7 @@ export function relay(state: SerialState, copy: SerialState): SerialState | unde
  * owners may have decided it, but then it is no vote until a real Accept comes
  * (docs/design/serial-keys.md#copies-obey-promises).
  */
-export function stream(state: SerialState, copy: SerialState): SerialState | undefined {
+export function takeTransferred(state: SerialState, copy: SerialState): SerialState | undefined {
   if (copy.accepted.counter === 0) return undefined;
   if (compareBallots(copy.accepted, state.accepted) <= 0) return undefined;
   const isBelow = compareBallots(copy.accepted, state.promised) < 0;
@@ -84,7 +84,7 @@ export function stream(state: SerialState, copy: SerialState): SerialState | und
 }
 
 /** A plain version that is streamed to a joining owner which has promised and accepted nothing: the newer one stays. */
-export function streamPlain(state: SerialState, plain: SerialState): SerialState | undefined {
+export function takeTransferredPlain(state: SerialState, plain: SerialState): SerialState | undefined {
   if (!isNewer(plain, state)) return undefined;
   return { ...plain, promised: state.promised, accepted: NO_BALLOT, isVote: false };
 }

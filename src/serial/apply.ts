@@ -13,7 +13,7 @@ import {
 } from '@memdb/protocol';
 import { applyChange } from '../model/apply-change.js';
 import { changeResult, contentOf, knownChange, refusedChange } from './change-results.js';
-import type { SerialOperation, SerialResult } from './operation.js';
+import { isSerialWrite, type SerialOperation, type SerialResult } from './operation.js';
 import { packRegister, REGISTER_MAX, REGISTER_MIN, registerBytes, registerValue } from './register.js';
 import { type Kept, RememberedOperations } from './remembered-operations.js';
 
@@ -79,6 +79,8 @@ function apply(
   stamp: () => WireStamp,
 ): Applied {
   const { task } = operation;
+  const known = isSerialWrite(operation) ? find(state, remembered, operation) : undefined;
+  if (known !== undefined) return { state, result: known };
   switch (task.kind) {
     case 'read':
       return {
@@ -97,19 +99,12 @@ function apply(
     case 'resolve':
       return { state, result: resolve(state, remembered, task.of) };
     case 'write': {
-      const known = find(state, remembered, operation);
-      if (known !== undefined) return { state, result: known };
       const next = write(state, remembered, operation, task.value, task.expiresAtMs, stamp);
       return { state: next, result: resultOf(next) };
     }
-    case 'add': {
-      const known = find(state, remembered, operation);
-      if (known !== undefined) return { state, result: known };
+    case 'add':
       return add(state, remembered, operation, task.amount, stamp);
-    }
     case 'cas': {
-      const known = find(state, remembered, operation);
-      if (known !== undefined) return { state, result: known };
       const actual = heldValue(state);
       if (!isEqual(actual, task.expected)) {
         keepFailure(state, remembered, operation);
@@ -119,8 +114,6 @@ function apply(
       return { state: next, result: { kind: 'compared', applied: true, stamp: next.stamp, actual: undefined } };
     }
     case 'change': {
-      const known = find(state, remembered, operation);
-      if (known !== undefined) return { state, result: known };
       const changed = applyChange(contentOf(state), task.change, task.valueBytesMax);
       if (changed.kind !== 'applied') {
         keepFailure(state, remembered, operation);

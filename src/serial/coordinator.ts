@@ -69,6 +69,15 @@ const KEY_BUCKETS = 1024;
 /** Promises that are left when the oldest have made room. */
 const KEPT_AFTER_DROP: number = SERIAL_KEPT_PROMISES_MAX - 1024;
 
+/** Results of a round that are answered as errors. */
+const FAILURES = {
+  'no-number': NO_NUMBER,
+  'too-long': VALUE_TOO_LONG,
+  untold: UNTOLD,
+  overflow: OVERFLOW,
+  cancelled: CANCELLED,
+} as const;
+
 export interface SerialCoordinatorOptions extends RoundOptions, QuestionsOptions {
   /** Operations that a key remembers at most. */
   readonly operationsMax: number;
@@ -100,10 +109,10 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   /** Until then copies of operations are expected that were lost on their way, or whose answer was. */
   #copiesUntilMs = 0;
   /** How many operations more than usual the rounds of this node may carry until the next sweep. */
-  #moreLeft = SERIAL_COPIES_OPERATIONS_PER_SWEEP;
-  /** The Lamport clock at `#markMs`, and at the mark before that. Operations below the earlier one are old. */
-  #markMs = 0;
-  #markCounter = 0;
+  #extraBudget = SERIAL_COPIES_OPERATIONS_PER_SWEEP;
+  /** The Lamport clock at `#sampledMs`, and at the mark before that. Operations below the earlier one are old. */
+  #sampledMs = 0;
+  #sampledCounter = 0;
   #oldCounter = 0;
   readonly #rounds: Counter;
   readonly #operations: Counter;
@@ -119,7 +128,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   /** Operations that are not answered yet. */
   get pending(): number {
     let sum = 0;
-    for (const key of this.underWay.all()) sum += key.size;
+    for (const driver of this.underWay.all()) sum += driver.size;
     return sum;
   }
 
@@ -131,18 +140,18 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
       this.fail(operation, full);
       return;
     }
-    let driven = this.#find(operation);
-    if (driven === undefined) {
-      driven = new RoundDriver(this, operation);
-      this.underWay.add(driven);
+    let driver = this.#find(operation);
+    if (driver === undefined) {
+      driver = new RoundDriver(this, operation);
+      this.underWay.add(driver);
     }
-    if (driven.size >= SERIAL_WAITING_MAX) this.fail(operation, TOO_MANY_WAITING);
+    if (driver.size >= SERIAL_WAITING_MAX) this.fail(operation, TOO_MANY_WAITING);
     else {
       operation.heldBytes = heldBytesOf(operation.task);
       this.#heldBytes += operation.heldBytes;
       operation.isCounted = true;
       this.unanswered++;
-      driven.add(operation);
+      driver.add(operation);
     }
   }
 
@@ -218,9 +227,9 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   /** Another epoch is in force. No answer or promise carries over, so every round begins anew with another ballot. */
   onEpoch(): void {
     this.#kept.clear();
-    for (const key of this.underWay.all()) {
-      const others = key.onEpoch();
-      if (key.size === 0) this.done(key);
+    for (const driver of this.underWay.all()) {
+      const others = driver.onEpoch();
+      if (driver.size === 0) this.done(driver);
       for (const operation of others) {
         this.#letGo(operation);
         this.options.reroute(operation);
@@ -240,23 +249,23 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   remembers(waiting: number, held: number): Kept {
     const { operationsMax, turn } = this.options;
     const usual = Math.min(SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING * waiting, operationsMax);
-    const isMore = turn.nowMs < this.#copiesUntilMs && this.#moreLeft > 0;
-    if (isMore) this.#moreLeft -= Math.max(0, held - usual);
-    return { most: isMore ? operationsMax : usual, old: this.#oldCounter };
+    const hasExtra = turn.nowMs < this.#copiesUntilMs && this.#extraBudget > 0;
+    if (hasExtra) this.#extraBudget -= Math.max(0, held - usual);
+    return { most: hasExtra ? operationsMax : usual, old: this.#oldCounter };
   }
 
   sweep(nowMs: number): void {
-    this.#moreLeft = SERIAL_COPIES_OPERATIONS_PER_SWEEP;
-    if (nowMs - this.#markMs >= SERIAL_REMEMBERED_MS) {
-      this.#oldCounter = this.#markCounter;
-      this.#markCounter = this.options.lamport.current;
-      this.#markMs = nowMs;
+    this.#extraBudget = SERIAL_COPIES_OPERATIONS_PER_SWEEP;
+    if (nowMs - this.#sampledMs >= SERIAL_REMEMBERED_MS) {
+      this.#oldCounter = this.#sampledCounter;
+      this.#sampledCounter = this.options.lamport.current;
+      this.#sampledMs = nowMs;
     }
-    for (const key of this.underWay.all()) key.sweep(nowMs);
+    for (const driver of this.underWay.all()) driver.sweep(nowMs);
   }
 
   stop(): void {
-    for (const key of this.underWay.all()) key.stop();
+    for (const driver of this.underWay.all()) driver.stop();
   }
 
   protected override canReach(member: number): boolean {
@@ -280,9 +289,9 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     this.options.traces.tell(member, trace, TraceAbout.round, 0);
   }
 
-  keep(key: RoundDriver, promise: KeptPromise): void {
-    this.#kept.delete(key.hash);
-    this.#kept.set(key.hash, promise);
+  keep(driver: RoundDriver, promise: KeptPromise): void {
+    this.#kept.delete(driver.hash);
+    this.#kept.set(driver.hash, promise);
     if (this.#kept.size <= SERIAL_KEPT_PROMISES_MAX) return;
     // Many at once: to find its oldest entry, a map passes all places that it has emptied before it.
     for (const oldest of this.#kept.keys()) {
@@ -291,12 +300,12 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     }
   }
 
-  takeKept(key: RoundDriver): { readonly ballot: Ballot; readonly state: SerialState } | undefined {
-    const kept = this.#kept.get(key.hash);
+  takeKept(driver: RoundDriver): { readonly ballot: Ballot; readonly state: SerialState } | undefined {
+    const kept = this.#kept.get(driver.hash);
     if (kept === undefined) return undefined;
-    this.#kept.delete(key.hash);
+    this.#kept.delete(driver.hash);
     const { store } = this.options;
-    const state = store.serial.look(key.namespace, key.hash, viewOf(key.key), 0, key.key.length);
+    const state = store.serial.look(driver.namespace, driver.hash, viewOf(driver.key), 0, driver.key.length);
     const isLast =
       compareBallots(state.promised, kept.ballot) === 0 && compareBallots(state.accepted, kept.accepted) === 0;
     if (!isLast || !state.isVote) return undefined;
@@ -304,7 +313,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     return { ballot: kept.ballot, state: { ...state, value: briefCopy(state.value, 0, state.value.length) } };
   }
 
-  answer(operation: SerialOperation, result: SerialResult, key: RoundDriver): void {
+  answer(operation: SerialOperation, result: SerialResult, driver: RoundDriver): void {
     this.#letGo(operation);
     const { target, opcode, correlation, isRepeated } = operation;
     if (target === undefined) return;
@@ -312,7 +321,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     const { replies } = this.options;
     switch (result.kind) {
       case 'done':
-        this.#answerDone(operation, result, key);
+        this.#answerDone(operation, result, driver);
         return;
       case 'compared':
         // A failed comparison may be long, as it names the value, and may be refused for that. An applied one must be answered.
@@ -324,20 +333,8 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
         if (result.applied) replies.body(target, opcode, 0, correlation, encodeChangeReply(result));
         else replies.report(target, opcode, correlation, encodeChangeReply(result));
         return;
-      case 'no-number':
-        replies.error(target, opcode, correlation, NO_NUMBER);
-        return;
-      case 'too-long':
-        replies.error(target, opcode, correlation, VALUE_TOO_LONG);
-        return;
-      case 'untold':
-        replies.error(target, opcode, correlation, UNTOLD);
-        return;
       case 'added':
         replies.body(target, opcode, 0, correlation, encodeSerialAddReply(result));
-        return;
-      case 'overflow':
-        replies.error(target, opcode, correlation, OVERFLOW);
         return;
       case 'summed':
         this.#answerSum(target, opcode, correlation, result.value);
@@ -345,11 +342,11 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
       case 'resolved':
         replies.body(target, opcode, 0, correlation, encodeResolveReply(result));
         return;
-      case 'cancelled':
-        replies.error(target, opcode, correlation, CANCELLED);
-        return;
       case 'forgotten':
         replies.error(target, opcode, correlation, isRepeated ? FORGOTTEN : STALE);
+        return;
+      default:
+        replies.error(target, opcode, correlation, FAILURES[result.kind]);
     }
   }
 
@@ -367,9 +364,9 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     this.fail(operation, isUnknown ? SERIAL_UNKNOWN : SERIAL_NOT_APPLIED);
   }
 
-  done(key: RoundDriver): void {
-    this.underWay.remove(key);
-    this.forget(key);
+  done(driver: RoundDriver): void {
+    this.underWay.remove(driver);
+    this.forget(driver);
   }
 
   #answerSum(target: ReplyTarget, opcode: number, correlation: number, value: bigint): void {
@@ -382,7 +379,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   #answerDone(
     { target, opcode, correlation, task }: SerialOperation,
     result: SerialResult & { kind: 'done' },
-    key: RoundDriver,
+    driver: RoundDriver,
   ): void {
     if (target === undefined) return;
     const { replies } = this.options;
@@ -390,7 +387,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     const { counter, node } = stamp;
     if (opcode === Opcode.quorumGet) {
       // The acceptors that answered hold what was decided. What the others hold does not matter.
-      const responses = key.holders.map((holder) => ({ node: holder, kind: 'same' }) as const);
+      const responses = driver.holders.map((holder) => ({ node: holder, kind: 'same' }) as const);
       const reply = { agreed: true, stamp, value, expiresAtMs, responses };
       replies.quorumGet(target, correlation, reply);
     } else if (task.kind !== 'read') replies.stamp(target, opcode, 0, correlation, counter, node);

@@ -43,17 +43,17 @@ export class RememberedOperations {
   #results: Uint8Array | undefined;
   #forgotten: number;
   /** How many may be added. */
-  readonly #more: number;
+  readonly #roundSize: number;
   /** Memory of this round, in which `#operations` has room behind it; undefined until one is added. */
   #room: DataView | undefined;
   #resultsRoom: DataView | undefined;
   #hasChanged = false;
 
-  constructor(namespace: number, state: SerialState, more: number) {
+  constructor(namespace: number, state: SerialState, roundSize: number) {
     this.#operations = state.operations;
     this.#results = namespace === Namespace.counter ? resultsOf(state) : undefined;
     this.#forgotten = state.forgotten;
-    this.#more = more;
+    this.#roundSize = roundSize;
   }
 
   /** Whether any was added since the state was read, or all were forgotten. */
@@ -92,13 +92,13 @@ export class RememberedOperations {
   /** Remembers an operation; `result` is the value of a register after it. */
   add(operation: AppliedOperation, result = 0n): void {
     const end = this.#operations.length;
-    this.#room ??= roomBehind(this.#operations, this.#more * APPLIED_OPERATION_BYTES);
+    this.#room ??= roomBehind(this.#operations, this.#roundSize * APPLIED_OPERATION_BYTES);
     writeAppliedOperation(this.#room, end, operation);
     this.#operations = bytesOf(this.#room, end + APPLIED_OPERATION_BYTES);
     this.#hasChanged = true;
     if (this.#results === undefined) return;
     const resultsEnd = this.#results.length;
-    this.#resultsRoom ??= roomBehind(this.#results, this.#more * REGISTER_NUMBER_BYTES);
+    this.#resultsRoom ??= roomBehind(this.#results, this.#roundSize * REGISTER_NUMBER_BYTES);
     this.#resultsRoom.setBigInt64(resultsEnd, result, true);
     this.#results = bytesOf(this.#resultsRoom, resultsEnd + REGISTER_NUMBER_BYTES);
   }
@@ -109,7 +109,7 @@ export class RememberedOperations {
    */
   keep({ most, old }: Kept): void {
     const count = countOperations(this.#operations);
-    const droppedMax = Math.min(count - SERIAL_OPERATIONS_MIN, FORGOTTEN_PER_ADDED * this.#more);
+    const droppedMax = Math.min(count - SERIAL_OPERATIONS_MIN, FORGOTTEN_PER_ADDED * this.#roundSize);
     if (droppedMax <= 0) return;
     const dropped = Math.max(Math.min(count - most, droppedMax), countBelow(this.#operations, old, droppedMax));
     if (dropped <= 0) return;

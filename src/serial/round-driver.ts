@@ -115,12 +115,12 @@ export class RoundDriver extends Question implements SerialName {
   /** The highest promise for which an acceptor refused. */
   #outbid: Ballot = NO_BALLOT;
   #attempts = 0;
-  #phaseMs = 0;
+  #phaseBeganMs = 0;
   /**
    * Timeout of one phase. It doubles after each timeout, so that slow disks can answer at all, and halves again when
    * answers are fast.
    */
-  #patienceMs: number = SERIAL_PHASE_MS;
+  #timeoutMs: number = SERIAL_PHASE_MS;
   /** Traces of those operations here that are traced. */
   #traces: Trace[] = [];
   #timer: Timer | undefined;
@@ -210,8 +210,8 @@ export class RoundDriver extends Question implements SerialName {
     if (this.#phase === 'idle' || this.#phase === 'waiting') return;
     // Too few acceptors could be asked, so no answer can help.
     if (!this.#mayBeEnough()) this.#again();
-    else if (nowMs - this.#phaseMs > this.#patienceMs && this.#mayFindMore()) {
-      this.#patienceMs = Math.min(SERIAL_PHASE_MS_MAX, 2 * this.#patienceMs);
+    else if (nowMs - this.#phaseBeganMs > this.#timeoutMs && this.#mayFindMore()) {
+      this.#timeoutMs = Math.min(SERIAL_PHASE_MS_MAX, 2 * this.#timeoutMs);
       this.#again();
     }
   }
@@ -250,13 +250,13 @@ export class RoundDriver extends Question implements SerialName {
     }
     if (this.#attempts === 0 && this.#waiting.every(({ task }) => task.kind === 'read' || task.kind === 'sum'))
       this.#read(alive);
-    else if (!this.#goOn(alive)) this.#prepare(alive);
+    else if (!this.#proposeUnderKeptPromise(alive)) this.#prepare(alive);
   }
 
   #begin(phase: Phase): void {
     this.#phase = phase;
     if (this.#traces.length !== 0) this.#mark(phase);
-    this.#phaseMs = this.#context.options.turn.nowMs;
+    this.#phaseBeganMs = this.#context.options.turn.nowMs;
     this.#states = [];
     this.#context.begin(this);
   }
@@ -273,7 +273,7 @@ export class RoundDriver extends Question implements SerialName {
   }
 
   /** The promise kept from the last round: its state is the one that this node accepted last. */
-  #goOn(alive: number): boolean {
+  #proposeUnderKeptPromise(alive: number): boolean {
     const kept = this.#context.takeKept(this);
     if (kept === undefined) return false;
     this.#ballot = kept.ballot;
@@ -394,8 +394,8 @@ export class RoundDriver extends Question implements SerialName {
     this.#attempts = 0;
     this.#outbid = NO_BALLOT;
     // The patience shrinks step by step, or slow disks would have to time out again after each quick round.
-    const isQuick = 4 * (this.#context.options.turn.nowMs - this.#phaseMs) < this.#patienceMs;
-    if (isQuick) this.#patienceMs = Math.max(SERIAL_PHASE_MS, this.#patienceMs / 2);
+    const isQuick = 4 * (this.#context.options.turn.nowMs - this.#phaseBeganMs) < this.#timeoutMs;
+    if (isQuick) this.#timeoutMs = Math.max(SERIAL_PHASE_MS, this.#timeoutMs / 2);
     for (const [at, operation] of operations.entries()) this.#context.answer(operation, this.#results[at], this);
     this.#step();
   }
@@ -450,14 +450,12 @@ export class RoundDriver extends Question implements SerialName {
   }
 
   #giveUp(): void {
-    if (this.#timer !== undefined) this.#context.options.timers.stop(this.#timer);
-    this.#timer = undefined;
+    this.stop();
     // Operations that `sweep` has answered are not repeated.
     const batch = this.#batch.splice(0).filter(({ deadlineMs }) => deadlineMs !== Number.POSITIVE_INFINITY);
     for (const operation of batch) operation.isRepeated = true;
     if (batch.length !== 0) this.#context.expectCopies();
     this.#waiting.unshift(...batch);
-    this.#context.forget(this);
     this.#phase = 'idle';
   }
 

@@ -32,9 +32,9 @@ const SETTLE_TIMEOUT_MS = 2000;
 export class SerialSettler {
   readonly #options: SerialSettlerOptions;
   #found: UnsettledKey[] = [];
-  /** Where the log ended at `#markMs`, and at the mark before: what stands below that one is old. */
-  #markMs = 0;
-  #markLsn = 0;
+  /** Where the log ended at `#sampledMs`, and at the mark before: what stands below that one is old. */
+  #sampledMs = 0;
+  #sampledLsn = 0;
   #oldLsn = 0;
   #restUntilMs = 0;
   /** When keys that lag are settled. */
@@ -42,16 +42,16 @@ export class SerialSettler {
 
   constructor(options: SerialSettlerOptions) {
     this.#options = options;
-    this.#markLsn = options.store.lastLsn;
+    this.#sampledLsn = options.store.lastLsn;
   }
 
   tick(nowMs: number, wallMs: number): void {
     const { store } = this.#options;
-    if (this.#markMs === 0) this.#markMs = nowMs;
-    if (nowMs - this.#markMs >= SERIAL_SETTLE_AFTER_MS) {
-      this.#oldLsn = this.#markLsn;
-      this.#markLsn = store.lastLsn;
-      this.#markMs = nowMs;
+    if (this.#sampledMs === 0) this.#sampledMs = nowMs;
+    if (nowMs - this.#sampledMs >= SERIAL_SETTLE_AFTER_MS) {
+      this.#oldLsn = this.#sampledLsn;
+      this.#sampledLsn = store.lastLsn;
+      this.#sampledMs = nowMs;
     }
     if (this.#found.length === 0 && nowMs >= this.#restUntilMs) this.#walk(nowMs, wallMs);
     for (const found of this.#found.splice(0, SERIAL_SETTLE_KEYS_PER_TICK)) {
