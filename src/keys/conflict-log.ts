@@ -55,10 +55,10 @@ interface Noted {
  */
 export class ConflictLog {
   readonly #turn: Turn;
-  readonly #kept: (Noted | undefined)[] = new Array(CONFLICTS_KEPT).fill(undefined);
+  /** The oldest first. */
+  readonly #kept: Noted[] = [];
   /** When the last one was noted that was forgotten; until then, when this log began. Monotonic. */
   #forgottenMs: number;
-  #next = 0;
   #windowMs = 0;
   #inWindow = 0;
 
@@ -87,27 +87,22 @@ export class ConflictLog {
       winner: copyOf(winner),
       loser: copyOf(loser),
     };
-    this.#forget(this.#next);
-    this.#kept[this.#next] = { notedMs: nowMs, conflict };
-    this.#next = (this.#next + 1) % CONFLICTS_KEPT;
+    if (this.#kept.length === CONFLICTS_KEPT) this.#forgetOldest();
+    this.#kept.push({ notedMs: nowMs, conflict });
   }
 
   /** Those that are not too old; the others are forgotten. */
   list(): RememberedConflicts {
     const { nowMs, wallMs } = this.#turn;
     const oldestMs = nowMs - CONFLICT_AGE_MS_MAX;
-    for (const [index, noted] of this.#kept.entries()) {
-      if (noted !== undefined && noted.notedMs < oldestMs) this.#forget(index);
-    }
-    const inOrder = [...this.#kept.slice(this.#next), ...this.#kept.slice(0, this.#next)];
-    const conflicts = inOrder.flatMap((noted) => (noted === undefined ? [] : [noted.conflict])).reverse();
+    while (this.#kept.length !== 0 && this.#kept[0].notedMs < oldestMs) this.#forgetOldest();
+    const conflicts = this.#kept.map(({ conflict }) => conflict).reverse();
     return { sinceMs: Math.round(wallMs - (nowMs - Math.max(this.#forgottenMs, oldestMs))), conflicts };
   }
 
-  #forget(index: number): void {
-    const noted = this.#kept[index];
-    if (noted !== undefined) this.#forgottenMs = Math.max(this.#forgottenMs, noted.notedMs);
-    this.#kept[index] = undefined;
+  #forgetOldest(): void {
+    this.#forgottenMs = this.#kept[0].notedMs;
+    this.#kept.shift();
   }
 }
 

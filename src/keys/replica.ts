@@ -25,6 +25,7 @@ import {
   isConsensus,
   isDeadline,
   isEntryShape,
+  nameHash,
   namespaceOf,
   RECORD_HEADER_BYTES,
   RecordKind,
@@ -32,7 +33,6 @@ import {
   recordBytes,
   writeDeadline,
 } from '../model/record.js';
-import { nameHash } from '../model/serial-name.js';
 import { compareVersions } from '../model/version-order.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';

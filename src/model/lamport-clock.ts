@@ -12,7 +12,7 @@ export interface LamportClockOptions {
   /** The durable mark of the last run, and at least the highest counter found in the log. */
   readonly start: number;
   /** Makes a mark durable, then calls `done`. Never called again before `done`. */
-  readonly lease: (mark: number, done: () => void) => void;
+  readonly lease: (end: number, done: () => void) => void;
 }
 
 /** Stamps a lease covers: 2^24 is minutes of full load, and 2^53 / 2^24 allows half a billion restarts. */
@@ -25,19 +25,19 @@ export const CLIENT_COUNTER_JUMP_MAX: number = 2 ** 32;
 export class LamportClock {
   /** The highest counter used or seen; what every outgoing frame carries. */
   current: number;
-  #mark: number;
+  #leaseEnd: number;
   #leasing = false;
   readonly #lease: LamportClockOptions['lease'];
 
   constructor(options: LamportClockOptions) {
     this.current = options.start;
-    this.#mark = options.start;
+    this.#leaseEnd = options.start;
     this.#lease = options.lease;
   }
 
   /** Whether a stamp can be given right now. */
   get leased(): boolean {
-    return this.current < this.#mark;
+    return this.current < this.#leaseEnd;
   }
 
   /** A peer's counter: always accepted. */
@@ -59,19 +59,19 @@ export class LamportClock {
    */
   next(floor: number): number {
     const counter = Math.max(floor, this.current) + 1;
-    if (counter > this.#mark) {
+    if (counter > this.#leaseEnd) {
       this.observe(floor);
       this.extend();
       return 0;
     }
     this.current = counter;
-    if (this.#mark - counter < LEASE_AHEAD / 2) this.extend();
+    if (this.#leaseEnd - counter < LEASE_AHEAD / 2) this.extend();
     return counter;
   }
 
   /** Whether so many stamps above `floor` can be given right now; if not, the lease is being extended. */
   hasStamps(floor: number, count: number): boolean {
-    if (Math.max(floor, this.current) + count <= this.#mark) return true;
+    if (Math.max(floor, this.current) + count <= this.#leaseEnd) return true;
     this.observe(floor);
     this.extend();
     return false;
@@ -81,10 +81,10 @@ export class LamportClock {
   extend(done?: () => void): void {
     if (this.#leasing) return;
     this.#leasing = true;
-    const mark = this.current + LEASE_AHEAD;
-    this.#lease(mark, () => {
+    const end = this.current + LEASE_AHEAD;
+    this.#lease(end, () => {
       this.#leasing = false;
-      this.#mark = mark;
+      this.#leaseEnd = end;
       if (this.leased) done?.();
       else this.extend(done);
     });

@@ -1,4 +1,5 @@
-import { isRegisterShape, isSerialState, Namespace } from '@memdb/protocol';
+import { counterHash, isRegisterShape, isSerialState, keyHash, Namespace } from '@memdb/protocol';
+import { viewOf } from './view-of.js';
 
 /**
  * The record: the unit of the log in memory, on disk and on the wire (docs/log-format.md). Little-endian, 4-byte
@@ -45,6 +46,12 @@ export const ENTRY_NAMESPACE = 2;
 export function namespaceOf(kind: number): number {
   if (kind < RecordKind.counterEntry) return Namespace.key;
   return kind === RecordKind.register ? Namespace.counter : ENTRY_NAMESPACE;
+}
+
+/** The hash of a key, or of the name of a counter, depending on the `Namespace`. */
+export function nameHash(namespace: number, key: Uint8Array, seed: number): number {
+  const hash = namespace === Namespace.counter ? counterHash : keyHash;
+  return hash(key, viewOf(key), 0, key.length, seed);
 }
 
 /** Whether a record of this kind holds what an acceptor knows, of a key or of the register of a counter. Hot. */

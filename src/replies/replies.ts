@@ -15,7 +15,7 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { expiryBytes, writeDeadline } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { FailureCounts } from './failure-counts.js';
-import type { Trace } from './trace.js';
+import type { Trace } from './traces.js';
 
 /** Where replies go: a connection, or a batch that collects the replies of its items. */
 export interface ReplyTarget {

@@ -1,7 +1,7 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
 import { KeyValue } from '../model/key-value.js';
 import type { ReplyError, ReplyTarget } from './replies.js';
-import type { Trace } from './trace.js';
+import type { Trace } from './traces.js';
 
 /**
  * One operation of a client on its way through this node, whatever protocol it came by. The side of the node that reads the

@@ -7,7 +7,57 @@ import type { Clock } from '../ports/clock.js';
 import type { LogFields } from '../ports/telemetry.js';
 import type { Store } from '../storage/store.js';
 import type { OperationLog } from './operation-log.js';
-import type { RequestId, Trace } from './trace.js';
+
+/** Two for each of seven owners, and some rounds. */
+const STAGES_MAX = 32;
+
+export type RequestId = Pick<WireTrace, 'node' | 'start' | 'sequence'>;
+
+/** One operation that is followed: what it is, and when which stage of it was reached. */
+export class Trace {
+  readonly id: RequestId;
+  readonly opcode: number;
+  /** First byte of the request: its consistency, or the replies of a quorumGet. */
+  readonly selector: number;
+  readonly keyHash: number;
+  readonly startedMs: number;
+  readonly #clock: Clock;
+  readonly #stages: string[] = [];
+  readonly #atMs: number[] = [];
+  /** It was answered: what comes later is no stage of it. */
+  isOver = false;
+
+  constructor(clock: Clock, id: RequestId, opcode: number, selector: number, keyHash: number) {
+    this.#clock = clock;
+    this.id = id;
+    this.opcode = opcode;
+    this.selector = selector;
+    this.keyHash = keyHash;
+    this.startedMs = clock.monotonicMs();
+  }
+
+  /** A stage is reached now. */
+  mark(stage: string): void {
+    if (this.isOver || this.#stages.length === STAGES_MAX) return;
+    this.#stages.push(stage);
+    this.#atMs.push(this.#clock.monotonicMs() - this.startedMs);
+  }
+
+  /** As in "log 1, node 3 2, node 2 180": milliseconds from the beginning. */
+  get stages(): string {
+    return this.#stages.map((stage, at) => `${stage} ${Math.round(this.#atMs[at])}`).join(', ');
+  }
+}
+
+/** The fields by which log lines on all nodes name a traced operation. */
+export function traceFields(id: RequestId, { opcode, selector, keyHash }: Trace | WireTrace): LogFields {
+  return {
+    requestId: requestIdOf(id),
+    operation: operationName(opcode),
+    consistency: levelName(levelOf(opcode, selector)),
+    keyHash: keyHash.toString(16).padStart(8, '0'),
+  };
+}
 
 export interface TracesOptions {
   readonly self: number;
@@ -105,15 +155,7 @@ export class Traces {
 
   #notePart({ told, arrivedMs }: OwnPart): void {
     const { clock, log } = this.#options;
-    const { node, opcode, selector, keyHash } = told;
-    const fields = (): LogFields => ({
-      requestId: requestIdOf(told),
-      operation: operationName(opcode),
-      consistency: levelName(levelOf(opcode, selector)),
-      keyHash: keyHash.toString(16).padStart(8, '0'),
-      path: 'replica',
-      from: node,
-    });
+    const fields = (): LogFields => ({ ...traceFields(told, told), path: 'replica', from: told.node });
     log.note(fields, clock.monotonicMs() - arrivedMs);
   }
 }

@@ -20,8 +20,7 @@ import {
   type SerialState,
 } from '@memdb/protocol';
 import { accept, acceptAgain, hasAccepted, promise, toldAt } from '../model/acceptor-rules.js';
-import { RecordKind } from '../model/record.js';
-import { nameHash } from '../model/serial-name.js';
+import { nameHash, RecordKind } from '../model/record.js';
 import { viewOf } from '../model/view-of.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';

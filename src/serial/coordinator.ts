@@ -48,8 +48,7 @@ import {
   UNTOLD,
   VALUE_TOO_LONG,
 } from '../replies/serial-errors.js';
-import type { Trace } from '../replies/trace.js';
-import type { Traces } from '../replies/traces.js';
+import type { Trace, Traces } from '../replies/traces.js';
 import { ENTRIES_FULL, NO_ROOM } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import {

@@ -27,7 +27,7 @@ import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import { Question } from '../replicas/questions.js';
 import type { ReplyError } from '../replies/replies.js';
-import type { Trace } from '../replies/trace.js';
+import type { Trace } from '../replies/traces.js';
 import { unavailable } from '../replies/write-errors.js';
 import { isReplyError, type SerialAcceptor } from './acceptor.js';
 import { adopt, applyAll, proposalOf } from './apply.js';

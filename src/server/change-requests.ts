@@ -5,6 +5,7 @@ import {
   frameOpcode,
   Opcode,
   Role,
+  type ServerHandshakeResult,
   type WireRequest,
 } from '@memdb/protocol';
 import type { Changes } from '../cluster/changes/changes.js';
@@ -37,64 +38,46 @@ export class ChangeRequests {
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);
-    const { replies, changes } = this.#options;
+    const { replies } = this.#options;
     const request = decodeRequest(bytes, view, start + FRAME_HEADER_BYTES, end);
     const refuse = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
-    const room = changes();
-    if (room === undefined) {
+    const changes = this.#options.changes();
+    if (changes === undefined) {
       refuse(NOT_FOUNDED);
       return;
     }
-    const asker = askerOf(target, this.#options.numberOf);
-    if (!mayAsk(asker, opcode, request)) {
+    const peer = target instanceof Session && target.state.kind === 'open' ? target.state.peer : undefined;
+    const isMember = peer?.role === Role.node && this.#options.numberOf(peer.identity) !== 0;
+    if (peer === undefined || !mayAsk(peer, isMember, opcode, request)) {
       refuse(NOT_PERMITTED);
       return;
     }
     if (opcode === Opcode.epochChange) {
-      const refusal = room.ask(request, asker.kind === 'member');
+      const reason = changes.ask(request, isMember);
       // A member knows by itself who is away.
-      const hindrance = asker.kind === 'member' ? undefined : room.hindrance;
-      if (refusal === undefined) replies.body(target, opcode, 0, correlation, Buffer.from(hindrance ?? ''));
-      else refuse(refused(refusal));
+      const hindrance = isMember ? undefined : changes.hindrance;
+      if (reason === undefined) replies.body(target, opcode, 0, correlation, Buffer.from(hindrance ?? ''));
+      else refuse(refusal('bad-request', reason));
       return;
     }
     try {
       replies.report(target, opcode, correlation, Buffer.from(JSON.stringify(this.#options.preview(request))));
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
-      refuse(refused(error.message));
+      refuse(refusal('bad-request', error.message));
     }
   }
 }
 
-type Asker =
-  | { readonly kind: 'administrator' | 'member' | 'nobody' }
-  /** A node that is no member. */
-  | { readonly kind: 'stranger'; readonly uuid: string };
-
-function askerOf(target: ReplyTarget, numberOf: (uuid: string) => number): Asker {
-  if (!(target instanceof Session) || target.state.kind !== 'open') return { kind: 'nobody' };
-  const { role, identity } = target.state.peer;
-  if (role === Role.admin) return { kind: 'administrator' };
-  if (role !== Role.node) return { kind: 'nobody' };
-  return numberOf(identity) === 0 ? { kind: 'stranger', uuid: identity } : { kind: 'member' };
-}
-
-function mayAsk(asker: Asker, opcode: number, request: WireRequest): boolean {
-  switch (asker.kind) {
-    case 'administrator':
-      return opcode === Opcode.epochPreview || request.kind !== 'join';
-    case 'member':
-      return opcode === Opcode.epochChange;
-    case 'stranger':
-      return opcode === Opcode.epochChange && request.kind === 'join' && request.record.uuid === asker.uuid;
-    case 'nobody':
-      return false;
-  }
-}
-
-function refused(message: string): ReplyError {
-  return { code: 'bad-request', outcome: 'not-applied', message };
+function mayAsk(
+  { role, identity }: ServerHandshakeResult,
+  isMember: boolean,
+  opcode: number,
+  request: WireRequest,
+): boolean {
+  if (role === Role.admin) return opcode === Opcode.epochPreview || request.kind !== 'join';
+  if (role !== Role.node || opcode !== Opcode.epochChange) return false;
+  return isMember || (request.kind === 'join' && request.record.uuid === identity);
 }
 
 const NOT_PERMITTED: ReplyError = refusal(

@@ -1,10 +1,9 @@
-import { requestIdOf } from '@memdb/protocol';
 import { levelName, levelOf, operationName } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
-import type { Counter, Histogram, LogFields, Telemetry } from '../ports/telemetry.js';
+import type { Counter, Histogram, Telemetry } from '../ports/telemetry.js';
 import type { OperationLog } from '../replies/operation-log.js';
 import { type Request, RequestTarget } from '../replies/request.js';
-import { type RequestId, Trace } from '../replies/trace.js';
+import { type RequestId, Trace, traceFields } from '../replies/traces.js';
 
 /** Slots by opcode and consistency; consistencies are below `LEVEL_SLOTS`, a power of two. */
 const LEVEL_SLOTS = 8;
@@ -88,19 +87,12 @@ export class OperationMetrics {
   }
 
   #end(trace: Trace, path: string): void {
-    const { id, opcode, selector, keyHash, startedMs } = trace;
+    const { id, opcode, selector, startedMs } = trace;
     trace.isOver = true;
     const tookMs = this.#clock.monotonicMs() - startedMs;
     const level = levelOf(opcode, selector);
     this.#histogram(opcode, level)?.observe(tookMs / 1000);
-    const fields = (): LogFields => ({
-      requestId: requestIdOf(id),
-      operation: operationName(opcode),
-      consistency: levelName(level),
-      keyHash: keyHash.toString(16).padStart(8, '0'),
-      ...{ path, stages: trace.stages },
-    });
-    this.#log.note(fields, tookMs);
+    this.#log.note(() => ({ ...traceFields(id, trace), path, stages: trace.stages }), tookMs);
   }
 
   #histogram(opcode: number, level: number): Histogram | undefined {

@@ -24,8 +24,7 @@ import {
   type WatchedVersion,
 } from '@memdb/protocol';
 import { WATCH_STEP_BYTES_MAX } from '../model/limits.js';
-import { EXPIRY_BYTES } from '../model/record.js';
-import { nameHash } from '../model/serial-name.js';
+import { EXPIRY_BYTES, nameHash } from '../model/record.js';
 import { viewOf } from '../model/view-of.js';
 import type { Timers } from '../ports/timers.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../replies/replies.js';

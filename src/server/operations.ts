@@ -12,8 +12,7 @@ import {
   type WatchRequest,
 } from '@memdb/protocol';
 import { levelOf } from '../model/operation-table.js';
-import { deadlineAfter } from '../model/record.js';
-import { nameHash } from '../model/serial-name.js';
+import { deadlineAfter, nameHash } from '../model/record.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';

@@ -167,7 +167,10 @@ export class PeerRequests {
         this.#onAudit(session, view, start, end);
         return;
       default:
-        if (this.#announced !== undefined) this.#follow(this.#announced, session, correlation);
+        if (this.#announced?.session === session && this.#announced.trace.place === correlation) {
+          this.#options.operations.metrics.follow(this.#announced.trace);
+          this.#announced = undefined;
+        }
         this.#options.clientRequests.onRequest(session, bytes, view, start, end);
     }
   }
@@ -194,16 +197,6 @@ export class PeerRequests {
     if (trace.about === TraceAbout.forwarded) this.#announced = { session, trace };
     else if (trace.about === TraceAbout.record) session.stream?.follow(trace, clock.monotonicMs(), traces);
     else traces.awaitDurable(trace, clock.monotonicMs());
-  }
-
-  #follow(
-    { session, trace }: { readonly session: Session; readonly trace: WireTrace },
-    asker: Session,
-    correlation: number,
-  ): void {
-    if (session !== asker || trace.place !== correlation) return;
-    this.#announced = undefined;
-    this.#options.operations.metrics.follow(trace);
   }
 
   #onGossip(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
@@ -238,15 +231,10 @@ export class PeerRequests {
     const { audit, replica, epoch } = this.#options;
     const asked = frameEpoch(view, start);
     if (replica() === undefined || asked !== epoch()) this.#refuseEpoch(session, view, start);
-    else
-      audit.onRequest(
-        session,
-        frameOpcode(view, start),
-        frameCorrelation(view, start),
-        view,
-        start + FRAME_HEADER_BYTES,
-        end,
-      );
+    else {
+      const body = start + FRAME_HEADER_BYTES;
+      audit.onRequest(session, frameOpcode(view, start), frameCorrelation(view, start), view, body, end);
+    }
   }
 
   #onTransfer(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
@@ -266,31 +254,20 @@ export class PeerRequests {
   }
 
   #refuseEpoch(session: Session, view: DataView, start: number): void {
-    const asked = frameEpoch(view, start);
-    this.#options.replies.error(
-      session,
-      frameOpcode(view, start),
-      frameCorrelation(view, start),
-      refusal('wrong-epoch', `this node is in epoch ${this.#options.epoch()}, the request was made in ${asked}`),
-    );
+    const message = `this node is in epoch ${this.#options.epoch()}, the request was made in ${frameEpoch(view, start)}`;
+    this.#request(session, view, start).refuse('wrong-epoch', message);
   }
 
   /** Counts the request, and refuses it when it was made in another epoch or the disk is far behind. */
   #admits(session: Session, view: DataView, start: number): boolean {
-    const { replies, held } = this.#options;
     session.inflight++;
     const epoch = this.#options.epoch();
     if (epoch === 0 || frameEpoch(view, start) !== epoch) {
       this.#refuseEpoch(session, view, start);
       return false;
     }
-    if (!held.full) return true;
-    replies.error(
-      session,
-      frameOpcode(view, start),
-      frameCorrelation(view, start),
-      refusal('overloaded', 'too many answers wait for the disk of this node'),
-    );
+    if (!this.#options.held.full) return true;
+    this.#request(session, view, start).refuse('overloaded', 'too many answers wait for the disk of this node');
     return false;
   }
 

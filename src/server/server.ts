@@ -5,7 +5,6 @@ import {
   FRAME_HEADER_BYTES,
   featureOf,
   frameOpcode,
-  HANDSHAKE_FRAME_BYTES_MAX,
   maxFrameBytes,
   Opcode,
   ProtocolError,
@@ -109,7 +108,6 @@ export class Server {
       handshake: () => ({ ...handshake(), refusesClients: this.#refusesClients }),
       buffers: this.#buffers,
       handshakes: this.#handshakes,
-      handshakeFrameBytes: HANDSHAKE_FRAME_BYTES_MAX,
       maxFrameBytes: (role) => this.#frameBytesFor(role),
       onRequest: (session, bytes, view, start, end) => {
         const { role } = session;

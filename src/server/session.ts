@@ -3,6 +3,7 @@ import {
   beginsTls,
   FrameReader,
   flushTo,
+  HANDSHAKE_FRAME_BYTES_MAX,
   KEY_BYTES_HARD_MAX,
   maxFrameBytes,
   OutgoingBuffer,
@@ -45,7 +46,6 @@ export interface SessionContext {
   readonly handshakes: HandshakeQueue;
   readonly telemetry: Telemetry;
   readonly handshake: () => ServerHandshakeOptions;
-  readonly handshakeFrameBytes: number;
   readonly maxFrameBytes: (role: number) => number;
   /** A request of an authenticated peer. Throws `ProtocolError` when it is malformed. */
   readonly onRequest: (session: Session, bytes: Uint8Array, view: DataView, start: number, end: number) => void;
@@ -114,7 +114,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     const handshake = new ServerHandshake(context.handshake());
     this.#state = { kind: 'handshaking', handshake, startedMs: context.turn.nowMs };
     this.#reader = new FrameReader({
-      maxFrameBytes: context.handshakeFrameBytes,
+      maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX,
       onFrame: (bytes, view, start, end) => this.#onFrame(bytes, view, start, end),
       onAhead: (bytes, view, start, end) =>
         this.#state.kind === 'open' ? context.onAhead(this, bytes, view, start, end) : end,
@@ -175,7 +175,10 @@ export class Session implements ConnectionHandler, ReplyTarget {
   }
 
   onDrain(): void {
-    this.#resumeWhenDrained();
+    if (!this.#paused || this.closed) return;
+    this.#paused = false;
+    this.#quietSweeps = 0;
+    this.#connection.resume();
   }
 
   onClose(error?: Error): void {
@@ -247,13 +250,6 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.#context.telemetry.log(level, event, { session: this.id, remote: `${remote.host}:${remote.port}`, reason });
     this.#state = { kind: 'closed' };
     this.#context.onClosed(this);
-  }
-
-  #resumeWhenDrained(): void {
-    if (!this.#paused || this.closed) return;
-    this.#paused = false;
-    this.#quietSweeps = 0;
-    this.#connection.resume();
   }
 
   #onFrame(bytes: Uint8Array, view: DataView, start: number, end: number): void {
