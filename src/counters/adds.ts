@@ -19,11 +19,11 @@ export interface CounterAddsOptions extends WriteQueuesOptions {
 }
 
 /**
- * Takes adds to counters: raises this node's own entry, streams it to the other owners, and answers when enough of them
- * have it (docs/design/quorum.md#counters).
+ * Coordinates adds to counters: raises this node's own entry, streams it to the other owners, and answers when enough
+ * of them have it (docs/design/quorum.md#counters).
  *
- * Invariants: no state of an own entry leaves, and none is acknowledged, before it is on the device, in every mode of
- * durability; an add is refused as not-applied only before anything is appended.
+ * Invariants: an own entry is neither sent nor acknowledged before it is synced, whatever `storage.durability` is. An
+ * add is refused as not-applied only before anything is appended.
  */
 export class CounterAdds extends WriteQueues {
   readonly #options: CounterAddsOptions;
@@ -49,8 +49,8 @@ export class CounterAdds extends WriteQueues {
   }
 
   /**
-   * One add to a counter that this node owns with the others of `set`; its name is the key of the request. Answers now or
-   * later. Hot: no allocation but what the list of entries once grew to.
+   * One add to a counter that this node owns with the others of `set`; its name is the key of the request. Answers now
+   * or later. Hot: it allocates only when the reused list of entries grows.
    */
   add(request: Request, set: ReplicaSet, amount: CounterAdd): void {
     const refusal = this.#add(request, set, amount);
@@ -89,7 +89,7 @@ export class CounterAdds extends WriteQueues {
     return undefined;
   }
 
-  /** End of turn: own entries are synced whatever the durability is. `done` once that has changed anything. */
+  /** End of turn: syncs new entries where the commit would not. `done` is called after such a sync only. */
   flush(done: () => void): void {
     if (!this.#appended) return;
     this.#appended = false;

@@ -1,12 +1,12 @@
 import { CounterEntryList } from '@memdb/protocol';
 
 /**
- * What several replicas hold of one counter, merged: of each entry the newest state, which has the larger sums
- * (docs/design/quorum.md#counters), and which replicas hold it. Replicas are bits.
+ * The merged entries of one counter from several replicas: for each entry its newest state, which has the larger sums
+ * (docs/design/quorum.md#counters), and the replicas that hold that state, as bits.
  */
 export class MergedEntries {
   readonly list: CounterEntryList = new CounterEntryList();
-  /** By entry: the replicas that hold just this state, and its sums when that was noted. */
+  /** By entry: the replicas that hold exactly this state. */
   readonly #holders: number[] = [];
 
   clear(): void {
@@ -19,12 +19,12 @@ export class MergedEntries {
     for (let index = 0; index < entries.count; index++) this.#merge(entries, index, bit);
   }
 
-  /** The replicas that hold all of it. */
+  /** The replicas that hold every merged entry. */
   get holders(): number {
     return this.#holders.reduce((all, holders) => all & holders, -1);
   }
 
-  /** Whether a replica that has these entries holds all of it, or newer states. */
+  /** Whether `entries` has every merged entry, in that state or a newer one. */
   isHeldIn(entries: CounterEntryList): boolean {
     const { list } = this;
     for (let index = 0; index < list.count; index++) {
@@ -64,7 +64,7 @@ export class MergedEntries {
   }
 }
 
-/** Both sums of an entry only grow, and one stamp is one state. */
+/** Both sums of an entry only grow, and equal stamps mean equal sums. */
 function assertGrown(left: CounterEntryList, at: number, right: CounterEntryList, other: number, order: number): void {
   const added = compare(left.addedHigh(at), left.addedLow(at), right.addedHigh(other), right.addedLow(other));
   const subtracted = compare(

@@ -27,20 +27,20 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   readonly store: Store;
   readonly held: HeldReplies;
   readonly telemetry: Telemetry;
-  /** Entries of this node came back to it: they stand at the end of the log. */
+  /** Entries that this node had lost came back from a peer, and were appended to the log. */
   readonly onReturned: () => void;
-  /** The counter has a register: what it holds is to be added to `entries`, the sum of its entries, and answered. */
+  /** Finishes the read of a counter that has a register: its value is to be added to `entries`, the entries' sum. */
   readonly onRegister: (asker: Asker, name: Uint8Array, hash: number, entries: bigint) => void;
 }
 
-/** One quorum read of a counter, and what the replicas hold of it. Such objects are used again. */
+/** One quorum read of a counter, with the merged answers. The objects are reused. */
 class CounterRead extends QuorumRead {
   name: Uint8Array = NO_BYTES;
   hash = 0;
   readonly merged: MergedEntries = new MergedEntries();
-  /** A replica knows of a value of the register. */
+  /** Some replica reported that the counter has a register. */
   hasRegister = false;
-  /** What this node holds itself, while that is not durable yet. */
+  /** This node's own answer, kept until it is synced. */
   readonly own: CounterEntryList = new CounterEntryList();
 
   override clear(): void {
@@ -58,8 +58,8 @@ class CounterRead extends QuorumRead {
 }
 
 /**
- * Reads counters. What a quorum holds of the entries is merged, and written back where no quorum holds all of it
- * (docs/design/quorum.md#counters). The register, where there is one, is read by a round after that.
+ * Reads counters: merges the entries of a quorum, and writes them back unless a quorum holds all of them
+ * (docs/design/quorum.md#counters). If the counter has a register, a serial read of it follows.
  */
 export class CounterReads extends QuorumReads<CounterRead> {
   readonly #options: CounterReadsOptions;
@@ -107,7 +107,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     read.target = target;
     read.opcode = opcode;
     read.correlation = correlation;
-    // The register is read by a round at every level from quorum on; the entries have no order among themselves.
+    // `serial` is the same as `quorum` here: both read the register serially, and entries have no order.
     read.consistency = consistency === Consistency.serial ? Consistency.quorum : consistency;
     read.deadlineMs = deadlineMs;
     read.hash = keyValue.hash;
@@ -133,11 +133,11 @@ export class CounterReads extends QuorumReads<CounterRead> {
     else this.onOwnDurable(read);
   }
 
-  /** Entries are on the device before they are spoken of, whatever the durability is. */
+  /** Entries are synced before they are reported, whatever `storage.durability` is. */
   #awaitSynced(read: CounterRead, lsn: number): void {
     const { store } = this.#options;
     this.awaitDurable(read, lsn);
-    // In the other modes every sync is announced.
+    // In the other modes `onDurable` is called after every sync anyway.
     if (store.durability === 'interval') store.whenSynced(() => this.onDurable(store.syncedLsn));
   }
 
@@ -188,7 +188,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     this.#sum.of(read.merged.list);
     this.release(read);
     if (target === undefined) return;
-    // What stands in one replica's register may not be decided: a round says, and its answer is linearizable.
+    // One replica's register may be undecided, so it takes a serial read, which is linearizable.
     if (hasRegister) {
       this.#options.onRegister({ target, opcode, correlation, deadlineMs }, name, hash, this.#sum.value);
     } else if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, OUT_OF_RANGE);
@@ -208,7 +208,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Keeps those of the entries that are newer than what is held here; false, and nothing stored, when there is no room. */
+/** Stores the entries that are newer than those held here. Returns false as soon as the log has no room. */
 export function mergeInto(
   store: Store,
   hash: number,
@@ -216,7 +216,7 @@ export function mergeInto(
   entries: CounterEntryList,
   onReturned: () => void,
 ): boolean {
-  // What was acknowledged elsewhere passes the memory limit, as a repair does.
+  // Like a repair, this may exceed the memory limit, since it only restores acknowledged adds.
   const size = store.entries.bytesOf(name.length);
   for (let index = 0; index < entries.count; index++) {
     if (store.room(size, RecordKind.tombstone) !== 'ok') return false;

@@ -13,9 +13,9 @@ import { TOO_MANY_HELD } from './errors.js';
 import { mergeInto } from './reads.js';
 
 /**
- * Answers what coordinators ask of this node as one replica of a counter: its entries, and to take those that it lacks.
+ * This node as a replica of counters: tells coordinators its entries, and stores those that it lacks.
  *
- * Invariant: an answer speaks of nothing that is not on the device by the time it leaves, whatever the durability is.
+ * Invariant: an answer leaves only after its entries are synced, whatever `storage.durability` is.
  */
 export class CounterReplica {
   readonly #store: Store;

@@ -4,9 +4,8 @@ const TWO_32 = 4294967296;
 const HIGH_END: number = 2 ** 31;
 
 /**
- * The value of a counter: what its entries added, less what they subtracted, and what its register holds, within the signed
- * 64-bit range or beyond it.
- * Halves of 32 bits are summed apart, in numbers that stay exact for two million entries; no bigint.
+ * The value of a counter: what its entries added, less what they subtracted, plus its register. It may leave the signed
+ * 64-bit range. To avoid bigints, the 32-bit halves are summed separately, which is exact for two million entries.
  *
  * ```ts
  * sum.of(entries);
@@ -29,7 +28,7 @@ export class CounterSum {
     this.#set(high, low);
   }
 
-  /** Adds what the register holds, high × 2^32 + low with a signed high. */
+  /** Adds the value of the register, high × 2^32 + low with a signed high. */
   plus(high: number, low: number): void {
     this.#set(this.high + high, this.low + low);
   }
@@ -39,7 +38,7 @@ export class CounterSum {
     return BigInt(this.high) * 4294967296n + BigInt(this.low);
   }
 
-  /** Whether the value is one of 64 bits, signed. */
+  /** Whether the value fits into a signed 64-bit integer. */
   get isInRange(): boolean {
     return this.high >= -HIGH_END && this.high < HIGH_END;
   }
@@ -65,8 +64,8 @@ export class CounterSum {
 }
 
 /**
- * Raises the sum of the entry at `index` that an add goes to, and gives the entry the counter of a newer stamp. False, and
- * nothing changed, when that sum would not fit into 64 bits.
+ * Applies an add to the entry at `index`, and sets the counter of its stamp. Returns false, and changes nothing, if the
+ * entry's sum would not fit into 64 bits.
  */
 export function raise(
   entries: CounterEntryList,

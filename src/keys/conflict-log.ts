@@ -11,7 +11,7 @@ import type { Turn } from '../ports/turn.js';
 export interface ConflictVersion {
   readonly counter: number;
   readonly node: number;
-  /** Undefined for a deletion. The first bytes alone, of a long one. */
+  /** Undefined for a deletion. A long value is truncated. */
   readonly value: Uint8Array | undefined;
   readonly valueBytes: number;
 }
@@ -35,29 +35,28 @@ export interface VersionBytes {
   readonly valueLength: number;
 }
 
-/** What is remembered, and how far back that reaches. */
 export interface RememberedConflicts {
-  /** Unix milliseconds: none is missing that was noted after this. */
+  /** Unix milliseconds since which the list has every conflict that was noted. */
   readonly sinceMs: number;
   /** The newest first. */
   readonly conflicts: readonly Conflict[];
 }
 
 interface Noted {
-  /** Monotonic: wall clocks are set. */
+  /** On the monotonic clock, since the wall clock may be set. */
   readonly notedMs: number;
   readonly conflict: Conflict;
 }
 
 /**
- * The latest conflicts that this node saw as a coordinator (docs/design/quorum.md#stamps): a ring, filled no faster
- * than a set rate, of those of a day at most. What it does not take is counted all the same.
+ * The latest conflicts that this node saw as a coordinator (docs/design/quorum.md#stamps), bounded in number, rate and
+ * age. `conflicts_total` also counts the conflicts that are not kept here.
  */
 export class ConflictLog {
   readonly #turn: Turn;
   /** The oldest first. */
   readonly #kept: Noted[] = [];
-  /** When the last one was noted that was forgotten; until then, when this log began. Monotonic. */
+  /** Monotonic time of the latest forgotten conflict; at first, of the start of this log. */
   #forgottenMs: number;
   #windowMs = 0;
   #inWindow = 0;
@@ -67,7 +66,7 @@ export class ConflictLog {
     this.#forgottenMs = turn.nowMs;
   }
 
-  /** Whether the next one would be kept. Hot where every write is a conflict. */
+  /** Whether the rate allows another conflict to be noted. Hot where every write is a conflict. */
   takesMore(): boolean {
     const { nowMs } = this.#turn;
     if (nowMs - this.#windowMs >= 1000) {
@@ -77,7 +76,7 @@ export class ConflictLog {
     return this.#inWindow < CONFLICTS_PER_SECOND_MAX;
   }
 
-  /** Copies what it keeps. The key is `bytes[start, +length)`. */
+  /** Notes a conflict, with copies of the key `bytes[start, +length)` and of both values. */
   note(bytes: Uint8Array, start: number, length: number, winner: VersionBytes, loser: VersionBytes): void {
     this.#inWindow++;
     const { nowMs, wallMs } = this.#turn;
@@ -91,7 +90,7 @@ export class ConflictLog {
     this.#kept.push({ notedMs: nowMs, conflict });
   }
 
-  /** Those that are not too old; the others are forgotten. */
+  /** Forgets the conflicts that are too old, and returns the others. */
   list(): RememberedConflicts {
     const { nowMs, wallMs } = this.#turn;
     const oldestMs = nowMs - CONFLICT_AGE_MS_MAX;

@@ -21,7 +21,7 @@ import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
 
-/** Bounds above which the least recently used keys are let go; 0: none. */
+/** Limits above which the least recently used keys are evicted; 0 for no limit. */
 export interface EvictionLimits {
   readonly memoryBytesMax: number;
   readonly entriesMax: number;
@@ -41,43 +41,43 @@ export interface EvictorOptions {
   readonly reachable: (member: number) => boolean;
 }
 
-/** How long a step that did not suffice waits for the next, so that everything else has its turn. */
+/** Pause between two steps, so that other work has its turn. */
 const STEP_PAUSE_MS = 1;
-/** After a longer pause the evictor begins anew. */
+/** A longer pause between two steps earns no more allowance than this one. */
 const ELAPSED_MS_MAX = 20;
-/** What a peer said of its pressure holds so long: ten times the interval at which it says so. */
+/** A peer's report of its excess is valid this long: ten times the interval between reports. */
 const PRESSURE_KEPT_MS = 200;
-/** What a partition that is passed over costs, in slots. */
+/** Skipping a partition is charged as this many index slots. */
 const PARTITION_SLOTS = 16;
-/** How far the ceiling follows in one tick: towards less by this part of what is too much, towards more by this part of all. */
+/** Per tick, the ceiling falls by this fraction of the excess, or rises by the next fraction of `max_memory`. */
 const LOWERED_PART = 0.05;
 const RAISED_PART = 0.001;
 
 /**
- * Lets the least recently used plain keys go when the node holds more than it should
- * (docs/design/quorum.md#expiry-and-eviction). Each key is evicted by its first live owner, for all of them.
+ * Evicts the least recently used plain keys when the node holds too much (docs/design/quorum.md#expiry-and-eviction).
+ * The first live owner of a key evicts it for all owners.
  *
- * An eviction is a tombstone **with the stamp of the value that it evicts**, and at equal stamps the tombstone is the
- * newer version. So it replaces exactly the value that the evictor saw, on every owner and in every merge, and never
- * anything newer, whether the evictor knew of it or not: docs/decisions/eviction-at-the-stamp-it-saw.md.
+ * An eviction is a tombstone **with the stamp of the value that it evicts**, and at equal stamps the tombstone wins. So
+ * it replaces exactly the value that the evictor saw, on every owner, and never a newer one:
+ * docs/decisions/eviction-at-the-stamp-it-saw.md.
  *
- * The owners tell each other how much is too much for them, and each does its part of the greatest excess. If each node
- * went by its own excess, the fullest one would evict for all, and only keys of which it is the first owner.
+ * The owners report their excess to each other, and each evicts its share of the greatest. If each went by its own
+ * excess, the fullest node would do all the evicting, and only among the keys of which it is the first owner.
  *
- * How much may be held follows from what compaction makes of it: `#ceiling` bounds the newest versions and the index,
- * and is lowered while the memory in use stays too near to its bound.
+ * `#ceiling` bounds the bytes of live versions and index. It is lowered while the memory in use, which includes what
+ * compaction has not reclaimed yet, stays too near to `max_memory`.
  */
 export class Evictor {
   readonly #options: EvictorOptions;
   readonly #evictions: Counter;
   #ceiling: number;
-  /** The bound on memory that the ceiling belongs to. */
+  /** The `max_memory` for which the ceiling was computed. */
   #memoryBytesMax: number;
-  /** Part of this node's keys that it evicts itself: the other owners see the same excess and do their part. */
+  /** Fraction of this node's keys that it evicts itself. The other owners see the same excess and evict the rest. */
   #share = 0;
-  /** Keys that may be evicted by now. */
+  /** How many keys may be evicted now; the fraction carries over to the next step. */
   #allowance = 0;
-  /** By member number: keys beyond its bounds, and when it said so. */
+  /** By member number: its excess in keys, and when it reported that. */
   readonly #pressures: Map<number, { readonly keys: number; readonly saidMs: number }> = new Map();
   #saidPressure = false;
   #steppedMs = 0;
@@ -108,13 +108,13 @@ export class Evictor {
     this.#share = held.length === 0 ? 0 : held.filter((partition) => this.#isMine(partition)).length / held.length;
   }
 
-  /** A member holds so many keys beyond its bounds. */
+  /** A member reports by how many keys it exceeds its limits. */
   onPressure(member: number, keys: number): void {
     if (keys === 0) this.#pressures.delete(member);
     else this.#pressures.set(member, { keys, saidMs: this.#options.turn.nowMs });
   }
 
-  /** Every few milliseconds: adapts the ceiling, and tells the others how things stand. */
+  /** At each sweep: adapts the ceiling, and reports the excess to the peers. */
   tick(): void {
     const { limits, store } = this.#options;
     const max = limits.memoryBytesMax;
@@ -146,7 +146,7 @@ export class Evictor {
     }
   }
 
-  /** Evicts some of what is too much; another step follows soon while anything is. */
+  /** Evicts a part of the excess, and schedules another step while there is any. */
   #step(): void {
     const excess = this.#greatestExcess();
     if (excess <= 0) {
@@ -203,7 +203,7 @@ export class Evictor {
     return this.#options.sets.preference(partition).some((member) => this.#pressures.has(member));
   }
 
-  /** Keys that would have to go here. */
+  /** By how many keys this node exceeds its limits. */
   #excess(): number {
     const { limits, store } = this.#options;
     const { candidates } = store;
@@ -227,7 +227,7 @@ export class Evictor {
   #evict(): boolean {
     const { store, sets, streams, self } = this.#options;
     const { segment, hash, keyStart, keyLength, counter, node, lsn } = store.candidates;
-    // What is not durable yet may still be waited for: it is new, and the hand comes by again.
+    // A client may still wait for a version that is not durable. Skip it; the search comes by again.
     if (segment === undefined || lsn > store.durableLsn) return true;
     if (store.room(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return false;
     const { bytes } = segment;

@@ -43,7 +43,7 @@ export class LocalReads {
       replies.error(target, opcode, correlation, saturation);
       return;
     }
-    // A deletion may be a value with a flipped bit.
+    // Verify tombstones too: one may be a value with a flipped bit.
     found.verify();
     const told = answersValue ? toldDeadline(target, found.expiresAtMs) : 0;
     const flags = absent ? Flag.absent : told === 0 ? 0 : Flag.expires;

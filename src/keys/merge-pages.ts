@@ -8,12 +8,12 @@ import {
   type WireStamp,
 } from '@memdb/protocol';
 
-/** Where the pages that were merged end: everything up to here has been seen on all of them. */
+/** How far the merged pages reach: every one of them covers the keys up to here. */
 export type MergedReach =
   | { readonly kind: 'end' }
   | { readonly kind: 'place'; readonly position: number; readonly after: Uint8Array };
 
-/** The order of scans: the position, then the bytes of the key. */
+/** A point in the order of scans, which is by position and then by the bytes of the key. */
 interface Bound {
   /** 2^32 behind the last key of the partition. */
   readonly position: number;
@@ -25,14 +25,13 @@ const NO_STAMP: WireStamp = { counter: 0, node: 0 };
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Merges the pages of a majority of owners that begin at one place: calls `present` with every key whose newest
- * version among them is a value, in order, and returns how far that can be said.
+ * Merges the pages of a majority of owners, which all begin at the same place. Calls `present`, in order, with every
+ * key whose newest version is a value, and returns how far the result reaches.
  *
- * Only what lies within reach of **all** pages is judged: beyond the shortest one a replica has not been heard, and
- * its tombstone, or the only copy of a key on this majority, might be there. What is left out comes with the next
- * page, which begins where this one ends.
+ * Only keys that **all** pages cover are judged. Beyond the shortest page, its replica may have a tombstone, or the
+ * only copy of a key in this majority. The rest comes with the next page, which begins where this one ends.
  *
- * `takesAny`: a value on one of the pages is enough, also where another has a newer deletion that no quorum may hold yet.
+ * `takesAny`: a value on one page is enough, even if another has a newer deletion, which may not have a quorum yet.
  */
 export function mergePages(
   pages: readonly ReplicaPage[],
@@ -61,8 +60,8 @@ export function mergePages(
       hasValue ||= !cursor.entry.absent;
       cursor.move();
     }
-    // A value at or below the purge watermark of a replica that lacks the key was read before its deletion came to the other
-    // replica, and was purged on this one.
+    // A value at or below the purge watermark of a replica that lacks the key is deleted: its own replica made its page
+    // before the deletion arrived, and the other one has purged the deletion since.
     if (takesAny ? hasValue : !newest.absent && (newest.serial || isNewer(newest.stamp, floor))) present(key);
   }
   if (limit.position === TWO_32) return { kind: 'end' };
@@ -72,7 +71,7 @@ export function mergePages(
 class PageCursor {
   readonly #page: ReplicaPage;
   readonly #hashSeed: number;
-  /** Of the memory that the keys lie in: one buffer for all of a page. */
+  /** The buffer that holds all keys of the page. */
   #bytes: Uint8Array = NO_BYTES;
   #view: DataView = new DataView(NO_BYTES.buffer);
   #index = 0;
@@ -130,12 +129,12 @@ function order(left: Bound, right: Bound): number {
   return left.position - right.position || Buffer.compare(left.after, right.after);
 }
 
-/** A key is within a bound that names its position only when that bound names it, or one behind it, too. */
+/** A limit covers a key of its own position only if its `after` is that key or a later one. */
 function isWithin(key: Bound, limit: Bound): boolean {
   return order(key, limit) <= 0;
 }
 
-/** Newer, or at one stamp an eviction that has not come to the other replica yet (model/version-order.ts). */
+/** Whether `entry` is the newer version, by the rules of model/version-order.ts. */
 function replaces(entry: ScanEntry, other: ScanEntry): boolean {
   const { stamp, absent, serial } = entry;
   if (serial !== other.serial) return serial;

@@ -1,9 +1,9 @@
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { OVERWRITTEN, WRITE_TIMEOUT } from '../replies/write-errors.js';
 
-/** A write that a later one of the same coordinator replaces; it is answered when that one is. */
+/** A refused write that a later write of this node to the same key replaces. It is answered with the later one. */
 interface OvertakenWrite {
-  /** Of the later write; changes when that one is stamped again. */
+  /** LSN of the later write; it changes when that one is stamped again. */
   lsn: number;
   readonly target: ReplyTarget;
   readonly opcode: number;
@@ -31,12 +31,12 @@ export class OvertakenWrites {
     this.#writes.push(write);
   }
 
-  /** The write that others waited for got another LSN, or waits for one itself. */
+  /** The later write got a new LSN, or was overtaken itself. */
   move(from: number, to: number): void {
     for (const write of this.#writes) if (write.lsn === from) write.lsn = to;
   }
 
-  /** The write that others waited for goes on in another way: what became of them is not known here. */
+  /** The later write becomes a serial operation, so the writes that wait for it end with an unknown outcome. */
   abandon(lsn: number): void {
     this.#writes = this.#writes.filter((write) => {
       if (write.lsn !== lsn) return true;
@@ -45,14 +45,14 @@ export class OvertakenWrites {
     });
   }
 
-  /** Answers all of them: none is counted any more. */
+  /** Fails all of them. */
   giveUp(why: ReplyError): void {
     for (const { target, opcode, correlation } of this.#writes.splice(0)) {
       this.#replies.error(target, opcode, correlation, why);
     }
   }
 
-  /** A write was acknowledged: so are those that it overtook. Hot while there are none. */
+  /** A write was acknowledged, and with it the writes that it overtook. Hot while there are none. */
   answer(lsn: number): void {
     if (this.#writes.length === 0) return;
     this.#writes = this.#writes.filter((write) => {
@@ -62,7 +62,7 @@ export class OvertakenWrites {
     });
   }
 
-  /** Answers what has passed its deadline: its outcome is unknown, as that of the write it waits for. */
+  /** Fails the writes that are past their deadline, with an unknown outcome. */
   expire(nowMs: number): void {
     this.#writes = this.#writes.filter((write) => {
       if (write.deadlineMs > nowMs) return true;

@@ -24,11 +24,11 @@ interface ReplicaAnswer {
   readonly counter: number;
   readonly stampNode: number;
   readonly value: Uint8Array | undefined;
-  /** Of the value; 0 when it never expires. */
+  /** When the value expires; 0 for never. */
   readonly expiresAtMs: number;
 }
 
-/** What all reads of a node hold, in bytes: buffers that are given back with the read, and answers of replicas. */
+/** Bytes that all reads of a node hold in large scratch buffers and in the answers of replicas. */
 export interface ReadRoom {
   bytes: number;
 }
@@ -63,14 +63,14 @@ class Scratch {
   }
 }
 
-/** A scratch buffer larger than this is given back: 65,536 slots × 4 KiB is the most that idle slots hold. */
+/** A larger scratch buffer is freed after use, so that the 65,536 idle reads hold 4 KiB per buffer at most. */
 const SCRATCH_KEPT_BYTES = 4096;
 
-/** A version of a key, as a replica tells it. One object is filled in again and again. */
+/** A version of a key, as a replica reports it. The object is reused. */
 export class ToldVersion {
   /** A `VersionKind`, and never `same`. */
   kind: number = VersionKind.never;
-  /** Of a replica that holds nothing: the stamp up to which it has purged deletions. */
+  /** If the replica holds no version, this is its purge watermark. */
   counter = 0;
   node = 0;
   expiresAtMs = 0;
@@ -80,10 +80,7 @@ export class ToldVersion {
   length = 0;
 }
 
-/**
- * One quorum read of a plain key, and the newest version that was heard of. Such objects are used again, so that nothing is
- * allocated per read.
- */
+/** One quorum read of a plain key, with the newest version reported so far. Reused, so that reads do not allocate. */
 export class KeyRead extends QuorumRead {
   hash = 0;
   /** See `HashChains`. */
@@ -91,11 +88,11 @@ export class KeyRead extends QuorumRead {
   counter = 0;
   node = 0;
   kind: number = VersionKind.never;
-  /** Replicas that hold nothing, and by replica the purge watermark that each answered with. */
+  /** The replicas that hold no version, as bits, and below the purge watermark that each of them reported. */
   #absent = 0;
   readonly #watermarkCounters: Float64Array = new Float64Array(MEMBERS_MAX);
   readonly #watermarkNodes: Uint16Array = new Uint16Array(MEMBERS_MAX);
-  /** The newest version is a value that a replica purged, because it had expired there. */
+  /** The newest version is an expired value that a replica has purged. */
   #purged = false;
   /** Deadline of the newest version, Unix milliseconds; 0 when it never expires. */
   expiresAtMs = 0;
@@ -105,9 +102,9 @@ export class KeyRead extends QuorumRead {
   localKind: number = RecordKind.value;
   readonly key: Scratch;
   readonly value: Scratch;
-  /** Of a `quorumGet`: what each replica answered. */
+  /** For a `quorumGet`: each replica's answer. */
   answers: ReplicaAnswer[] | undefined;
-  /** Of the values in `answers`. */
+  /** Size of the values in `answers`. */
   #answerBytes = 0;
   readonly #room: ReadRoom;
 
@@ -150,7 +147,7 @@ export class KeyRead extends QuorumRead {
       this.#watermarkCounters[at] = counter;
       this.#watermarkNodes[at] = node;
     } else {
-      // A purge watermark that was all there was so far is no version of this key.
+      // Any version replaces a mere purge watermark here; `#weighWatermarks` compares the two afterwards.
       const order =
         this.kind === VersionKind.never
           ? 1
@@ -187,9 +184,9 @@ export class KeyRead extends QuorumRead {
   }
 
   /**
-   * A replica without the key answers with its purge watermark, at or below which everything was deleted: it holds something
-   * newer than any deletion down there. A value at or below a watermark does not count, because it comes from a disk or a
-   * connection that slept through its deletion.
+   * A replica without the key answers with its purge watermark, which means "deleted up to this stamp". So it counts as
+   * a holder of any deletion up to there. A value at or below a watermark is void: it comes from a disk or a connection
+   * that missed its deletion.
    */
   #weighWatermarks(): void {
     let top = 0;
@@ -234,7 +231,7 @@ export class KeyRead extends QuorumRead {
     }
   }
 
-  /** What a `quorumGet` tells at `wallMs`: the newest version, and for every owner what it answered, or that it did not. */
+  /** The reply to a `quorumGet` at `wallMs`: the newest version, and each owner's answer or the lack of one. */
   report(wallMs: number): QuorumGetReply {
     const { counter, node, kind, value, expiresAtMs, set } = this;
     const answers = new Map(this.answers?.map((answer) => [answer.node, answer]));
@@ -247,7 +244,7 @@ export class KeyRead extends QuorumRead {
       // An eviction has the stamp of what it evicts: the kind tells them apart.
       const isNewest = compareStamps(answer.counter, answer.stampNode, counter, node) === 0;
       if (isNewest && recordKindOf(answer.kind) === recordKindOf(kind)) return { node: owner, kind: 'same' };
-      // Where nothing is held, and nothing is to be held, only the purge watermarks differ.
+      // If the key is gone, a replica without it agrees, whatever its purge watermark is.
       if (answer.kind === VersionKind.never && isGone) return { node: owner, kind: 'same' };
       const stamp = { counter: answer.counter, node: answer.stampNode };
       const isExpired = answer.expiresAtMs !== 0 && answer.expiresAtMs <= wallMs;
@@ -269,12 +266,12 @@ export class KeyRead extends QuorumRead {
     return this.kind === VersionKind.value && !this.#purged && (this.expiresAtMs === 0 || this.expiresAtMs > wallMs);
   }
 
-  /** Whether a replica with such a version, a record of `kind`, holds the newest one seen, or one that is newer. */
+  /** Whether a version with this stamp and `RecordKind` is at least as new as the newest one seen. */
   isReachedBy(counter: number, node: number, kind: number): boolean {
     return compareVersions(counter, node, kind, this.counter, this.node, recordKindOf(this.kind)) >= 0;
   }
 
-  /** Gives back what it holds, until it is used again. */
+  /** Frees large buffers before the object goes back to the pool. */
   release(): void {
     if (this.answers !== undefined) this.#forgetAnswers();
     this.key.release();
@@ -286,7 +283,7 @@ function noAnswer(node: number): MemDbError {
   return new MemDbError('unavailable', 'this replica did not answer in time', { outcome: 'not-applied', node });
 }
 
-/** As which kind of record a version stands in the log; absence without a record counts as a deletion. */
+/** The `RecordKind` for a `VersionKind`; absence without a record counts as a deletion. */
 export function recordKindOf(versionKind: number): number {
   return versionKind === VersionKind.value ? RecordKind.value : RecordKind.tombstone;
 }

@@ -29,11 +29,11 @@ export interface KeyReadsOptions extends QuorumReadsOptions {
   readonly store: Store;
   readonly replica: Replica;
   readonly telemetry: Telemetry;
-  /** The key is serial: its read goes on as one. */
+  /** Called when the key turns out to be serial, to continue the read as a serial one. */
   readonly onSerial: (asker: Asker, key: Uint8Array, hash: number) => void;
 }
 
-/** A power of two: reads under way are found among so many lists. */
+/** A power of two. */
 const BUCKETS = 2048;
 
 /**
@@ -43,9 +43,9 @@ const BUCKETS = 2048;
 export class KeyReads extends QuorumReads<KeyRead> {
   readonly #options: KeyReadsOptions;
   readonly #room: ReadRoom = { bytes: 0 };
-  /** What is not answered yet. */
+  /** Unanswered reads by the hash of their key. */
   readonly underWay: HashChains<KeyRead> = new HashChains(BUCKETS);
-  /** Objects of reads that are over, to be used again. */
+  /** Finished read objects, for reuse. */
   readonly #free: KeyRead[] = [];
   readonly #told: ToldVersion = new ToldVersion();
   readonly #writeBacks: Counter;
@@ -65,7 +65,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   /** A read that needs the answers of a quorum. A `quorumGet` asks all owners at once and names each one's answer. */
   read({ target, opcode, correlation, consistency, deadlineMs, keyValue }: Request): void {
     const { replies, sets } = this.#options;
-    // Every owner's value would be copied before the refusal.
+    // Refuse early, before the value of every owner is copied.
     const saturation = opcode === Opcode.quorumGet ? target.saturation : undefined;
     if (saturation !== undefined) {
       replies.error(target, opcode, correlation, saturation);
@@ -104,7 +104,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
       this.#becomeSerial(read);
       return;
     }
-    // Of a `quorumGet` each answer is shown, so none may be just "the same".
+    // A `quorumGet` shows each answer, so its replicas must not abbreviate theirs to `same`.
     const isCompared = has && found.durable && read.opcode !== Opcode.quorumGet;
     read.localCounter = isCompared ? found.counter : 0;
     read.localNode = isCompared ? found.node : 0;
@@ -143,8 +143,8 @@ export class KeyReads extends QuorumReads<KeyRead> {
     told.counter = readCounter(view, start + 4);
     told.node = view.getUint16(start + 12, true);
     if (read.writesBack || told.kind === VersionKind.same) {
-      // What is written back stays what is answered; and the version held here was counted before the others were asked. So
-      // all that matters is whether the replica holds that, or something newer.
+      // Neither case can change the result: that is fixed once the write-back begins, and the local version was counted
+      // first. All that matters is whether the replica holds the result, or a newer version.
       const kind = told.kind === VersionKind.same ? read.localKind : recordKindOf(told.kind);
       read.answered |= 1 << at;
       if (read.isReachedBy(told.counter, told.node, kind)) read.holders |= 1 << at;
@@ -157,7 +157,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     read.vote(at, told);
   }
 
-  /** Counts the version that stands here once it is durable: a later one may have replaced it while it was waited for. */
+  /** Counts the local version once it is durable. It is looked up anew after a wait, since it may be replaced. */
   protected override askSelf(read: KeyRead): void {
     const { store } = this.#options;
     const has = this.#lookup(read);
@@ -189,7 +189,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
       this.askSelf(read);
       return;
     }
-    // The log may have been awaited for an older version. This node is a holder if the present one is new enough, and durable.
+    // The wait may have been for an older version. This node is a holder if its present one is new enough, and durable.
     const { found, lastLsn } = this.#options.store;
     const has = this.#lookup(read);
     if (has && found.serial) this.#becomeSerial(read);
@@ -202,7 +202,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     }
   }
 
-  /** A quorumGet with fewer replies than owners still hears those that answer at once. */
+  /** A quorumGet that has enough replies still waits up to `READ_HEDGE_MS` for the other owners. */
   protected override hasHeardEnough(read: KeyRead): boolean {
     if (!read.isEnough(read.answered)) return false;
     const isAwaited = read.answers !== undefined && (read.asked & ~read.answered & ~read.failed) !== 0;
@@ -214,7 +214,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   /**
-   * A replica that says that the key is serial makes this a serial read, whether it was asked or written back to
+   * If a replica says that the key is serial, to the question or to a write-back, this becomes a serial read
    * (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
    */
   protected override onRefused(read: KeyRead, at: number, view: DataView, body: number, end: number): void {
@@ -283,7 +283,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const { replies, turn } = this.#options;
     if (target === undefined) return;
     if (read.answers !== undefined) {
-      // Replicas that answered with something older are brought up to date behind the answer.
+      // Replicas that answered with an older version are repaired, but the reply does not wait for that.
       this.writeBack(read, read.answered);
       // The key has turned serial on this node meanwhile: the serial read answers.
       if (read.id === 0) return;

@@ -39,14 +39,14 @@ import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../rep
 import { SERIAL_KEY } from '../replies/serial-errors.js';
 import type { Store } from '../storage/store.js';
 
-/** Answers what coordinators ask of this node as one replica: its version of a key, and to take a newer one. */
+/** This node as a replica of plain keys: tells coordinators its version of a key, and stores newer ones. */
 export class Replica {
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #held: HeldReplies;
   readonly #hashSeed: number;
   readonly #version: KeyValue = new KeyValue();
-  /** A version with a stamp of `node` was stored for another node. */
+  /** Called when a version from a repair or write-back was stored; `node` is that of its stamp. */
   onStored: (node: number) => void = () => {};
 
   constructor(store: Store, replies: Replies, held: HeldReplies, hashSeed: number) {
@@ -56,7 +56,7 @@ export class Replica {
     this.#held = held;
   }
 
-  /** readVersion: this replica's version, or that it is the one the asker holds. Hot. */
+  /** readVersion: answers with this replica's version, or with `same` if the asker holds that one. Hot. */
   readVersion(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     const keyLength = checkedKeyLength(view, body, end, true);
@@ -81,14 +81,14 @@ export class Replica {
         view.getUint16(body + 12, true),
         view.getUint8(body) === HELD_TOMBSTONE ? RecordKind.tombstone : RecordKind.value,
       );
-      // A deletion may be a value with a flipped bit.
+      // Verify tombstones too: one may be a value with a flipped bit.
       if (asked !== 0) found.verify();
       if (asked === 0) kind = VersionKind.same;
       else if (found.kind === RecordKind.tombstone) kind = VersionKind.tombstone;
       else {
         kind = VersionKind.value;
         valueLength = found.valueLength;
-        // Expired or not: the coordinator judges, and what it writes back is the whole version.
+        // Sent even if it has expired: the coordinator judges that, and writes back the whole version.
         expiry = expiryBytes(found.expiresAtMs);
       }
     }
@@ -133,7 +133,8 @@ export class Replica {
     const valueStart = keyEnd + expiryBytes(expiresAtMs);
     const correlation = frameCorrelation(view, start);
     const counter = readCounter(view, body + 4);
-    // Checksums end where a log does. The sender's clock has passed every stamp that it speaks of, and is below 2^53.
+    // No checksum covers this frame. The sender's clock has passed every stamp that it sends, so a higher one is
+    // damage.
     if (counter > frameCounter(view, start)) {
       throw new ProtocolError('bad-request', body, `repair with counter ${counter} above the sender's clock`);
     }
@@ -177,7 +178,7 @@ export class Replica {
       if (has) found.verify();
       return 'stored';
     }
-    // Repair passes the memory limit, as a tombstone does: it only restores what was acknowledged.
+    // Like a tombstone, a repair may exceed the memory limit, since it only restores an acknowledged write.
     const size = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
     const room = store.room(size, RecordKind.tombstone);
     if (room !== 'ok') return 'full';
@@ -186,7 +187,7 @@ export class Replica {
     return 'stored';
   }
 
-  /** The state of a serial key, or of a register, as an owner that leaves it hands it over: kept as what is streamed to one that joins. */
+  /** Stores the state of a serial key or register that a former owner hands over, by the rules for a transfer. */
   #repairSerial(
     target: ReplyTarget,
     bytes: Uint8Array,
@@ -221,15 +222,15 @@ export class Replica {
   }
 }
 
-/** What became of a version that was to be kept. */
+/** The result of `Replica.store`. `stored` also covers a version that was not newer than the one held. */
 export type Stored = 'stored' | 'full' | 'serial';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_LOG_ROOM: ReplyError = refusal('overloaded', 'no room in the log of this node');
 
 /**
- * The deadline that a version frame carries at `at`, in front of its value; 0 when its options say that there is none.
- * Throws `ProtocolError` when the options are unknown, or make no sense for what the version is.
+ * The time of expiry that a version frame has at `at`, in front of its value; 0 if its options announce none. Throws
+ * `ProtocolError` if the options are unknown, or the version cannot expire.
  */
 export function versionDeadline(view: DataView, body: number, at: number, end: number, isValue: boolean): number {
   const options = view.getUint8(body + 1);

@@ -30,7 +30,7 @@ import type { Turn } from '../ports/turn.js';
 import { type Floor, NO_FLOOR } from '../storage/index/floors.js';
 import type { ScanWindow } from '../storage/index/ordered-scan.js';
 
-/** A page of this replica: the body that travels, and the highest LSN that it speaks of (0: none). */
+/** Takes the encoded page of this replica, and the highest LSN among its records (0 if it has none). */
 export type OnPage = (body: Uint8Array, lsn: number) => void;
 
 interface Job {
@@ -47,16 +47,16 @@ interface Job {
   floor: Floor | undefined;
 }
 
-/** What collecting a window costs beside its keys, in keys: so that empty partitions are not free. */
+/** Each window of the index is charged as this many extra keys, so that empty partitions are not free. */
 const WINDOW_COST = 32;
-/** 2 KiB are verified in the time that a key takes. */
+/** Verifying 2 KiB is charged as one key. */
 const VERIFIED_SHIFT = 11;
 const TWO_32 = 4294967296;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Makes pages of this replica's keys or counters, with their stamps, deletions included, a slice at a time: all scans of the node
- * together look at so many keys in a millisecond (`limits.ts`), so that no operation waits long for them.
+ * Makes pages of this replica's keys or counters, with their stamps and including deletions. It works in slices: all
+ * scans of the node share a budget of `SCAN_KEYS_PER_TICK`, so that other operations never wait long.
  */
 export class ScanPages {
   readonly #window: ScanWindow;
@@ -121,7 +121,7 @@ export class ScanPages {
   /** True when the page is done, and was handed over. */
   #slice(job: Job): boolean {
     const window = this.#window;
-    // One purge watermark speaks for the whole page, because a key may be missing since its deletion was purged.
+    // A page has one purge watermark, which explains its missing keys. So it ends early if the watermark moves.
     const floor = job.namespace === Namespace.key ? window.floorOf(job.partition) : NO_FLOOR;
     job.floor ??= floor;
     if (!isSame(floor, job.floor)) return this.#finish(job, ScanReach.position);
@@ -149,14 +149,14 @@ export class ScanPages {
     return this.#sliceEnds(job, ScanReach.position);
   }
 
-  /** The page goes on with another slice, unless it had enough of them: then it is done, and reaches so far. */
+  /** Ends the page at `reach` if it has had its share of slices; otherwise returns false. */
   #sliceEnds(job: Job, reach: number): boolean {
     job.slices++;
     if (job.slices < SCAN_PAGE_SLICES || (reach === ScanReach.lastEntry && job.count === 0)) return false;
     return this.#finish(job, reach);
   }
 
-  /** Returns the bytes of the record. */
+  /** Adds a record of the window to the page, and returns the size of the record. */
   #append(job: Job, place: number, nowMs: number): number {
     const segment = this.#window.segmentOf(place);
     const offset = this.#window.offsetOf(place);
@@ -169,7 +169,7 @@ export class ScanPages {
     const kindLength = recordKindLength(view, offset);
     const keyLength = this.#window.keyLengthOf(place);
     const keyStart = offset + RECORD_HEADER_BYTES;
-    // What a bare promise found is a plain version still; what was accepted beats all plain ones, and goes by its ballot.
+    // Under a mere promise the version is still plain. An accepted state beats all plain ones, and ranks by ballot.
     const isSerial = kindOf(kindLength) === RecordKind.serial;
     const serial = isSerial && counter !== 0;
     if (isSerial && counter === 0) {

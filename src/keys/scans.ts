@@ -33,7 +33,7 @@ export interface ScansOptions extends QuorumReadsOptions {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** One client's page under way. The question is for the keys of one partition behind one position. */
+/** A page that a client asked for. Each question to the owners is for one partition, from one position on. */
 class Scan extends QuorumRead {
   readonly namespace: number;
   readonly prefix: Uint8Array;
@@ -76,16 +76,15 @@ class Scan extends QuorumRead {
 }
 
 /**
- * Drives scans of keys, and of counters: asks a majority of a partition's owners for those behind one position, merges their
- * pages, and answers with the names and the place where the next page begins. Nothing of a scan is kept between two pages, so a client may go on at any
- * node.
+ * Coordinates scans of keys and of counters. It asks a majority of a partition's owners for their pages from one
+ * position on, merges them, and answers with the names and the place where the next page begins. No state is kept
+ * between two pages, so a client may go on at any node.
  *
- * Why a key that is there throughout is returned: when the scan comes to it, a version of it has been acknowledged at
- * quorum, so a majority of owners hold that or a newer one. The majority asked here meets it in one replica at least,
- * within reach of whose page the key is before the place moves past it (`mergePages`), and whatever is newer is a value
- * as well, since it is not deleted. Positions are hashes: growth of an index, compaction and a restart move no key across
- * one. A key whose deletion was acknowledged before the page was asked for is left out, by the same intersection. Counters
- * are never deleted: one that a majority holds is returned.
+ * Why a key that exists throughout a scan is returned: a majority holds an acknowledged version of it, or a newer one,
+ * which is a value too. The majority asked here includes one of those replicas, and the scan never moves beyond the end
+ * of that replica's page (`mergePages`). Positions are hashes, so growth of an index, compaction and restarts move no
+ * key. By the same intersection, a key is left out if its deletion was acknowledged before the page was asked for.
+ * Counters are never deleted, so one that a majority holds is returned.
  */
 export class Scans extends QuorumReads<Scan> {
   readonly #options: ScansOptions;
@@ -103,7 +102,7 @@ export class Scans extends QuorumReads<Scan> {
     this.#begin(request, new Scan(request.opcode, place, prefix));
   }
 
-  /** The same with every key that may have a value: for a caller that reads each of them at quorum. */
+  /** As `scan`, but returns every key that may have a value, for a caller that reads each of them at quorum. */
   scanCandidates(asker: Asker, place: ScanPlace, prefix: Uint8Array): void {
     const scan = new Scan(asker.opcode, place, prefix);
     scan.takesAny = true;
@@ -131,7 +130,7 @@ export class Scans extends QuorumReads<Scan> {
   }
 
   protected override ask(scan: Scan, link: PeerLink): void {
-    // An older node came back since the page was asked for: the other owners are waited for.
+    // A node of an older release has connected since the page was asked for. The other owners have to answer.
     if (!knows(link, scan.opcode)) return;
     const body = encodeScanRequest(scan, scan.prefix);
     const at = link.begin(scan.opcode, Flag.forwarded, scan.id, this.remainingMs(scan), body.length);
@@ -150,7 +149,7 @@ export class Scans extends QuorumReads<Scan> {
     const onPage = (body: Uint8Array, lsn: number): void => {
       if (scan.id !== id) return;
       scan.own = decodeReplicaPage(body, new DataView(body.buffer), 0, body.length);
-      // A key, or its deletion, that is not durable yet may not be spoken of
+      // The page must wait until its keys and deletions are durable
       // (docs/design/quorum.md#replies-speak-of-durable-records-only).
       if (lsn > store.durableLsn) this.awaitDurable(scan, lsn);
       else this.onOwnDurable(scan);
@@ -180,7 +179,7 @@ export class Scans extends QuorumReads<Scan> {
     this.lose(scan, at);
   }
 
-  /** The partition is answered as far as all pages reach: the scan goes on with the next one, or answers. */
+  /** Merges the pages of one partition. Then goes on with the next partition, or answers. */
   protected override finish(scan: Scan): void {
     const { hashSeed, sets } = this.#options;
     const seed = scan.namespace === Namespace.counter ? counterSeed(hashSeed) : hashSeed;
@@ -211,7 +210,7 @@ export class Scans extends QuorumReads<Scan> {
     return asked | this.reachable(set);
   }
 
-  /** What was found so far is as good as a full page. */
+  /** At the deadline, the partitions that are complete are answered as a short page. */
   protected override expire(scan: Scan): void {
     if (scan.partitions > 0) this.#answer(scan, scan);
     else super.expire(scan);

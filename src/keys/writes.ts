@@ -40,23 +40,23 @@ export interface KeyWritesOptions extends WriteQueuesOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
-  /** The key is serial: the write goes on as a round. `id` is the stamp of its latest attempt, if it was sent anywhere before. */
+  /** Continues a write to a serial key as a round. `id` is the stamp of its latest attempt, if one was sent. */
   readonly onSerial: (request: Request, id: OperationId | undefined) => void;
 }
 
 /**
- * Drives plain writes: stamp, append, stream to the other owners, answer when enough of them have it durably
- * (docs/design/quorum.md#writes). A write that too few
- * owners take, since others have a newer version, gets a higher stamp.
+ * Coordinates plain writes: stamps and appends a write, streams it to the other owners, and answers when enough of them
+ * have it durably (docs/design/quorum.md#writes). If too few owners take it because they have a newer version, it gets
+ * a higher stamp.
  *
  * Invariant: a write is refused as not-applied only before it is appended.
  */
 export class KeyWrites extends WriteQueues {
   readonly #options: KeyWritesOptions;
   readonly #overtaken: OvertakenWrites;
-  /** For each queue (`laneOf`), the LSN of the latest write that went through it. */
+  /** By lane: the LSN of its latest write. */
   #latest: Float64Array = new Float64Array(0);
-  /** A write that is taken out of its queue, to be stamped again or to go on as a round. */
+  /** Reused for a write that leaves its queue, to be stamped again or to become a round. */
   readonly #again: Request = new Request();
   /** The latest writes that were made without knowing the version they replaced. */
   readonly conflicts: ConflictLog;
@@ -83,7 +83,7 @@ export class KeyWrites extends WriteQueues {
 
   override onEpoch(): void {
     super.onEpoch();
-    // Writes were not counted by the new sets, so each of them may have had one just now.
+    // The lanes are new, so assume that each has just had a write.
     this.#latest = new Float64Array(this.queues.length).fill(this.#options.store.lastLsn);
   }
 
@@ -91,7 +91,7 @@ export class KeyWrites extends WriteQueues {
     return super.pending + this.#overtaken.size;
   }
 
-  /** Whether a write with so long a key and value, one of `inflight` requests, would be refused only because the node is busy. Hot. */
+  /** Whether a write of `bytes`, among `inflight` of its connection, would be refused because the node is busy. Hot. */
   isHeldUp(inflight: number, bytes: number): boolean {
     const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
     return (
@@ -101,7 +101,7 @@ export class KeyWrites extends WriteQueues {
     );
   }
 
-  /** Whether `count` writes that begin now, with so many bytes of keys and values in all, find room. */
+  /** Whether `count` writes with `bytes` of keys and values in all could begin now. */
   takes(count: number, bytes: number): boolean {
     const { store, lamport } = this.#options;
     const length = count * RECORD_HEADER_BYTES + bytes;
@@ -118,14 +118,16 @@ export class KeyWrites extends WriteQueues {
     return WriteLoad.isModest(inflight, valueLength) ? store.room(length, kind) : store.roomForClient(length, kind);
   }
 
-  /** One set or delete of a key that this node owns with the others of `set`. Answers now or later. Hot: no allocation. */
+  /**
+   * One set or delete of a key that this node owns with the others of `set`. Answers now or later. Hot: no allocation.
+   */
   write(request: Request, set: ReplicaSet): void {
     const { target, opcode, correlation, consistency, keyValue } = request;
     const { hash, bytes, view, keyStart, keyLength, valueStart, valueLength, expiresAtMs } = keyValue;
     const { store, lamport, replies, self } = this.#options;
     const known = store.lookup(hash, view, keyStart, keyLength);
     if (store.found.serial) {
-      // Writes of one connection keep their order.
+      // Earlier writes to the key become rounds first, so that the writes of a connection keep their order.
       this.#convert(keyValue);
       this.#options.onSerial(request, undefined);
       return;
@@ -207,10 +209,10 @@ export class KeyWrites extends WriteQueues {
     super.expire(nowMs);
   }
 
-  /** An owner holds a version newer than the record with this LSN, with the stamp `held`, or the key is serial there. */
+  /** An owner refused the record at `lsn`: it holds a newer version with this stamp, or the key is `serial` there. */
   onRefused(member: number, lsn: number, { counter, node }: WireStamp, serial: boolean): void {
     this.#options.lamport.observe(counter);
-    // A later write of this node came first, by a read that wrote it back: the earlier one counts as done, and overwritten.
+    // A later write of this node got there first, by the write-back of a read. This one counts as done and overwritten.
     if (node === this.#options.self && !serial) return;
     for (let lane = 0; lane < this.queues.length; lane++) {
       const queue = this.queues[lane];
@@ -232,8 +234,8 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * Stamps the write above the version that superseded it, and counts its acknowledgements from zero. A write that a later
-   * one to the same key has overtaken here keeps its stamp.
+   * Stamps the write above the version that superseded it, and counts its acknowledgements from zero. A write that a
+   * later one to the same key has overtaken here keeps its stamp.
    */
   protected override supersede(queue: PendingWrites, slot: number, lane: number): void {
     const request = this.#requestOf(queue, slot);
@@ -258,7 +260,7 @@ export class KeyWrites extends WriteQueues {
       return;
     }
     if (this.#hasWeakerWrite(lane, oldLsn) && this.#hasWrittenSince(oldLsn, keyValue)) {
-      // The later one was content with fewer owners, and may be answered: it must not be overtaken either.
+      // The later write needed fewer owners and may be answered already, so this one must not get a stamp above it.
       queue.answer(slot);
       replies.error(target, opcode, correlation, OVERWRITTEN);
       return;
@@ -294,16 +296,16 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * Whether the first serial round of the key may adopt the write under the stamp that the owners `refused` did not take.
-   * That needs a majority without them and without this node, since they all have newer versions. Three or four owners
-   * have no such majority.
+   * Whether the first serial round of the key could adopt the write under its old stamp. That needs a majority without
+   * the owners that `refused` it and without this node, which all have newer versions. Three or four owners have no
+   * such majority.
    */
   #mayBeAdopted(set: ReplicaSet, refused: number): boolean {
     const own = set.selfIndex === -1 ? 0 : 1 << set.selfIndex;
     return isEnough(set, (set.owners | set.next) & ~refused & ~own, quorumOf(set, Consistency.quorum));
   }
 
-  /** The write as it was asked for, read from its record in the log; undefined when it was answered already. */
+  /** Rebuilds the request of a waiting write from its record in the log; undefined if it was answered already. */
   #requestOf(queue: PendingWrites, slot: number): Request | undefined {
     const target = queue.target(slot);
     const segment = queue.segment(slot);
@@ -348,7 +350,7 @@ export class KeyWrites extends WriteQueues {
     const { target, opcode, correlation } = request;
     const id = operationIdOfStamp({ counter: queue.counter(slot), node: this.#options.self });
     queue.answer(slot);
-    // A round cannot tell when it has answered the writes that this one has overtaken, so they end here.
+    // Nothing reports back when the round ends, so the writes that this one has overtaken end here.
     this.#overtaken.abandon(lsn);
     if (queue.mayBeAdopted(slot)) this.#options.replies.error(target, opcode, correlation, BECAME_SERIAL);
     else this.#options.onSerial(request, id);
@@ -362,16 +364,16 @@ export class KeyWrites extends WriteQueues {
     return later;
   }
 
-  /** Whether a write that needs fewer owners was made since. */
+  /** Whether a write that needs fewer owners was made on this replica set after `lsn`. */
   #hasWeakerWrite(lane: number, lsn: number): boolean {
     for (let at = lane - (lane % CONSISTENCIES); at < lane; at++) if (this.#latest[at] > lsn) return true;
     return false;
   }
 
   /**
-   * Whether this node coordinated a later write to the key than the one at `lsn`. Mostly the newest record of the key
-   * tells; where that came from another coordinator, the log since then is walked. Seldom asked: writes to one key at
-   * different levels, pipelined, while another node writes the same key.
+   * Whether this node coordinated a write to the key after `lsn`. Usually the key's newest record tells; if another
+   * node coordinated that one, the log is searched. This is rare: it takes pipelined writes to one key at different
+   * consistencies, while another node writes the same key.
    */
   #hasWrittenSince(lsn: number, { hash, view, keyStart, keyLength }: KeyValue): boolean {
     const { store, self } = this.#options;

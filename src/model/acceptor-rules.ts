@@ -10,25 +10,24 @@ import { RecordKind } from './record.js';
 import { compareVersions } from './version-order.js';
 
 /**
- * What an acceptor of one key does with what it is asked (docs/design/serial-keys.md#rounds; Lamport, "Paxos Made
- * Simple", 2.2). Pure: each function returns the state to make durable before it is answered, or undefined where
- * nothing changes.
+ * The rules of an acceptor for one key (docs/design/serial-keys.md#rounds; Lamport, "Paxos Made Simple", 2.2). The
+ * functions are pure. Each returns the state to make durable before answering, or undefined if nothing changes.
  */
 
-/** What of a state names the version that it holds. */
+/** The fields of a state that identify its version. */
 export type Holding = Pick<SerialState, 'accepted' | 'stamp' | 'content'>;
 
-/** A proposer asks to be the highest; undefined: a higher ballot was promised, which is the answer. */
+/** Prepare: promises the ballot. Undefined if a higher one was promised. */
 export function promise(state: SerialState, ballot: Ballot): SerialState | undefined {
   if (compareBallots(ballot, state.promised) < 0) return undefined;
   return { ...state, promised: ballot };
 }
 
 /**
- * What an acceptor tells of a state whose plain version has expired by its own clock: a deletion with the very stamp of the
- * value, as an eviction is. Each quorum has a member of every other one, so once a quorum tells that a value has gone, no read
- * and no round finds a quorum that tells it as there, however far the clocks of its owners are apart, as long as none is set
- * back; nothing has to be decided for it. What was accepted expires by a round alone.
+ * The state as the acceptor reports it at `wallMs`. An expired plain version is reported as a deletion with the stamp
+ * of the value, like an eviction. Quorums overlap, so once a quorum has reported the value gone, no later read or round
+ * finds it, however far the owners' clocks differ, as long as none is set back. So this needs no round. An accepted
+ * state expires only by a round.
  */
 export function toldAt(state: SerialState, wallMs: number): SerialState {
   const { accepted, expiresAtMs } = state;
@@ -37,23 +36,23 @@ export function toldAt(state: SerialState, wallMs: number): SerialState {
 }
 
 /**
- * Accept: `proposal.accepted` is the ballot, `proposal.promised` the one that its proposer means to use next, and that is
- * promised with it. Undefined: a higher ballot was promised, or this very proposal was accepted already (`hasAccepted`).
+ * Accept: `proposal.accepted` is the ballot, and `proposal.promised` the proposer's next one, which is promised along
+ * with it. Undefined if a higher ballot was promised. The caller checks `hasAccepted` first.
  */
 export function accept(state: SerialState, proposal: SerialState): SerialState | undefined {
   if (compareBallots(proposal.accepted, state.promised) < 0) return undefined;
   return { ...proposal, isVote: true };
 }
 
-/** Whether it accepted a proposal of this ballot, by vote. */
+/** Whether the acceptor has voted for the proposal of this ballot. */
 export function hasAccepted(state: SerialState, ballot: Ballot): boolean {
   return state.isVote && ballot.counter !== 0 && compareBallots(state.accepted, ballot) === 0;
 }
 
 /**
- * Accept of what it has accepted already, as a repeated copy or because another acceptor's state came first: nothing is
- * accepted anew, but the ballot that its proposer means to use next is promised all the same, for the answer says so. Nothing
- * between the two ballots was accepted here, or `hasAccepted` would not hold. Undefined: it or a higher one was promised.
+ * Accept of a ballot that is accepted already, because the frame was repeated or a relayed copy came first. The
+ * proposer's next ballot must still be promised, since the answer implies that. Nothing between the two ballots was
+ * accepted here, or `hasAccepted` would not hold. Undefined if that ballot or a higher one is promised already.
  */
 export function acceptAgain(state: SerialState, proposal: SerialState): SerialState | undefined {
   return compareBallots(proposal.promised, state.promised) > 0 ? { ...state, promised: proposal.promised } : undefined;
@@ -71,27 +70,27 @@ export function relay(state: SerialState, copy: SerialState): SerialState | unde
 }
 
 /**
- * A copy that is streamed to an owner which is joining. It is kept even below the promise, since a majority of the old
- * owners may have decided it, but then it is no vote until a real Accept comes
+ * A copy that a joining owner gets with the transfer of a partition. It is kept even below the promise, since a
+ * majority of the old owners may have decided it, but it is no vote until a real Accept comes
  * (docs/design/serial-keys.md#copies-obey-promises).
  */
 export function takeTransferred(state: SerialState, copy: SerialState): SerialState | undefined {
   if (copy.accepted.counter === 0) return undefined;
   if (compareBallots(copy.accepted, state.accepted) <= 0) return undefined;
   const isBelow = compareBallots(copy.accepted, state.promised) < 0;
-  // To be a vote it would have to have been accepted here: what this node answered so far did not speak of it.
+  // It is no vote, because this node's earlier answers did not report it.
   return { ...copy, isVote: false, promised: isBelow ? state.promised : copy.accepted };
 }
 
-/** A plain version that is streamed to a joining owner which has promised and accepted nothing: the newer one stays. */
+/** A plain version that a joining owner gets by transfer after a promise but before any Accept: the newer one stays. */
 export function takeTransferredPlain(state: SerialState, plain: SerialState): SerialState | undefined {
   if (!isNewer(plain, state)) return undefined;
   return { ...plain, promised: state.promised, accepted: NO_BALLOT, isVote: false };
 }
 
 /**
- * Whether a state is newer than what another acceptor holds: accepted in a higher ballot or, where neither has accepted
- * anything, the newer plain version. What was promised, and what votes, does not matter.
+ * Whether one state is newer than the other: accepted in a higher ballot or, if neither has accepted anything, the
+ * newer plain version. Promises and votes do not matter.
  */
 export function isNewer(one: Holding, other: Holding): boolean {
   const order = compareBallots(one.accepted, other.accepted);
@@ -104,7 +103,7 @@ export function isNewer(one: Holding, other: Holding): boolean {
   return compareVersions(one.stamp.counter, one.stamp.node, kind, counter, node, otherKind) > 0;
 }
 
-/** As which kind of plain record a content stands in the log; absence without a record counts as a deletion. */
+/** The plain `RecordKind` for a `SerialContent`; absence without a record counts as a deletion. */
 export function kindOfContent(content: number): number {
   return content === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
 }

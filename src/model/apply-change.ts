@@ -1,13 +1,13 @@
 import type { ChangeCondition, ChangeEffect, ChangeExpiry, KeyChange, WireStamp } from '@memdb/protocol';
 
-/** What a key holds; the value is undefined where it has none, and `expiresAtMs` 0 where it stays. */
+/** The content of a key. `value` is undefined if it has none, and `expiresAtMs` is 0 if it never expires. */
 export interface KeyContent {
   readonly value: Uint8Array | undefined;
   readonly expiresAtMs: number;
   readonly stamp: WireStamp;
 }
 
-/** What a change makes of a key. */
+/** The result of a change. */
 export type Changed =
   | { readonly kind: 'applied'; readonly value: Uint8Array | undefined; readonly expiresAtMs: number }
   /** Its condition did not hold, or the sum lies outside the bounds that it names. */
@@ -71,7 +71,7 @@ function valueAfter(
   }
 }
 
-/** The whole number of 64 bits that a value is the decimal text of; undefined for all else, such as `007` or ` 7`. */
+/** Parses a value as a signed 64-bit integer in canonical decimal; undefined otherwise, as for `007` or ` 7`. */
 export function numberOf(value: Uint8Array): bigint | undefined {
   if (value.length > DIGITS_MAX) return undefined;
   const text = String.fromCharCode(...value);

@@ -1,13 +1,13 @@
 import { serversOf, type WireNode } from '@memdb/protocol';
 
-/** More of them are counted, not named. */
+/** Further nodes are counted, not named. */
 const NAMED_MAX = 5;
 
 type AwayNode = Pick<WireNode, 'number' | 'uuid' | 'address' | 'standing'>;
 
 /** What is known of the nodes when a change of the cluster waits. */
 export interface Awaited {
-  /** Of the epoch in force. */
+  /** The nodes of the epoch in force. */
   readonly nodes: readonly AwayNode[];
   readonly isAway: (node: number) => boolean;
   /** Whether the change waits for that node if it is away. */
@@ -17,8 +17,7 @@ export interface Awaited {
 }
 
 /**
- * What keeps a change of the cluster waiting, for people: nodes that are away, and what can be done about it. Undefined when
- * nothing does.
+ * Tells an operator which absent nodes hold up a change of the cluster, and what to do. Undefined if none does.
  *
  * @example hindranceText({ … }) // 'node 2 (h:1) cannot be reached: bring it back, or, if it is gone for good, …'
  */
@@ -30,8 +29,8 @@ export function hindranceText({ nodes, isAway, isAwaited, isPending }: Awaited):
 }
 
 /**
- * What to do where so many nodes are away that the others cannot decide anything: no removal either. Undefined while a
- * majority is there.
+ * Advice for when so many nodes are away that the others cannot decide anything, not even a removal. Undefined while a
+ * majority can be reached.
  */
 export function lostMajorityText(nodes: readonly AwayNode[], isAway: (node: number) => boolean): string | undefined {
   const voters = serversOf(nodes.filter(({ standing }) => standing === 'member')).map(([first]) => first);
@@ -45,7 +44,7 @@ export function lostMajorityText(nodes: readonly AwayNode[], isAway: (node: numb
 function awayText(nodes: readonly AwayNode[], isPending: boolean): string {
   const [one, them, are] = nodes.length === 1 ? [`${nodes[0].number}`, 'it', 'it is'] : ['NODE', 'them', 'they are'];
   const ways: string[] = [];
-  // A node that joins is no member yet that could be removed, and the place of one that leaves is given away already.
+  // A joining node cannot be removed, since it is no member yet. A leaving one cannot be replaced.
   if (nodes.every(({ standing }) => standing !== 'joining')) ways.push(`memdb remove ${one}`);
   if (isPending) ways.push('memdb change abort');
   else if (nodes.every(({ standing }) => standing === 'member')) ways.push(`memdb replace ${one} and a new node`);

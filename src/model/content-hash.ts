@@ -6,9 +6,9 @@ const PRIME_4 = 0x27d4eb2f;
 const TWO_PASSES_BYTES = 2048;
 
 /**
- * XXH32 (Yann Collet, xxHash specification 0.1.1) with seed 0 over `view[start, end)`, where `end - start` is a multiple
- * of 4. Returned as a signed 32-bit number. A change within one word always changes the result.
- * Hot: about 30 ns for 132 bytes; words are read through the DataView.
+ * XXH32 (Yann Collet, xxHash specification 0.1.1) with seed 0 over `view[start, end)`, where `end - start` is a
+ * multiple of 4. Returned as a signed 32-bit number. A change within one word always changes the result. Hot: about 30
+ * ns for 132 bytes; words are read through the DataView.
  */
 export function contentHash(view: DataView, start: number, end: number): number {
   let at = start;
@@ -36,9 +36,9 @@ export function contentHash(view: DataView, start: number, end: number): number 
 }
 
 /**
- * Puts `source[from, from + length)` behind the 16 bytes at `view[start]`, with zeros up to a multiple of 4, and returns
- * `contentHash` of all of it: in one pass, half of what copying and then hashing takes. The two views share no memory
- * there. Hot: once for each write, `test/micro/storage.ts` watches it.
+ * Copies `source[from, from + length)` behind the 16 bytes at `view[start]`, pads with zeros to a multiple of 4, and
+ * returns the `contentHash` of all of it. One pass takes half the time of copying and then hashing. The ranges must not
+ * overlap. Hot: once for each write, `test/micro/storage.ts` watches it.
  */
 export function copyHashed(view: DataView, start: number, source: DataView, from: number, length: number): number {
   if (length >= TWO_PASSES_BYTES) return copyThenHash(view, start, source, from, length);

@@ -15,12 +15,12 @@ export function writeEntryId(view: DataView, at: number, node: number, generatio
   view.setUint16(at, node, true);
   writeCounter(view, at + 2, generation);
 }
-/** The generation in the id at `at`, `ENTRY_ID_BYTES` before the end of the key; its node is that of the stamp. */
+/** The generation of the entry id at `at`, which is the last `ENTRY_ID_BYTES` of the key. */
 export function entryGeneration(view: DataView, at: number): number {
   return readCounter(view, at + 2);
 }
 
-/** Hash of what a record of `kind` with this key belongs to: the key, or the counter. Hot. */
+/** The hash under which a record is indexed: that of its key, or of the name of its counter. Hot. */
 export function recordHash(
   kind: number,
   bytes: Uint8Array,

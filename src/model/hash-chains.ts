@@ -1,13 +1,14 @@
-/** What is found by its hash; `following` is the next item in its bucket, and belongs to the table. */
+/** An item of a `HashChains`. `following` is the next item in its bucket, and only the table sets it. */
 export interface Chained<T> {
   readonly hash: number;
   following: T | undefined;
 }
 
 /**
- * Items under way, found by their hash. Each bucket is a linked list of the items themselves. It is no `Map`, because a `Map`
- * that grows or shrinks leaves its old table to the garbage collector. That table keeps the items and their buffers alive until
- * a major collection, which would then come every few thousand operations. Hot: `bench -- cas` and `bench -- speed` watch it.
+ * A hash table for operations under way, whose buckets are linked lists of the items themselves. It is no `Map`,
+ * because a `Map` that resizes leaves its old table to the garbage collector. That table keeps the items and their
+ * buffers alive until a major collection, which would then come every few thousand operations. Hot: `bench -- cas` and
+ * `bench -- speed` watch it.
  */
 export class HashChains<T extends Chained<T>> {
   readonly #firsts: (T | undefined)[];
@@ -25,7 +26,7 @@ export class HashChains<T extends Chained<T>> {
     return this.#firsts[hash & this.#mask];
   }
 
-  /** False: there may be some with this hash. Costs nothing while the table is empty. Hot. */
+  /** True if there is certainly no item with this hash; false if there may be one. Hot. */
   hasNone(hash: number): boolean {
     return this.size === 0 || this.#firsts[hash & this.#mask] === undefined;
   }

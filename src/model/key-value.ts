@@ -1,23 +1,23 @@
 /**
- * A key, and the value that is written to it, where they stand in a buffer: what a request carries, and what the store looks
- * up and appends. One object is filled in again and again, so that an operation allocates nothing. Its contents are valid
- * until the call that they were handed to returns; a callee copies what it needs later. Hot.
+ * The position of a key and its value in a buffer, as a request carries them. The object is reused, so that an
+ * operation allocates nothing. Its contents are valid only during the call that gets it; a callee must copy what it
+ * needs later. Hot.
  */
 export class KeyValue {
   bytes: Uint8Array = NO_BYTES;
   /** Covers the same memory as `bytes`. */
   view: DataView = NO_VIEW;
-  /** Of the key, with the seed of the cluster (`keyHash`). */
+  /** `keyHash` of the key, with the seed of the cluster. */
   hash = 0;
   keyStart = 0;
   keyLength = 0;
   valueStart = 0;
-  /** 0 for reads and deletions too. */
+  /** 0 for reads and deletions. */
   valueLength = 0;
   /** When the value expires, Unix milliseconds; 0: never. */
   expiresAtMs = 0;
 
-  /** Takes over a key and a value as copies of their own. */
+  /** Copies the key and value of `other` into a new buffer. */
   copyFrom(other: KeyValue): void {
     const { keyLength, valueLength } = other;
     this.bytes = new Uint8Array(keyLength + valueLength);
@@ -32,12 +32,10 @@ export class KeyValue {
     this.expiresAtMs = other.expiresAtMs;
   }
 
-  /** The key as a copy of its own. */
   copyKey(): Uint8Array {
     return Uint8Array.prototype.slice.call(this.bytes, this.keyStart, this.keyStart + this.keyLength);
   }
 
-  /** The value as a copy of its own. */
   copyValue(): Uint8Array {
     return Uint8Array.prototype.slice.call(this.bytes, this.valueStart, this.valueStart + this.valueLength);
   }

@@ -2,22 +2,22 @@
  * The node's Lamport clock (Lamport 1978, "Time, Clocks, and the Ordering of Events", section 2) under a lease.
  *
  * A coordinator may send a stamped write to its peers before its own disk has it, crash, and recover a lower counter; a
- * second write could then get the same stamp. So a mark well ahead is made durable before any stamp below it is used,
- * and a restart begins at the mark (docs/design/quorum.md#stamps).
+ * second write could then get the same stamp. So the clock takes a **lease**: it makes a counter well ahead durable,
+ * gives stamps only up to that end of the lease, and begins there after a restart (docs/design/quorum.md#stamps).
  *
- * Invariants: a stamp handed out is above every one handed out before, across restarts too; it is at most the durable
- * mark; every counter stays below 2^53.
+ * Invariants: a stamp is above every one given before, across restarts too; it is at most the durable end of the lease;
+ * every counter stays below 2^53.
  */
 export interface LamportClockOptions {
-  /** The durable mark of the last run, and at least the highest counter found in the log. */
+  /** The end of the last lease, and at least the highest counter found in the log. */
   readonly start: number;
-  /** Makes a mark durable, then calls `done`. Never called again before `done`. */
+  /** Makes the end of a new lease durable, then calls `done`. Never called again before `done`. */
   readonly lease: (end: number, done: () => void) => void;
 }
 
 /** Stamps a lease covers: 2^24 is minutes of full load, and 2^53 / 2^24 allows half a billion restarts. */
 export const LEASE_AHEAD = 16_777_216;
-/** A client's counter is believed below this only: a broken client must not use up the counters. */
+/** A client's counter is accepted only below this, so that a broken client cannot use up the counters. */
 export const CLIENT_COUNTER_MAX: number = 2 ** 52;
 /** How far one client frame may move the clock. */
 export const CLIENT_COUNTER_JUMP_MAX: number = 2 ** 32;
@@ -45,7 +45,7 @@ export class LamportClock {
     if (counter > this.current) this.current = counter;
   }
 
-  /** A client's counter. False when it is too far ahead to be believed; the clock has not moved then. */
+  /** A client's counter. Returns false, and leaves the clock as it is, if it is implausibly far ahead. */
   observeClient(counter: number): boolean {
     if (counter <= this.current) return true;
     if (counter >= CLIENT_COUNTER_MAX || counter - this.current > CLIENT_COUNTER_JUMP_MAX) return false;
@@ -77,7 +77,7 @@ export class LamportClock {
     return false;
   }
 
-  /** Asks for a longer lease when none is being made durable; `done` is called when a stamp can be given. */
+  /** Extends the lease, and calls `done` when a stamp can be given. Does nothing while an extension is under way. */
   extend(done?: () => void): void {
     if (this.#leasing) return;
     this.#leasing = true;

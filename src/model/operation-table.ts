@@ -1,9 +1,9 @@
 import { Consistency, Opcode } from '@memdb/protocol';
 
-/** Who may ask: each of them may ask what those before may, but `nobody`, whose frames are no requests. */
+/** The lowest role that may send a request: client < admin < node. `nobody` marks frames that are no requests. */
 export type Asker = 'client' | 'admin' | 'node' | 'nobody';
 
-/** The part of a node that does an operation. Where another node did it, the same part takes the reply. */
+/** The part of a node that handles a request, and the reply if this node sent that request to another. */
 export type Part =
   | 'keys'
   | 'batches'
@@ -34,8 +34,8 @@ export interface Operation {
   readonly asker: Asker;
   readonly part: Part;
   /**
-   * What it does to the data of clients: such operations are counted, timed and traced under their names. One that only reads
-   * may be sent again to another node; one that writes has an unknown outcome when no answer comes. Undefined for all else.
+   * What it does to the data of clients; undefined for all other operations. Operations with an effect are counted,
+   * timed and traced. A read may be sent again to another node. A write without an answer has an unknown outcome.
    */
   readonly effect: 'reads' | 'writes' | undefined;
 }
@@ -54,7 +54,7 @@ const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   scan: ['client', 'scans', 'reads'],
   cas: ['client', 'serial', 'writes'],
   change: ['client', 'serial', 'writes'],
-  // It ends an operation, and may be asked again and again.
+  // It may cancel an operation, but is safe to repeat.
   resolve: ['client', 'serial', 'reads'],
   counterAdd: ['client', 'counters', 'writes'],
   counterGet: ['client', 'counters', 'reads'],
@@ -123,12 +123,12 @@ const BY_OPCODE: readonly (Operation | undefined)[] = Array.from({ length: 256 }
   OPERATIONS.find((operation) => operation.opcode === opcode),
 );
 
-/** The operation that a frame asks for, or answers; undefined for one that a newer version may know. Hot. */
+/** The operation with this opcode; undefined if this release does not know it. Hot. */
 export function operationOf(opcode: number): Operation | undefined {
   return BY_OPCODE[opcode];
 }
 
-/** How logs and metrics call an operation on the data of clients; undefined for all else. */
+/** The name in logs and metrics of an operation on the data of clients; undefined for all others. */
 export function operationName(opcode: number): string | undefined {
   const operation = BY_OPCODE[opcode];
   return operation?.effect === undefined ? undefined : operation.name;
@@ -141,12 +141,12 @@ export function isRead(opcode: number): boolean {
 
 const LEVELS = Object.fromEntries(Object.entries(Consistency).map(([name, level]) => [level, name]));
 
-/** How logs and metrics call a consistency; undefined for one that there is not. */
+/** The name of a consistency in logs and metrics; undefined for an invalid one. */
 export function levelName(level: number): string | undefined {
   return LEVELS[level];
 }
 
-/** The consistency of a request whose first byte is `selector`: a quorumGet has the replies wanted there. Hot. */
+/** The consistency of a request whose first byte is `selector`. A quorumGet has its number of replies there. Hot. */
 export function levelOf(opcode: number, selector: number): number {
   return opcode === Opcode.quorumGet ? Consistency.quorum : selector;
 }

@@ -9,7 +9,7 @@ interface Place {
   readonly host: string;
 }
 
-/** Why a node cannot come to stand there, as a sentence; undefined when it can. Names that the cluster has stay valid. */
+/** Why a node cannot have this zone and host; undefined if it can. Names that the cluster already has stay valid. */
 export function placeRefusal(
   { nodes }: { readonly nodes: readonly Place[] },
   zone: string,

@@ -27,21 +27,21 @@ export const RecordKind = {
   tombstone: 3,
   /** The node's own state; the key is its name. Never sent to a peer. */
   meta: 4,
-  /** What an acceptor knows of a serial key; its stamp is that of the accepted ballot (`model/serial-record.ts`). */
+  /** An acceptor's state of a serial key; its stamp is that of the accepted ballot (`serial-record.ts`). */
   serial: 5,
   /** One entry of a counter (`counter-entry.ts`). */
   counterEntry: 6,
-  /** As `serial`, of the register of a counter: the key is the counter's name (`counter-register.ts`). */
+  /** As `serial`, for the register of a counter; the key is the counter's name (`serial/register.ts`). */
   register: 7,
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
-/** What `namespaceOf` says of entries of counters; keys and registers are `Namespace` of the protocol. */
+/** The namespace of entries of counters, beside the protocol's `Namespace` for keys and registers. */
 export const ENTRY_NAMESPACE = 2;
 
 /**
- * Within what the key of a record of this kind is a name: a `Namespace`, or `ENTRY_NAMESPACE`. Records of two namespaces
- * never are of the same thing, whatever their keys and hashes. Hot.
+ * The namespace of a record's key: a `Namespace`, or `ENTRY_NAMESPACE`. Records in different namespaces are unrelated,
+ * even with equal keys and hashes. Hot.
  */
 export function namespaceOf(kind: number): number {
   if (kind < RecordKind.counterEntry) return Namespace.key;
@@ -54,12 +54,12 @@ export function nameHash(namespace: number, key: Uint8Array, seed: number): numb
   return hash(key, viewOf(key), 0, key.length, seed);
 }
 
-/** Whether a record of this kind holds what an acceptor knows, of a key or of the register of a counter. Hot. */
+/** Whether a record of this kind holds an acceptor's state, of a key or of the register of a counter. Hot. */
 export function isConsensus(kind: number): boolean {
   return kind === RecordKind.serial || kind === RecordKind.register;
 }
 
-/** The kind of the record that holds what an acceptor knows of a register in this `Namespace`. */
+/** The kind of record for an acceptor's state in this `Namespace`. */
 export function consensusKind(namespace: number): RecordKind {
   return namespace === Namespace.counter ? RecordKind.register : RecordKind.serial;
 }
@@ -70,8 +70,8 @@ export function isVersion(kind: number): boolean {
 }
 
 /**
- * Whether the index leads to records of this kind, and peers exchange them: versions of keys, and entries of counters.
- * Everything else is a node's own affair. Hot.
+ * Whether records of this kind are indexed, and exchanged with peers: versions of keys and registers, and entries of
+ * counters. All other kinds are local to a node. Hot.
  */
 export function isData(kind: number): boolean {
   return kind >= RecordKind.value && kind !== RecordKind.meta && kind <= RecordKind.register;
@@ -79,7 +79,7 @@ export function isData(kind: number): boolean {
 
 /** Flags of records. A reader refuses a flag that it does not know, and one on a kind that cannot carry it. */
 export const RecordFlag = {
-  /** Of a value: in front of its bytes stands an absolute deadline, u64 Unix milliseconds, from which on it is absent. */
+  /** For a value: it is preceded by its deadline, u64 Unix milliseconds, from which on it counts as absent. */
   expires: 1,
 } as const;
 
@@ -137,7 +137,7 @@ export function recordFlags(view: DataView, offset: number): number {
   return view.getUint32(offset + 20, true) >>> COUNTER_HIGH_BITS;
 }
 
-/** Bytes behind a counter's name in the key of an entry, and of its value (`counter-entry.ts`). */
+/** Sizes in an entry of a counter: the id that follows the name in its key, and its value (`counter-entry.ts`). */
 export const ENTRY_ID_BYTES = 10;
 export const ENTRY_VALUE_BYTES = 16;
 
@@ -150,7 +150,7 @@ export function isEntryShape(
   valueLength: number,
 ): boolean {
   if (keyLength <= ENTRY_ID_BYTES || valueLength !== ENTRY_VALUE_BYTES) return false;
-  // The owner of an entry alone writes it.
+  // Only the node that an entry belongs to writes it.
   return view.getUint16(keyStart + keyLength - ENTRY_ID_BYTES, true) === node;
 }
 
@@ -199,13 +199,13 @@ export function isExpired(view: DataView, offset: number, nowMs: number): boolea
 /** The last moment of ECMAScript's calendar, in the year 275760. */
 const DEADLINE_MS_MAX = 8.64e15;
 
-/** What a deadline may be: not 0, which stands for none, and not beyond the calendar. */
+/** Whether this is a valid deadline: not 0, which stands for none, and not beyond the calendar. */
 export function isDeadline(expiresAtMs: number): boolean {
   return expiresAtMs > 0 && expiresAtMs <= DEADLINE_MS_MAX;
 }
 /** The deadline of a value that was taken at the wall clock's `nowMs` and lives `ttlMs`. */
 export function deadlineAfter(nowMs: number, ttlMs: number): number {
-  // A wall clock may say anything; what it says must fit into a record.
+  // Clamped, because the wall clock may be far off.
   return Math.min(DEADLINE_MS_MAX, Math.max(1, Math.ceil(nowMs + ttlMs)));
 }
 export function readDeadline(view: DataView, at: number): number {
@@ -236,9 +236,9 @@ export function writeRecordHeader(
 }
 
 /**
- * What is added to the content hash: a record is valid only at its offset in its segment's generation and under its
- * LSN, since recycled memory and files hold old, valid records. It is linear, so a run that moves to another place
- * is given the difference of two salts and is not hashed again. The multipliers are odd: one flipped bit always shows.
+ * The salt that is added to the content hash. It makes a record valid only at its offset, in its segment's generation
+ * and under its LSN, since recycled memory and files hold old, valid records. It is linear, so moved records get the
+ * difference of two salts and are not hashed again. The multipliers are odd, so one flipped bit always shows.
  */
 export function recordSalt(generation: number, offset: number, lsnLow: number): number {
   return (Math.imul(generation, 0x9e3779b1) + Math.imul(offset, 0x85ebca77) + Math.imul(lsnLow, 0xc2b2ae3d)) | 0;

@@ -1,4 +1,4 @@
-/** Whether two ranges hold the same bytes; each view covers the memory that its offset counts in. Hot: every lookup. */
+/** Whether two ranges hold the same bytes. Hot: every lookup. */
 export function sameBytes(
   left: DataView,
   leftStart: number,

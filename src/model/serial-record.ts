@@ -21,7 +21,7 @@ import {
   recordNode,
 } from './record.js';
 
-/** Where the state of the serial record at `offset` begins, behind its key. A flipped bit in the key's length leads anywhere in `view`. */
+/** Offset of the state in the serial record at `offset`. Clamped to `view`, since the key's length may be damaged. */
 export function serialBodyAt(view: DataView, offset: number): number {
   return Math.min(offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset), view.byteLength - SERIAL_FIXED_BYTES);
 }
@@ -33,15 +33,15 @@ export function recordHasValue(view: DataView, offset: number): boolean {
   return serialContent(view, serialBodyAt(view, offset)) === SerialContent.value;
 }
 
-/** When the value that the record gives its key expires, Unix milliseconds, be the key plain or serial; 0: never. */
+/** When the value of a plain or serial record expires, in Unix milliseconds; 0 for never. */
 export function valueExpiresAtMs(view: DataView, offset: number): number {
   if (!isConsensus(kindOf(recordKindLength(view, offset)))) return recordExpiresAtMs(view, offset);
   return serialExpiresAtMs(view, serialBodyAt(view, offset));
 }
 
 /**
- * Which of two states of one acceptor for one key came later: above 0 when the first did. What was accepted, what was
- * promised and whether it is a vote only ever go up, in this order; equal states came together.
+ * Orders two states of one acceptor for one key: above 0 if the first is the later. Accepted ballot, promise and vote
+ * are compared in this order, in which they only ever rise.
  */
 export function compareSerialRecords(view: DataView, offset: number, other: DataView, otherOffset: number): number {
   const counter = recordCounter(view, offset);
@@ -58,7 +58,7 @@ export function compareSerialRecords(view: DataView, offset: number, other: Data
   );
   const vote = promised || Number(serialIsVote(view, body)) - Number(serialIsVote(other, otherBody));
   if (vote !== 0 || counter !== 0) return vote;
-  // Under a bare promise the plain version may still be replaced by what is streamed to a joining owner.
+  // Under a mere promise, a transfer to a joining owner may still replace the plain version.
   const stamp = serialStamp(view, body, 0, 0);
   const otherStamp = serialStamp(other, otherBody, 0, 0);
   const order = compareStamps(stamp.counter, stamp.node, otherStamp.counter, otherStamp.node);

@@ -2,12 +2,11 @@ import { compareStamps } from '@memdb/protocol';
 import { isConsensus, RecordKind } from './record.js';
 
 /**
- * Which of two versions of a key is the newer one: above 0 when the first is. A serial key's version beats every plain
- * one, and its stamp is that of the ballot in which it was accepted (docs/design/serial-keys.md#rounds). Between plain
- * versions stamps decide; at equal stamps a tombstone beats the value, for an eviction is a tombstone with the very
- * stamp of the value that it evicts (docs/decisions/eviction-at-the-stamp-it-saw.md). A total order: replicas that keep the
- * newest of all versions shown to them end with the same one, whatever the order in which they came. Every merge of
- * versions goes by it. Hot.
+ * Orders two versions of a key: above 0 if the first is newer. A serial version beats every plain one, and its stamp is
+ * that of its accepted ballot (docs/design/serial-keys.md#rounds). Otherwise the higher stamp wins. At equal stamps a
+ * tombstone beats the value, because an eviction has the stamp of the value that it evicts
+ * (docs/decisions/eviction-at-the-stamp-it-saw.md). The order is total, so replicas end with the same version in
+ * whatever order they see them. Every merge of versions uses it. Hot.
  */
 export function compareVersions(
   counter: number,

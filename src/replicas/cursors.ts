@@ -22,7 +22,7 @@ export class Cursors {
     }
   }
 
-  /** The cursor that an earlier run left for a peer; 0 for one that was never streamed to. */
+  /** The saved cursor of a peer; 0 if it has none. */
   of(peer: number): number {
     return this.#saved.get(peer) ?? 0;
   }
@@ -32,7 +32,7 @@ export class Cursors {
     if (!this.#saved.has(peer)) this.#put(peer, lsn);
   }
 
-  /** What stands above `lsn` is to be sent to a peer again. */
+  /** Lowers a cursor, so that the records above `lsn` are sent again. */
   lower(peer: number, lsn: number): void {
     if (this.of(peer) > lsn) this.#put(peer, lsn);
   }
@@ -45,7 +45,7 @@ export class Cursors {
     for (const [peer, stream] of streams.entries()) {
       if (stream === undefined) continue;
       const cursor = Math.min(stream.cursor, this.#store.syncedLsn);
-      // The record of a cursor moves the log by one: only real progress is worth another.
+      // Saving cursors advances the log itself, which must not cause another save.
       if (cursor <= this.of(peer) + this.#saved.size + 1) continue;
       this.#put(peer, cursor);
     }

@@ -25,10 +25,10 @@ import { StorageError } from '../storage/log/storage-error.js';
 import type { Store } from '../storage/store.js';
 
 const TWO_32 = 4294967296;
-/** One in 64 of the records of a window is followed. */
+/** Traced records that are awaited at once; one record in 64 is traced. */
 const FOLLOWED_MAX = 64;
 
-/** A record of the sender, by its LSN there, and the stamp of the version that is held instead. */
+/** A refused record, by its LSN at the sender, and the stamp of the newer version that is held here. */
 interface Refusal {
   readonly lsn: number;
   readonly counter: number;
@@ -37,18 +37,19 @@ interface Refusal {
 }
 
 /**
- * The receiving end of one peer's stream: stores its runs, and acknowledges each once it is durable here. Refusals (a
- * newer version is held) are named one by one, and only when that newer version is durable too.
+ * The receiving end of one peer's stream. It stores each run (a frame of consecutive records), and acknowledges it once
+ * it is durable here. A record is refused if a newer version is held; the acknowledgement names it, once that newer
+ * version is durable too.
  */
 export class IncomingStream {
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #target: ReplyTarget;
-  /** Runs stored and not acknowledged: own LSN that must be durable, and the sender's LSN to acknowledge. */
+  /** For each unacknowledged run: the local LSN that must be durable, and the sender's LSN to acknowledge then. */
   readonly #ownLsns: number[] = [];
   readonly #senderLsns: number[] = [];
   readonly #refusals: Refusal[] = [];
-  /** Records that their coordinator follows, and that have not come yet; few, and the latest. */
+  /** Traced records that were announced and have not arrived yet. */
   #followed: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
   #streamId = 0;
   #refusedStreamId = -1;
@@ -84,7 +85,7 @@ export class IncomingStream {
     if (this.#store.lastLsn <= this.#store.durableLsn) this.onDurable(this.#store.durableLsn);
   }
 
-  /** The sender follows the record that has that LSN there, which comes with this run or a later one. */
+  /** The sender traces the record whose LSN in its log is `trace.place`. */
   follow(trace: WireTrace, arrivedMs: number, traces: Traces): void {
     if (trace.place <= this.#lastLsn) {
       traces.awaitDurable(trace, arrivedMs);
@@ -139,7 +140,7 @@ export class IncomingStream {
   }
 
   readonly #onRefused = (lsnLow: number, counter: number, node: number, serial: boolean): void => {
-    // Local LSNs travel as their low halves; the run says the last one in full.
+    // A record has only the low half of its LSN. The high half follows from the run's last LSN.
     const high = Math.floor(this.#lastLsn / TWO_32) * TWO_32;
     const lsn = high + lsnLow > this.#lastLsn ? high + lsnLow - TWO_32 : high + lsnLow;
     this.#refusals.push({ lsn, counter, node, serial });
@@ -166,7 +167,7 @@ export class IncomingStream {
     const refusals = this.#refusals.splice(0, count);
     if (this.#target.closed) return;
     let from = 0;
-    // Only the last frame moves the sender on: by then it knows all that is refused.
+    // Only the last frame acknowledges the LSN, so that the sender knows all refusals by then.
     for (; count - from > STREAM_REFUSALS_MAX; from += STREAM_REFUSALS_MAX) {
       this.#sendAck(0, refusals, from, from + STREAM_REFUSALS_MAX);
     }

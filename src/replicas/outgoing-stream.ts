@@ -26,14 +26,14 @@ import type { Store } from '../storage/store.js';
 /** Where the stream to one peer stands. */
 type StreamState =
   | { readonly kind: 'down' }
-  /** The peer misses some of what this node coordinated; the log is read from its cursor on. */
+  /** The peer lacks records that this node coordinated; they are read from the log. */
   | { readonly kind: 'catching-up'; readonly cursor: LogCursor }
   /** The peer was sent everything; each turn's records follow. */
   | { readonly kind: 'live' }
   /** The peer could not store; the stream starts again from the cursor when the timer fires. */
   | { readonly kind: 'refused'; readonly timer: Timer };
 
-/** What a look at the log ended with: a full frame, the end of the log, or a record that may not leave yet. */
+/** Why gathering stopped: the frame is full, the log has ended, or a record may not be sent yet. */
 type Found = 'more' | 'end' | 'held';
 
 /** Wait before a stream that was refused starts again. */
@@ -42,7 +42,7 @@ const REFUSED_RETRY_MS = 100;
 export interface OutgoingStreamOptions {
   readonly store: Store;
   readonly timers: Timers;
-  /** LSN up to which an earlier run of this node knows everything to be acknowledged. */
+  /** The LSN up to which the peer had acknowledged everything, as saved in the log. */
   readonly cursor: number;
   /** Whether a record in the log is one that this node coordinated for the peer. */
   readonly concerns: (bytes: Uint8Array, view: DataView, cursor: LogCursor) => boolean;
@@ -52,9 +52,9 @@ export interface OutgoingStreamOptions {
 }
 
 /**
- * The stream of this node's own records to one peer: log runs, verbatim, acknowledged by LSN
- * (docs/design/copies.md#streams). Live records and catch-up are the same stream; only the source of the next run
- * differs.
+ * The stream of the records that this node coordinates to one peer. They travel as runs, which are verbatim pieces of
+ * the log, and are acknowledged by LSN (docs/design/copies.md#streams). Live records and catch-up are the same stream;
+ * only the source of the next run differs.
  *
  * Invariant: `acknowledgedLsn` is below every LSN coordinated for the peer that it has not acknowledged.
  */
@@ -71,7 +71,7 @@ export class OutgoingStream {
   readonly #runStarts: number[] = [];
   readonly #runEnds: number[] = [];
   readonly #runLastLsns: number[] = [];
-  /** What must be on the device before the run leaves; 0: nothing. */
+  /** The LSN that must be synced before the run is sent; 0 for none. */
   readonly #runSyncLsns: number[] = [];
   #queuedBytes = 0;
   /** Frames sent and not acknowledged, oldest first. */
@@ -97,17 +97,19 @@ export class OutgoingStream {
     return this.idle ? 0 : this.#options.store.lastLsn - this.acknowledgedLsn;
   }
 
-  /** The lowest LSN that this stream still reads by its place in the log; a cursor finds its place again by itself. */
+  /**
+   * The lowest LSN that queued runs refer to by offset, so compaction must not move it. A cursor needs no such care.
+   */
   get readLsn(): number {
     return this.#runSegments.length === 0 ? Number.POSITIVE_INFINITY : this.#sentLsn + 1;
   }
 
-  /** Whether the peer acknowledged everything that concerns it. */
+  /** Whether the peer has acknowledged every record that is meant for it. */
   get idle(): boolean {
     return this.#state.kind === 'live' && this.#sentLastLsns.length === 0 && this.#runSegments.length === 0;
   }
 
-  /** The LSN to remember: on an idle stream all that stands in the log, also what other nodes coordinated. */
+  /** The LSN to save. On an idle stream it is the end of the log, including what other nodes coordinated. */
   get cursor(): number {
     if (this.idle) this.acknowledgedLsn = this.#options.store.lastLsn;
     return this.acknowledgedLsn;
@@ -121,8 +123,8 @@ export class OutgoingStream {
   }
 
   /**
-   * Another epoch is in force: what is not acknowledged, and all from `lowestPending` on, is sent again under it, so that
-   * every answer that is counted was given in it. The peer skips what it holds.
+   * Another epoch is in force. Unacknowledged records, and all from `lowestPending` on, are sent again, so that every
+   * acknowledgement that counts was given in this epoch. The peer skips the records that it holds.
    */
   onEpoch(lowestPending: number): void {
     this.acknowledgedLsn = Math.min(this.acknowledgedLsn, lowestPending - 1);
@@ -159,8 +161,8 @@ export class OutgoingStream {
   }
 
   /**
-   * As `enqueue`, of an entry of a counter: no state of an own one leaves before it is on the device
-   * (docs/design/quorum.md#counters), nor does what stands behind it in the log, since acknowledgements name a prefix.
+   * As `enqueue`, for this node's own entry of a counter, which must be synced before it is sent
+   * (docs/design/quorum.md#counters). Later records wait behind it, since an acknowledgement covers a prefix.
    */
   enqueueOwnEntry(segment: Segment, offset: number, bytes: number, lsn: number): void {
     if (this.#state.kind !== 'live') return;
@@ -169,8 +171,8 @@ export class OutgoingStream {
   }
 
   /**
-   * A record that this node had coordinated, and lost in a crash, came back from a peer and stands at the end of the log:
-   * it is read from there, since the others may miss it too.
+   * A record that this node coordinated, and lost in a crash, came back from a peer and was appended. The other peers
+   * may lack it too, so the stream catches up from the log.
    */
   onReturned(): void {
     if (this.#state.kind === 'live') this.#fallBehind();
@@ -216,8 +218,8 @@ export class OutgoingStream {
   }
 
   /**
-   * The peer refused a run and drops all that follows it on this stream: while it has little room, it is sent little that may
-   * have to be sent again.
+   * The peer refused a run, and drops the rest of this stream. It starts again with a small window, so that little is
+   * sent in vain while the peer is short of room.
    */
   onStreamRefused(streamId: number): void {
     if (streamId !== this.#streamId || this.#state.kind === 'down' || this.#state.kind === 'refused') return;
@@ -300,7 +302,7 @@ export class OutgoingStream {
     if (found === 'end') this.#state = { kind: 'live' };
   }
 
-  /** Gathers records that concern the peer into one frame, as if they stood at offset 0 of generation 0. */
+  /** Gathers records for the peer into one frame, with checksums as if they began at offset 0 of generation 0. */
   #sendGathered(link: PeerLink, cursor: LogCursor): Found {
     const { syncedLsn } = this.#options.store;
     let frame = -1;
@@ -315,7 +317,7 @@ export class OutgoingStream {
       const segment = cursor.segment;
       if (!this.#options.concerns(segment.bytes, segment.view, cursor)) continue;
       if (cursor.kind === RecordKind.counterEntry && cursor.lsn > syncedLsn) {
-        // An own entry waits until it is on the device.
+        // This node's own entry waits until it is synced.
         cursor.stepBack();
         found = 'held';
         break;

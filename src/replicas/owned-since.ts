@@ -14,11 +14,10 @@ interface Entry {
 }
 
 /**
- * From where on in this node's log an owner is to be sent what this node coordinates. What came before a node became an
- * owner reaches it with the data that is transferred, and must not reach it from the log as well: a deletion of it may be
- * purged on all owners that there were, and would not hide it there.
+ * For each new owner of a partition: the LSN after which it gets this node's writes by stream. Older writes reach it
+ * with the transfer of the partition. Streaming them too could bring back a key whose deletion was purged.
  *
- * Owners that are not named own their partition for as long as the log goes back.
+ * An owner without an entry has owned its partition for as long as the log goes back.
  */
 export class OwnedSince {
   readonly #store: Store;
@@ -37,15 +36,15 @@ export class OwnedSince {
     }
   }
 
-  /** Records up to here are not for that owner. Hot while a peer catches up. */
+  /** The records up to this LSN are not streamed to that owner. Hot while a peer catches up. */
   of(node: number, partition: number): number {
     return this.#lsns.get(node)?.get(partition) ?? 0;
   }
 
   /**
-   * An epoch is about to be logged, where the log ends at `lsn`: a node that owns a partition then, and does not in the epoch in
-   * force, owns it from there on. What is under way by then is counted by its next owners too, and begins earlier: `oldest`
-   * names its lowest LSN by partition. What lies below what `passed` says of a node is asked for no more.
+   * An epoch is about to be logged after `lsn`: notes that LSN for each owner that `next` adds. Writes under way need
+   * the new owners too, so a partition in `oldest` (its lowest unanswered LSN) begins before that write. Entries up to
+   * `passed(node)` are dropped, since the stream to that node is beyond them.
    */
   onLogging(
     current: WireTopology,

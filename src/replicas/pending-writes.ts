@@ -25,7 +25,7 @@ export class PendingWrites {
   #opcode: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
   /** Bit per position in the replica set: that owner refused this stamp as superseded. */
   #refused: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
-  /** Highest counter that an owner named when it refused. */
+  /** The highest counter among the newer versions for which owners refused. */
   #above: Float64Array = new Float64Array(INITIAL_CAPACITY);
   /** 1: the first serial round of the key may adopt this write under an earlier stamp. */
   #mayBeAdopted: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
@@ -45,7 +45,7 @@ export class PendingWrites {
     return this.#size;
   }
 
-  /** The write that `request` asked for was appended as `record`, with the stamp `counter` of this node. Hot. */
+  /** Adds the write of `request`, which was appended as `record` with this node's stamp `counter`. Hot. */
   push(request: Request, lsn: number, counter: number, record: Appended): void {
     if (this.#size > this.#mask) this.#grow();
     const slot = (this.#head + this.#size) & this.#mask;
@@ -111,7 +111,7 @@ export class PendingWrites {
   mayBeAdopted(slot: number): boolean {
     return this.#mayBeAdopted[slot] === 1;
   }
-  /** Notes of the newest entry that the first serial round of the key may adopt it under an earlier stamp. */
+  /** Sets `mayBeAdopted` for the newest entry. */
   noteMayBeAdopted(): void {
     this.#mayBeAdopted[this.slotAt(this.#size - 1)] = 1;
   }
@@ -127,7 +127,7 @@ export class PendingWrites {
     );
   }
 
-  /** Takes over a write that waits in another queue; no owner has answered for it here. */
+  /** Takes over a write from a queue of the previous epoch, without its refusals. */
   takeOver(queue: PendingWrites, slot: number): void {
     const target = queue.target(slot);
     const segment = queue.segment(slot);
@@ -179,7 +179,7 @@ export class PendingWrites {
     return false;
   }
 
-  /** Whether the write in this slot is one to that key. */
+  /** Whether the write in this slot is to that key. */
   isTo({ hash, view, keyStart, keyLength }: KeyValue, slot: number): boolean {
     const segment = this.#segment[slot];
     if (this.#hash[slot] !== hash || segment === undefined) return false;
@@ -188,7 +188,7 @@ export class PendingWrites {
     return sameBytes(segment.view, offset + RECORD_HEADER_BYTES, view, keyStart, keyLength);
   }
 
-  /** LSN of the newest write to the key that stands behind `lsn`; 0 when there is none. */
+  /** LSN of the newest write to the key after `lsn`; 0 if there is none. */
   laterWrite(lsn: number, key: KeyValue): number {
     for (let index = this.#size - 1; index >= 0; index--) {
       const slot = this.slotAt(index);

@@ -17,8 +17,8 @@ const NO_OWNERS: ReplicaSet = {
 const NO_QUORUM: Quorum = { owners: 0, next: 0 };
 
 /**
- * A question to the owners of a key or of a partition: which owners were asked, and which have answered. An owner is named by its
- * position in the replica set, and several of them by the bits of those positions.
+ * A question to the owners of a key or partition, with the owners that were asked and that have answered. `at` is an
+ * owner's index in the replica set, and a group of owners is a bit mask of those indexes.
  */
 export class Question {
   /** Correlation id of the frames that ask it; 0 while nothing is asked. */
@@ -28,10 +28,10 @@ export class Question {
   quorum: Quorum = NO_QUORUM;
   asked = 0;
   answered = 0;
-  /** Owners that refused, or were lost. An answer of theirs may still come, and counts. */
+  /** Owners that refused, or were lost. A late answer from them still counts. */
   failed = 0;
 
-  /** No owner was asked yet, and no earlier answer counts. */
+  /** Resets the question to not asked. */
   clear(): void {
     this.asked = 0;
     this.answered = 0;
@@ -43,12 +43,12 @@ export class Question {
     return this.answered;
   }
 
-  /** The owner at this position is asked again. */
+  /** Marks the owner as not asked, so that it is asked again later. */
   postpone(at: number): void {
     this.asked &= ~(1 << at);
   }
 
-  /** Whether these owners are a quorum: while an epoch changes, one of the present and one of the next owners. */
+  /** Whether these owners are a quorum. While owners change, they must be one of the old and one of the new owners. */
   isEnough(owners: number): boolean {
     return isEnough(this.set, owners, this.quorum);
   }
@@ -61,13 +61,13 @@ export interface QuestionsOptions {
   readonly reachable: (member: number) => boolean;
 }
 
-/** A power of two, for the start. At least half of the slots are free. */
+/** Initial size of the table, a power of two. It grows so that half of the slots stay free. */
 const SLOTS_MIN = 64;
 
 /**
- * The questions that this node asks other owners, found by the correlation id of an answer. Ids count up, and leave out
- * those whose slot is taken, so that an id names one question until 32 bits have been counted through. The table is no
- * `Map`, because each time a map makes room, its old table keeps all that it held until the next major collection. Hot.
+ * The open questions of this node, found by the correlation id of an answer. Ids count up and skip taken slots, so an
+ * id is not reused until 32 bits wrap around. The table is no `Map`, because a map that resizes keeps its old entries
+ * alive until the next major garbage collection. Hot.
  *
  * Invariant: an answer counts only for the question that it was given to, in the epoch in which that was asked. So a
  * quorum consists of owners that answered one question in one epoch.
@@ -85,7 +85,7 @@ export abstract class Questions<Q extends Question> {
   /** An owner that was asked will not answer, or not soon. */
   protected abstract lose(question: Q, at: number): void;
 
-  /** An owner refused, for the reason that stands in `view` at `body`. */
+  /** An owner answered with an error, whose body begins at `body`. */
   protected onRefused(question: Q, at: number, _view: DataView, _body: number, _end: number): void {
     this.lose(question, at);
   }
@@ -95,7 +95,7 @@ export abstract class Questions<Q extends Question> {
     return this.#size;
   }
 
-  /** Begins the question anew, under a fresh id: earlier answers do not count, and late ones find nothing. */
+  /** Begins the question anew under a fresh id, so that earlier and late answers do not count. */
   begin(question: Q): void {
     this.forget(question);
     question.clear();
@@ -110,7 +110,7 @@ export abstract class Questions<Q extends Question> {
     question.id = id;
   }
 
-  /** The question is over, or waits: answers to it find nothing any more. */
+  /** Ends or suspends the question; further answers are ignored. */
   forget(question: Q): void {
     if (question.id === 0) return;
     this.#slots[question.id & (this.#slots.length - 1)] = undefined;
@@ -123,12 +123,12 @@ export abstract class Questions<Q extends Question> {
     return question?.id === id ? question : undefined;
   }
 
-  /** A copy: questions may end, and be asked anew, while it is gone through. */
+  /** A copy, so that questions may end or begin anew while the caller iterates. */
   protected all(): Q[] {
     return this.#size === 0 ? [] : this.#slots.filter((question) => question !== undefined);
   }
 
-  /** Those of the owners, this node among them, that can be reached. */
+  /** The owners that can be reached, this node included, as bits. */
   reachable({ members, selfIndex }: ReplicaSet): number {
     let owners = 0;
     for (let at = 0; at < members.length; at++) {
@@ -141,7 +141,7 @@ export abstract class Questions<Q extends Question> {
     return this.#options.reachable(member);
   }
 
-  /** The question that a reply counts for. */
+  /** The question that a reply answers; undefined if the reply is late, from another epoch, or an error. */
   protected heard(link: PeerLink, view: DataView, start: number, end: number): Q | undefined {
     const question = this.find(frameCorrelation(view, start));
     const at = question === undefined ? -1 : question.set.members.indexOf(link.number);
@@ -164,7 +164,7 @@ export abstract class Questions<Q extends Question> {
     }
   }
 
-  /** Ids that have slots of their own have them among twice as many too. */
+  /** Ids that do not collide in the old table do not collide in one of twice the size. */
   #grow(): void {
     const questions = this.#slots;
     this.#slots = emptySlots(questions.length * 2);

@@ -25,11 +25,11 @@ export class QuorumRead extends Question {
   partition = 0;
   deadlineMs = 0;
   askedMs = 0;
-  /** A quorum has answered: owners that lack what it said are being given it. */
+  /** A quorum has answered, and the result is being written back to the owners that lack it. */
   writesBack = false;
-  /** Owners that hold what the answers amount to, durably. */
+  /** Owners that durably hold the merged result. */
   holders = 0;
-  /** Owners that were sent what they lack. */
+  /** Owners that were sent a write-back. */
   given = 0;
   /** This node's own answer waits until its log is durable up to here; 0: it does not wait. */
   awaitedLsn = 0;
@@ -65,12 +65,12 @@ export class QuorumRead extends Question {
 }
 
 /**
- * Reads from a quorum of the owners of a key or partition. It asks as many owners as it takes, others for those that are lost or
- * slow, and all of them anew in a new epoch. Where too few hold what the answers amount to, owners are given what they lack
- * before the client is answered, so that no later read sees less. What is asked, and how answers are merged, is up to the
- * subclass.
+ * The base of all reads from a quorum: of plain keys, of counters and of scans. It asks just enough owners, further
+ * ones in place of those that are lost or slow, and starts again in a new epoch. If too few hold the merged result, it
+ * is written back before the client is answered, so that no later read sees less. A subclass defines the question, and
+ * how answers are merged.
  *
- * Invariant: what a client is told is held durably by a quorum, or something newer is.
+ * Invariant: a quorum durably holds what a client is told, or something newer.
  */
 export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
   readonly #options: QuorumReadsOptions;
@@ -90,21 +90,21 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
   /** Merges what an owner answered: the body is `bytes[start, end)`. Throws `ProtocolError` when it is malformed. */
   protected abstract merge(read: R, at: number, bytes: Uint8Array, view: DataView, start: number, end: number): void;
 
-  /** A quorum holds what the answers amount to: answers the client. */
+  /** Answers the client, once a quorum holds the result. */
   protected abstract finish(read: R): void;
 
-  /** Sends an owner what it lacks. */
+  /** Writes the result back to another owner. */
   protected give(_read: R, _link: PeerLink, _at: number): void {}
 
-  /** Keeps what this node lacks itself. */
+  /** Writes the result back to this node's store. */
   protected giveSelf(_read: R): void {}
 
-  /** The log is durable up to where `read` has awaited it. */
+  /** The log is durable up to the LSN that `read` waited for. */
   protected onOwnDurable(read: R): void {
     this.askSelf(read);
   }
 
-  /** Some owners were asked for want of an answer from others. */
+  /** Further owners were asked, because the first ones have not answered. */
   protected onHedged(): void {}
 
   /** The deadline has come, or the client has gone. */
@@ -117,7 +117,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     return read.isEnough(read.answered);
   }
 
-  /** Owners that may answer before the deadline: one that is away may be back until then. */
+  /** The owners that are worth waiting for. By default all, since one that is away may be back before the deadline. */
   protected awaitable({ set }: R): number {
     return set.owners | set.next;
   }
@@ -127,7 +127,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     return this.asking;
   }
 
-  /** Asks the owners in the epoch in force. What was heard before does not count. */
+  /** Asks the owners in the epoch in force. Earlier answers do not count. */
   protected start(read: R): void {
     const { sets, turn } = this.#options;
     const set = sets.ofPartition(read.partition);
@@ -147,7 +147,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
       const at = members.indexOf(preference[place]);
       if ((alive & (1 << at)) !== 0) this.#ask(read, at);
     }
-    // The owners after the pending change, as far as they are no owners now.
+    // Then the new owners of a pending change.
     for (let at = 0; at < members.length && this.#asksMore(read); at++) {
       if ((alive & (1 << at)) !== 0) this.#ask(read, at);
     }
@@ -171,7 +171,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     this.advance(read);
   }
 
-  /** An owner has stored what it was given, durably. */
+  /** An owner has durably stored a write-back. */
   onGiven(link: PeerLink, view: DataView, start: number, end: number): void {
     const read = this.heard(link, view, start, end);
     if (read?.writesBack !== true) return;
@@ -200,13 +200,13 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     }
   }
 
-  /** What this node answers, or has stored, counts once its log is durable up to `lsn`. */
+  /** Calls `onOwnDurable` once this node's log is durable up to `lsn`. */
   protected awaitDurable(read: R, lsn: number): void {
     read.awaitedLsn = lsn;
     this.#awaiting.push(read);
   }
 
-  /** Goes on with a read if enough owners have answered, or hold what the answers amount to. */
+  /** Begins the write-back once enough owners have answered, and finishes once enough hold the result. */
   protected advance(read: R): void {
     if (!read.writesBack) {
       if (!this.hasHeardEnough(read)) return;
@@ -217,7 +217,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     if (read.id !== 0 && read.isEnough(read.holders)) this.finish(read);
   }
 
-  /** Gives these owners what they lack. */
+  /** Writes the result back to those of `owners` that lack it. */
   protected writeBack(read: R, owners: number): void {
     const { id, set } = read;
     for (let at = 0; at < set.members.length && read.id === id; at++) {
@@ -252,14 +252,14 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     if (target !== undefined) this.#options.replies.error(target, opcode, correlation, error);
   }
 
-  /** The read is over: answers to it find nothing any more. */
+  /** Ends the read; further answers are ignored. */
   protected release(read: R): void {
     this.forget(read);
     read.target = undefined;
     read.awaitedLsn = 0;
   }
 
-  /** Milliseconds until the deadline, as they stand in a frame. */
+  /** The timeout to put into a frame. */
   protected remainingMs(read: R): number {
     return Math.max(1, Math.ceil(read.deadlineMs - this.#options.turn.nowMs));
   }
@@ -279,7 +279,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     return true;
   }
 
-  /** Turns to all owners that have not been asked, or given what they lack. */
+  /** Asks all remaining owners, or writes back to them. */
   #askMore(read: R): void {
     const { members } = read.set;
     if (read.writesBack) this.writeBack(read, (1 << members.length) - 1);

@@ -8,16 +8,16 @@ import { OwnedSince } from './owned-since.js';
 /** An epoch that is in the log, and may not be in force yet. */
 interface Logged {
   readonly epoch: number;
-  /** The lowest LSN that is sent to all peers anew once it is. */
+  /** The LSN from which all streams start again once it is in force. */
   readonly anewLsn: number;
 }
 
 /**
- * Which part of this node's log each peer still has to get, as a later start will know it (docs/design/copies.md#streams):
- * the LSN up to which it has everything, and for each new owner the LSN after which it gets writes from the stream.
+ * The durable state of the streams (docs/design/copies.md#streams): for each peer the LSN up to which it has everything
+ * (its cursor), and for each new owner the LSN after which it gets writes by stream.
  *
- * Invariant: what the log says that a peer has is never ahead of what the peer acknowledged under the epoch in force. So
- * before an epoch is in force, the log takes back what is counted anew under it; and until it is, no cursor rises there.
+ * Invariant: a saved cursor is never ahead of what the peer has acknowledged in the epoch in force. So before a new
+ * epoch is in force, cursors are lowered below the writes that it counts anew, and until then none is raised.
  */
 export class StreamPositions {
   readonly #store: Store;
@@ -33,22 +33,23 @@ export class StreamPositions {
     this.#ownedSince = new OwnedSince(store);
   }
 
-  /** The cursor that the log has for a peer: a stream to it begins there. */
+  /** The saved cursor of a peer, where a stream to it begins. */
   cursorOf(peer: number): number {
     return this.#cursors.of(peer);
   }
 
   /**
-   * From where on in the log an owner of a partition is to be sent what this node coordinated. Hot while it catches up.
-   * What was dropped here was handed over before, and may be deleted and purged by now.
+   * The LSN after which an owner of a partition gets this node's writes by stream. Records from before this node
+   * dropped the partition are left out: they were handed over, and may be deleted and purged by now. Hot during
+   * catch-up.
    */
   from(owner: number, partition: number): number {
     return Math.max(this.#ownedSince.of(owner, partition), this.#store.droppedLsn(partition));
   }
 
   /**
-   * An epoch is about to be logged, where the log ends at `lsn`; all that this writes stands before it. `oldest` names by
-   * partition the lowest LSN of what is under way: it will be counted by the owners that the epoch names.
+   * An epoch is about to be logged after `lsn`, and after the records that this method writes. `oldest` has the lowest
+   * LSN of an unanswered write by partition; those writes will need the owners of the new epoch.
    */
   onLogging(current: WireTopology, next: WireTopology, lsn: number, oldest: ReadonlyMap<number, number>): void {
     const lowest = Math.min(lsn + 1, ...oldest.values());
@@ -65,7 +66,7 @@ export class StreamPositions {
     }
   }
 
-  /** An epoch is in force: all streams begin again, at what is counted under it. */
+  /** An epoch is in force: all streams start again, early enough for the writes that it counts anew. */
   onEpoch(epoch: number, streams: readonly (OutgoingStream | undefined)[]): void {
     assert(this.#logged !== undefined, `epoch ${epoch} is in force and was not logged`);
     const { anewLsn } = this.#logged;
@@ -77,7 +78,7 @@ export class StreamPositions {
     }
   }
 
-  /** Writes cursors that moved to the log, unless an epoch is on its way. */
+  /** Writes cursors that moved to the log, unless an epoch is logged and not in force yet. */
   save(streams: readonly (OutgoingStream | undefined)[]): void {
     if (this.#logged === undefined) this.#cursors.save(streams);
   }

@@ -1,15 +1,15 @@
 import { SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 
-/** Sweeps after which a write that still waits for its replicas is late: 60 ms, and ten times what a quorum takes as a rule. */
+/** A write is late if it still waits after this many sweeps: 60 ms, ten times what a quorum usually takes. */
 const LATE_SWEEPS = 3;
-/** With no more than this waiting a node is not overloaded, since replicas may be slow or far away. */
+/** The limit on waiting bytes while writes are late. It is not lower, since replicas may just be slow or far away. */
 const PENDING_BYTES_MIN: number = 1024 * 1024;
-/** No node has more than this waiting. Its log keeps room for as much from each of two other nodes (`SegmentSupply`). */
+/** The limit otherwise. Each log keeps room for this much from each of two other nodes (`SegmentSupply`). */
 const PENDING_BYTES_MAX: number = 4 * 1024 * 1024;
 /** A write is short up to this length. To refuse it would cost about as much as to do it. */
 const SHORT_BYTES = 4096;
-/** A sweep that comes so much too late says that this process has more to do than it can. */
+/** A sweep that is this late shows that the event loop is overloaded. */
 const BUSY_MS = 10;
 /** The bound for long writes never falls below this. */
 const LONG_BYTES_MIN: number = 256 * 1024;
@@ -22,11 +22,11 @@ const OVERLOADED: ReplyError = refusal(
 );
 
 /**
- * The writes that this node coordinates and has not answered. A write that would be too much is refused before it is
- * appended, since from then on it costs every replica the same, even if its client has given up.
+ * Admission control by the bytes of the unanswered writes that this node coordinates. An excess write is refused before
+ * it is appended, since afterwards it costs every replica the same, even if its client has given up.
  *
- * The bound for long writes is halved whenever the event loop is late. The loop does all that arrived in one turn before the
- * next turn, so long writes hold up the short requests of other clients, here and at the replicas.
+ * The limit for long writes is halved whenever the event loop is late. A turn handles everything that has arrived, so
+ * long writes hold up the short requests of other clients, here and at the replicas.
  */
 export class WriteLoad {
   #bytes = 0;
@@ -38,19 +38,19 @@ export class WriteLoad {
   #sweptMs: number = Number.POSITIVE_INFINITY;
   #longBytesMax: number = PENDING_BYTES_MAX;
 
-  /** A record of so many bytes waits for its replicas. Hot. */
+  /** A record begins to wait for its replicas. Hot. */
   add(bytes: number): void {
     this.#bytes += bytes;
     if (bytes > SHORT_BYTES) this.#longBytes += bytes;
   }
 
-  /** A record of so many bytes waits no more. Hot. */
+  /** A record has stopped waiting. Hot. */
   take(bytes: number): void {
     this.#bytes -= bytes;
     if (bytes > SHORT_BYTES) this.#longBytes -= bytes;
   }
 
-  /** Every `SWEEP_INTERVAL_MS`: `oldestLsn` is the first that waits, `lastLsn` the end of the log. */
+  /** Called every `SWEEP_INTERVAL_MS`, with the LSN of the oldest waiting write and the end of the log. */
   sweep(oldestLsn: number, lastLsn: number, nowMs: number): void {
     this.#isLate = oldestLsn <= this.#ends[0];
     this.#ends.shift();
@@ -62,7 +62,7 @@ export class WriteLoad {
       : Math.min(this.#longBytesMax * GROWTH, PENDING_BYTES_MAX);
   }
 
-  /** Whether a write is short, and the only request of its connection now. Such a write finds room where there is any. Hot. */
+  /** Whether a write is short, and its connection's only request. Such a write may use the log's reserve. Hot. */
   static isModest(inflight: number, bytes: number): boolean {
     return inflight <= 1 && bytes <= SHORT_BYTES;
   }
@@ -73,8 +73,8 @@ export class WriteLoad {
   }
 
   /**
-   * Why a write of `bytes`, one of `inflight` requests of its connection, is not begun; undefined where it is. The only write of a connection finds
-   * room, unless it is long and other long writes fill the room that those have. Hot.
+   * The error for a write of `bytes`, one of `inflight` requests of its connection; undefined if it may begin. The only
+   * request of a connection is admitted, unless it is long and long writes are at their limit. Hot.
    */
   refusal(inflight: number, bytes: number): ReplyError | undefined {
     if (bytes > SHORT_BYTES && this.#longBytes >= this.#longBytesMax) return OVERLOADED;

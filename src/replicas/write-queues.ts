@@ -17,17 +17,17 @@ export interface WriteQueuesOptions {
   readonly reachable: (member: number) => boolean;
 }
 
-/** Those with a queue: `one`, `quorum` and `all`. */
+/** The consistencies that have queues: `one`, `quorum` and `all`. */
 export const CONSISTENCIES = 3;
 const OWNERS_MAX = 16;
 
 /**
- * Writes that this node coordinates, until enough owners have acknowledged them. There is one queue for each replica set and
- * consistency, so that one position in the log, the commit point, releases all that stand before it
- * (docs/design/quorum.md#writes). `laneOf` gives the index of a queue.
+ * Holds the writes that this node coordinates until enough owners have acknowledged them. Each **lane**, a pair of
+ * replica set and consistency, has its own queue, so that one position in the log, the commit point, releases all
+ * writes before it (docs/design/quorum.md#writes).
  *
- * Invariant: a write is acknowledged once as many owners hold it durably as its consistency asks for, and while an epoch
- * changes as many of the next owners too. No acknowledgement counts for another stamp, or in another epoch.
+ * Invariant: a write is acknowledged once as many owners hold it durably as its consistency asks for, and while an
+ * epoch changes as many of the next owners too. No acknowledgement counts for another stamp, or in another epoch.
  */
 export abstract class WriteQueues {
   readonly #options: WriteQueuesOptions;
@@ -36,19 +36,19 @@ export abstract class WriteQueues {
   protected load: WriteLoad = new WriteLoad();
   /** By replica set: the owners that can be reached, as bits. */
   #reachable: Uint32Array = new Uint32Array(0);
-  /** 1 where enough owners can be reached. */
+  /** By lane: 1 if enough owners can be reached. */
   #available: Uint8Array = new Uint8Array(0);
-  /** What each owner has acknowledged, the highest first. */
+  /** Scratch space for the owners' acknowledged LSNs, the highest first. */
   readonly #acknowledged: Float64Array = new Float64Array(OWNERS_MAX);
 
   constructor(options: WriteQueuesOptions) {
     this.#options = options;
   }
 
-  /** Up to where in its log this node itself counts as an owner that holds a write. */
+  /** The LSN up to which this node itself counts as a holder. */
   protected abstract get ownLsn(): number;
 
-  /** What a client is told whose write is not acknowledged at its deadline. */
+  /** The error for a write that is not acknowledged by its deadline. */
   protected abstract readonly timeout: ReplyError;
   protected abstract readonly timeouts: Counter;
 
@@ -67,8 +67,8 @@ export abstract class WriteQueues {
   }
 
   /**
-   * Another epoch is in force. Writes under way keep their stamps, and are counted anew by the owners that it names
-   * (docs/design/owners.md#epochs). A node that is no owner any more brings its own to their end.
+   * Another epoch is in force. Writes under way keep their stamps, and need acknowledgements from the owners in the new
+   * epoch (docs/design/owners.md#epochs). A node that is no owner any more still completes the writes that it began.
    */
   onEpoch(): void {
     const { sets } = this.#options;
@@ -142,7 +142,7 @@ export abstract class WriteQueues {
     return false;
   }
 
-  /** The log became durable further, or a peer acknowledged: answers what enough owners hold now. Hot. */
+  /** Answers the writes that enough owners hold now. Called after a sync or a peer's acknowledgement. Hot. */
   release(): void {
     for (let lane = 0; lane < this.queues.length; lane++) {
       if (this.queues[lane].size !== 0) this.#release(this.queues[lane], lane);
@@ -179,7 +179,7 @@ export abstract class WriteQueues {
     return quorum.next === 0 ? lsn : Math.min(lsn, this.#commitPointAmong(set, set.next, quorum.next));
   }
 
-  /** The `needed`-th largest LSN of what each of these owners (bits) has. */
+  /** The `needed`-th highest LSN that these owners (as bits) have acknowledged. */
   #commitPointAmong(set: ReplicaSet, owners: number, needed: number): number {
     const sorted = this.#acknowledged;
     let count = 0;
@@ -206,7 +206,7 @@ export abstract class WriteQueues {
     return at === selfIndex ? this.ownLsn : (this.#options.streams[members[at]]?.acknowledgedLsn ?? 0);
   }
 
-  /** Answers all writes, because the owners that hold them are not counted any more. */
+  /** Fails all waiting writes. */
   giveUp(why: ReplyError): void {
     this.#answerDue(Number.POSITIVE_INFINITY, why);
   }

@@ -1,7 +1,7 @@
 import { OPERATIONS, operationName } from '../model/operation-table.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 
-/** How requests fail with which nothing is wrong. */
+/** Error codes that a well-formed request can get. */
 const EITHER_FAILS = ['unavailable', 'overloaded'];
 const WRITE_FAILS = ['storage-full', 'memory-full'];
 
@@ -10,7 +10,7 @@ export class FailureCounts {
   readonly #telemetry: Telemetry;
   readonly #counters: Map<string, Counter> = new Map();
 
-  /** What an alert is for counts from 0: Prometheus sees no increase in a series that begins with the first error. */
+  /** Creates the series that alerts use at 0, since Prometheus sees no increase in a series that begins at 1. */
   constructor(telemetry: Telemetry) {
     this.#telemetry = telemetry;
     for (const { name, effect } of OPERATIONS) {
@@ -23,7 +23,7 @@ export class FailureCounts {
     }
   }
 
-  /** What is no operation of clients is not counted. */
+  /** Counts only operations on the data of clients. */
   count(opcode: number, { code, outcome }: { readonly code: string; readonly outcome: string }): void {
     const operation = operationName(opcode);
     if (operation !== undefined) this.#counter(operation, code, outcome).value++;

@@ -39,39 +39,38 @@ interface SerialForwarding {
   readonly resume: (() => void) | undefined;
 }
 
-/** A request that another node does in the place of this one. */
+/** A slot for a forwarded request; it is free while `target` is undefined. */
 export interface Forwarded {
   readonly slot: number;
   target: ReplyTarget | undefined;
-  /** Grows with each use of the slot, so that a late reply is told apart. */
+  /** Counts the uses of the slot, so that a late reply to an earlier use is recognized. */
   use: number;
   opcode: number;
   correlation: number;
   member: number;
-  /** Of the key. */
   hash: number;
   /** See `HashChains`. */
   following: Forwarded | undefined;
   deadlineMs: number;
   owners: Uint16Array | undefined;
-  /** The request's body, kept for reads and serial operations: they may be asked of another owner. */
+  /** Kept for reads and serial operations, which may be sent again to another owner. */
   body: Uint8Array | undefined;
-  /** Grows with each request: those that move to another owner keep their order. */
+  /** Sequence number, so that requests keep their order when they move to another owner. */
   order: number;
   isSerial: boolean;
-  /** It was sent to another owner before, or proposed here: what this one refuses may have been done already. */
+  /** It was sent to another owner before, or proposed here, so it may be applied even if this owner refuses it. */
   isRepeated: boolean;
-  /** Goes on with a serial operation here, when nobody else is left. */
+  /** Continues a serial operation on this node when the other one is lost. */
   resume: (() => void) | undefined;
 }
 
 /** Requests forwarded at once: a slot number is the low half of the correlation id. */
 const FORWARDED_MAX = 65_536;
-/** A power of two: requests under way are found among so many lists. */
+/** A power of two. */
 const BUCKETS = 2048;
-/** What changed something is answered with a stamp and a number at most; longer is a value that was read or compared. */
+/** The reply to an applied write has at most a stamp and a number. A longer reply carries a value. */
 const CHANGE_REPLY_BYTES_MAX: number = STAMP_BYTES + 8;
-/** Codes of refusals that a round has decided: they hold for every copy of an operation. */
+/** Errors that a round has decided, so they hold for every attempt of the operation. */
 const DECIDED: ReadonlySet<number> = new Set([
   ErrorCode['counter-overflow'],
   ErrorCode['no-number'],
@@ -79,7 +78,7 @@ const DECIDED: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Passes requests for keys of which this node holds no replica on to an owner, and the answers back.
+ * Forwards requests to an owner of their key, and the replies back.
  *
  * A plain write that was sent is never sent again, because its first copy may be late and hide a newer write of another
  * client (docs/design/quorum.md#a-sent-write-is-never-sent-again). Reads fail over freely.
@@ -88,12 +87,12 @@ export class Forwarder {
   readonly #options: ForwarderOptions;
   readonly #slots: Forwarded[] = [];
   readonly #free: number[] = [];
-  /** What is not answered yet. */
+  /** Unanswered requests by the hash of their key. */
   readonly underWay: HashChains<Forwarded> = new HashChains(BUCKETS);
-  /** Of these, the serial operations. */
+  /** How many of them are serial operations. */
   serialUnderWay = 0;
   #order = 0;
-  /** Of what is kept to be asked of another owner. */
+  /** Size of all kept bodies. */
   #bodyBytes = 0;
 
   constructor(options: ForwarderOptions) {
@@ -112,7 +111,7 @@ export class Forwarder {
     const member = this.choose(owners);
     const slot = this.#free.pop() ?? this.#newSlot();
     const write = !isRead(opcode);
-    // What only reads holds no value.
+    // Reads carry no value, so the limit does not apply to them.
     const isFull = isSerial && write && this.#bodyBytes > SERIAL_VALUES_BYTES_MAX;
     if (member === 0 || slot === -1 || isFull) {
       if (slot !== -1) this.#free.push(slot);
@@ -163,7 +162,7 @@ export class Forwarder {
     if (!DECIDED.has(out.view.getUint16(at, true))) markUnknown(out.view, at);
   }
 
-  /** The link to a member went down: reads go to another owner, writes have an unknown outcome. */
+  /** The link to a member went down. Reads and serial operations fail over; plain writes end as `unknown`. */
   onLost(member: number): void {
     const lost = this.#slots.filter((forwarded) => forwarded.target !== undefined && forwarded.member === member);
     for (const forwarded of lost.sort((a, b) => a.order - b.order)) {
@@ -218,9 +217,9 @@ export class Forwarder {
   }
 
   /**
-   * Whether a request of `session` about a key with this hash is under way that has to end before a later one begins at `member`.
-   * Each member does what it is sent in order, but plain reads: a write that follows them could be seen by them. Hot while
-   * nothing is under way.
+   * Whether a forwarded request of `session` on this hash has to end before a later one may begin at `member`. A member
+   * executes requests in the order of arrival, except that a plain read may see a later write. Hot while nothing is
+   * under way.
    */
   isUnderWay(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
     for (let earlier = this.underWay.first(hash); earlier !== undefined; earlier = earlier.following) {
@@ -232,7 +231,7 @@ export class Forwarder {
     return false;
   }
 
-  /** The first of these owners that can be reached; 0: none of them can. */
+  /** The first of these owners that can be reached; 0 if there is none. */
   choose(owners: Uint16Array, except = 0): number {
     for (const member of owners) if (member !== except && this.#options.reachable(member)) return member;
     return 0;
@@ -255,7 +254,7 @@ export class Forwarder {
     }
     const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, body.length);
     link.out.bytes.set(body, at);
-    // An owner without the feature answers without a deadline.
+    // An owner of an older release cannot tell the time of expiry, so it is not asked to.
     const mayTell = forwarded.opcode === Opcode.get || forwarded.opcode === Opcode.quorumGet;
     if (mayTell && (link.features & Feature.deadline) === 0) link.out.bytes[at + 1] &= ~RequestOption.deadline;
   }

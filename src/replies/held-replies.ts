@@ -2,27 +2,26 @@ import { copyBytes, Opcode, OutgoingBuffer, STAMP_BYTES } from '@memdb/protocol'
 import { HELD_REPLY_BYTES_MAX } from '../model/limits.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
 
-/** Entries released, or bytes of their bodies, before the lists are shortened: amortises the move. */
+/** The lists are compacted only after this many entries, or bytes, were released, which amortises the move. */
 const FORGET_AFTER = 1024;
 const FORGET_AFTER_BYTES: number = 1024 * 1024;
 
 /**
- * Replies that speak of records which are not durable yet. "No reply of any kind speaks of a record that is not yet
- * durable" (docs/design/quorum.md#replies-speak-of-durable-records-only): the body is made at once, and held until the
- * log is durable up to where it stood.
+ * Replies about records that are not durable yet (docs/design/quorum.md#replies-speak-of-durable-records-only). The
+ * body is made at once, and held until the log is durable up to where it ended then.
  *
- * Held LSNs only grow, so release is a walk from the oldest. A disk may be slow, or full: what waits until its deadline is
- * answered with a timeout instead.
+ * Held LSNs only grow, so replies are released from the oldest on. If the disk is slow or full, a reply that reaches
+ * its deadline is replaced by a timeout.
  */
 export class HeldReplies {
   readonly #replies: Replies;
   #bodies = new OutgoingBuffer();
   #released = 0;
   readonly #lsns: number[] = [];
-  /** Undefined: answered at its deadline. */
+  /** Undefined where the reply has timed out. */
   readonly #targets: (ReplyTarget | undefined)[] = [];
   readonly #deadlines: number[] = [];
-  /** No reply that is held is due before. */
+  /** The earliest deadline of a held reply. */
   #nextDeadlineMs: number = Number.POSITIVE_INFINITY;
   readonly #opcodes: number[] = [];
   readonly #flags: number[] = [];
@@ -45,8 +44,8 @@ export class HeldReplies {
   }
 
   /**
-   * Holds a reply until `lsn` is durable, or until `deadlineMs` on the monotonic clock: infinity where the asker sees to
-   * that itself. Returns the offset in `out` at which its body is to be written at once.
+   * Holds a reply until `lsn` is durable, or until the monotonic `deadlineMs` (infinity if the asker has its own
+   * timeout). Returns the offset in `out` at which the caller must write the body at once.
    */
   begin(
     lsn: number,
@@ -84,7 +83,7 @@ export class HeldReplies {
       const length = this.#ends[index] - start;
       const opcode = this.#opcodes[index];
       const correlation = this.#correlations[index];
-      // While it was held here, other values may have filled what it goes to.
+      // Other replies may have filled the connection's output meanwhile.
       const saturation = opcode === Opcode.get && length > STAMP_BYTES ? target.saturation : undefined;
       if (saturation !== undefined) {
         this.#replies.error(target, opcode, correlation, saturation);
@@ -103,7 +102,7 @@ export class HeldReplies {
     }
   }
 
-  /** Answers what has passed its deadline. */
+  /** Answers the replies that are past their deadline with a timeout. */
   expire(nowMs: number): void {
     if (this.#nextDeadlineMs > nowMs) return;
     this.#nextDeadlineMs = Number.POSITIVE_INFINITY;

@@ -4,16 +4,13 @@ import type { LogFields, Telemetry } from '../ports/telemetry.js';
 
 const SLOW_LOG_PER_SECOND_MAX = 10;
 
-/**
- * Which operations are followed, and the log of those: what took long as `slow-operation`, so many a second; all at level
- * debug.
- */
+/** Logs sampled operations: slow ones as rate-limited `slow-operation` warnings, the others at level debug. */
 export class OperationLog {
   readonly #clock: Clock;
   readonly #telemetry: Telemetry;
-  /** One operation of clients in so many is followed. Hot. */
+  /** One operation in this many is sampled (`log.sample`). Hot. */
   every: number = FOLLOWED_EVERY;
-  /** What takes so long, or longer, is slow. */
+  /** An operation that takes at least this long is slow (`log.slow`). */
   slowMs: number = SLOW_OPERATION_MS;
   #windowMs = 0;
   #logged = 0;
@@ -23,7 +20,7 @@ export class OperationLog {
     this.#telemetry = telemetry;
   }
 
-  /** One operation, or this node's part in one of another node, that took so long. `fields` is asked for what is logged alone. */
+  /** Logs an operation, or this node's part in another node's. `fields` is only called if a line is written. */
   note(fields: () => LogFields, tookMs: number): void {
     if (tookMs < this.slowMs) {
       if (this.#telemetry.isVerbose === false) return;

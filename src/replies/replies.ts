@@ -22,17 +22,17 @@ export interface ReplyTarget {
   readonly out: OutgoingBuffer;
   /** Requests accepted and not answered yet. */
   inflight: number;
-  /** Nobody reads the replies any more; they are dropped. */
+  /** The connection is gone, and replies are dropped. */
   closed: boolean;
   /** Already listed to be flushed at the end of this turn. */
   dirty: boolean;
-  /** Why no further value may be added: so much output waits already. Undefined while there is room. */
+  /** The error for replies with a value while too much output waits; undefined while there is room. */
   readonly saturation: ReplyError | undefined;
-  /** What the requests came through: writes of one connection to one key keep their order. */
+  /** Identifies the connection. Operations of one session on one key keep their order. */
   readonly session: object;
-  /** Of an operation that is followed. */
+  /** Set if the operation is sampled. */
   readonly trace?: Trace | undefined;
-  /** Of a read that asked when the value expires: the reply ends with its deadline. */
+  /** The read asked when the value expires, so the reply ends with that time. */
   readonly tellsDeadline?: boolean;
   /** End of turn: sends what stands in `out`. */
   flush(): void;
@@ -53,7 +53,7 @@ interface ValueVersion {
   readonly value: { readonly bytes: Uint8Array; readonly view: DataView; readonly length: number };
 }
 
-/** The error of a request that had no effect; the sentence tells what to do. */
+/** The error for a request that had no effect. The message should tell what to do. */
 export function refusal(code: ErrorCodeName, message: string): ReplyError {
   return { code, outcome: 'not-applied', message };
 }
@@ -135,16 +135,16 @@ export class Replies {
     target.out.bytes.set(body, at);
   }
 
-  /** Says unasked why this node is about to close: who reads it asks another one, and closes once it has its replies. */
+  /** Tells a client that this node is about to stop. The client turns to others, and closes once it has its replies. */
   goodbye(target: ReplyTarget, error: ReplyError): void {
     if (target.closed) return;
     writeGoodbye(target.out, this.#lamport.current, this.#epoch(), { ...error, node: this.#nodeNumber() });
-    // It leaves like a reply, which is counted, and answers no request.
+    // It answers no request, so this makes up for the decrement in `#answered`.
     target.inflight++;
     this.#answered(target);
   }
 
-  /** Copies a whole reply body that was made elsewhere. */
+  /** A reply with a ready-made body. */
   body(target: ReplyTarget, opcode: number, flags: number, correlation: number, bytes: Uint8Array): void {
     if (target.closed) {
       target.inflight--;
@@ -154,7 +154,7 @@ export class Replies {
     target.out.bytes.set(bytes, at);
   }
 
-  /** A body that may be large, of a request that changed nothing: refused where too much output waits already. */
+  /** As `body`, for a request that changed nothing: it is refused if too much output waits already. */
   report(target: ReplyTarget, opcode: number, correlation: number, bytes: Uint8Array): void {
     const { saturation } = target;
     if (saturation === undefined) this.body(target, opcode, 0, correlation, bytes);
@@ -185,7 +185,7 @@ export class Replies {
     this.#turn.wake();
   }
 
-  /** Last stage of a turn: sends what became ready. */
+  /** Last stage of a turn: sends the buffered replies. */
   flush(): void {
     // A flush may answer a batch, whose reply makes its own connection dirty: hence a loop over a growing list.
     const dirty = this.#dirty;
@@ -197,7 +197,7 @@ export class Replies {
   }
 }
 
-/** The deadline that the reply to a read ends with; 0 where the value has none, or nobody asked. Hot. */
+/** The time of expiry that ends the reply to a read; 0 if there is none, or the client did not ask. Hot. */
 export function toldDeadline(target: ReplyTarget, expiresAtMs: number): number {
   return expiresAtMs !== 0 && target.tellsDeadline === true ? expiresAtMs : 0;
 }

@@ -4,33 +4,33 @@ import type { ReplyError, ReplyTarget } from './replies.js';
 import type { Trace } from './traces.js';
 
 /**
- * One operation of a client on its way through this node, whatever protocol it came by. The side of the node that reads the
- * protocol fills it in, and the answer goes to `target`. It is filled in again for the next operation, so that a get or a set
- * allocates nothing: a callee copies what it needs after it has returned. Hot.
+ * One operation of a client on its way through this node. The code that decodes the protocol (MemDB's or Redis's) fills
+ * it in, and the answer goes to `target`. The object is reused for the next operation, so that a get or a set allocates
+ * nothing: a callee must copy whatever it needs after it returns. Hot.
  */
 export class Request {
-  /** An `Opcode`: what is asked. */
+  /** An `Opcode`. */
   opcode = 0;
   /** Where the answer goes; `correlation` tells the target which of its requests it answers. */
   target!: ReplyTarget;
   correlation = 0;
-  /** A `Consistency`; of a quorumGet the number of replies that it waits for. */
+  /** A `Consistency`; for a quorumGet, the number of replies to wait for. */
   consistency = 0;
-  /** Monotonic milliseconds by which it is answered. */
+  /** Monotonic milliseconds by which it must be answered. */
   deadlineMs = 0;
   /** The client's Lamport counter: it may have seen every version up to there. */
   token = 0;
-  /** Another node has sent it here, as to an owner of the key: it is not sent on. */
+  /** Another node forwarded it to this one as an owner of the key, so it is not forwarded again. */
   isForwarded = false;
-  /** The epoch that the other node was in; 0 for what was not forwarded. */
+  /** The epoch of the forwarding node; 0 if the request was not forwarded. */
   epoch = 0;
-  /** Of a read: the answer tells when the value expires. */
+  /** The client of a read wants to know when the value expires. */
   tellsDeadline = false;
-  /** Milliseconds after which a written value expires, 0 for never; `keyValue.expiresAtMs` is fixed by its coordinator. */
+  /** Time to live of a written value, 0 for none. The coordinator turns it into `keyValue.expiresAtMs`. */
   ttlMs = 0;
   readonly keyValue: KeyValue = new KeyValue();
 
-  /** As it is now, for an operation that begins later. */
+  /** A copy that owns its key and value, for an operation that has to wait. */
   copy(): Request {
     const copy = new Request();
     copy.keyValue.copyFrom(this.keyValue);
@@ -38,10 +38,10 @@ export class Request {
   }
 }
 
-/** What is kept of a request until it is answered. */
+/** The fields of a request that are needed to answer it. */
 export type Asker = Pick<Request, 'target' | 'opcode' | 'correlation' | 'deadlineMs'>;
 
-/** A target as one request sees it, where that is traced or wants more in its answer than others do. */
+/** Wraps the reply target for one request that is traced, or whose reply is to include the time of expiry. */
 export class RequestTarget implements ReplyTarget {
   readonly tellsDeadline: boolean;
   readonly trace: Trace | undefined;
@@ -58,7 +58,7 @@ export class RequestTarget implements ReplyTarget {
   get inflight(): number {
     return this.#target.inflight;
   }
-  /** A request that is answered, or given up, is taken off here. */
+  /** The count falls exactly when the request is answered or dropped, so this is where `onAnswer` is called. */
   set inflight(value: number) {
     if (value < this.#target.inflight) this.#onAnswer?.();
     this.#target.inflight = value;

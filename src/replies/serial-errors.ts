@@ -1,8 +1,8 @@
 import { type ReplyError, refusal } from './replies.js';
 
-/** Why a serial operation is refused, or what became of it is not known. */
+/** Errors of serial operations: refusals, and failures with an unknown outcome. */
 
-/** What a replica answers to a coordinator that treats the key as a plain one. The coordinator then begins a round. */
+/** A replica's answer to a coordinator that treats a serial key as plain. The coordinator then begins a round. */
 export const SERIAL_KEY: ReplyError = refusal(
   'serial-key',
   'the key takes serial operations only: this replica has promised or accepted in a round on it',
@@ -39,10 +39,10 @@ export const FORGOTTEN: ReplyError = {
   code: 'operation-forgotten',
   outcome: 'unknown',
   message:
-    'so many operations followed on this key, or it was deleted so long ago, that nobody knows any more whether this one was applied; read the key to find out',
+    'so many operations followed on this key, or it was deleted so long ago, that the key no longer remembers whether this one was applied; read the key to find out',
 };
 
-/** The same of one that was sent once: this copy is not applied, and another may be made under a new id. */
+/** As `FORGOTTEN`, for a first attempt: it is not applied, so the client may try again under a new id. */
 export const STALE: ReplyError = refusal(
   'operation-forgotten',
   'the id of this operation is older than what the key remembers; try again with a new one',

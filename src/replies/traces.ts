@@ -13,7 +13,7 @@ const STAGES_MAX = 32;
 
 export type RequestId = Pick<WireTrace, 'node' | 'start' | 'sequence'>;
 
-/** One operation that is followed: what it is, and when which stage of it was reached. */
+/** A sampled operation, and when it reached each of its stages. */
 export class Trace {
   readonly id: RequestId;
   readonly opcode: number;
@@ -24,7 +24,7 @@ export class Trace {
   readonly #clock: Clock;
   readonly #stages: string[] = [];
   readonly #atMs: number[] = [];
-  /** It was answered: what comes later is no stage of it. */
+  /** It was answered, so later stages are ignored. */
   isOver = false;
 
   constructor(clock: Clock, id: RequestId, opcode: number, selector: number, keyHash: number) {
@@ -36,7 +36,7 @@ export class Trace {
     this.startedMs = clock.monotonicMs();
   }
 
-  /** A stage is reached now. */
+  /** Notes that a stage is reached now. */
   mark(stage: string): void {
     if (this.isOver || this.#stages.length === STAGES_MAX) return;
     this.#stages.push(stage);
@@ -73,20 +73,20 @@ export interface TracesOptions {
 interface FollowedWrite {
   readonly trace: Trace;
   readonly lsn: number;
-  /** Numbers of the members that have not got it yet; this node is 0. */
+  /** Numbers of the members that have not acknowledged it yet; 0 stands for this node. */
   readonly awaited: Set<number>;
 }
 
 interface OwnPart {
   readonly told: WireTrace;
   readonly arrivedMs: number;
-  /** Once the own log is durable up to here, it has had its part. */
+  /** This node's part ends when its log is durable up to here. */
   readonly lsn: number;
 }
 
 /**
- * Follows the operations of the sample through this node and to others: peers are told which operation something belongs to
- * that they are sent, and log their part in it under the same id. What is not followed pays nothing.
+ * Traces sampled operations across nodes. A peer is told which operation a frame belongs to, and logs its part under
+ * the same id. Operations that are not sampled pay nothing.
  */
 export class Traces {
   readonly #options: TracesOptions;
@@ -98,14 +98,14 @@ export class Traces {
     this.#options = options;
   }
 
-  /** Of an operation that begins here. */
+  /** The id for an operation that begins on this node. */
   nextId(): RequestId {
     const { self, generation } = this.#options;
     this.#sequence = (this.#sequence + 1) >>> 0;
     return { node: self, start: generation & 0xffff, sequence: this.#sequence };
   }
 
-  /** Tells a peer that what it is sent belongs to an operation; `place` is a correlation id or an LSN. */
+  /** Tells a peer that a frame belongs to a traced operation; `place` is the frame's correlation id or LSN. */
   tell(member: number, trace: Trace, about: number, place: number): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) return;
@@ -130,7 +130,7 @@ export class Traces {
     if (this.#writes.length !== 0) this.#reached(member, lsn, `node ${member}`);
   }
 
-  /** The own log is durable up to `lsn`. */
+  /** This node's log is durable up to `lsn`. */
   onDurable(lsn: number): void {
     if (this.#writes.length !== 0) this.#reached(0, lsn, 'log');
     if (this.#parts.length === 0) return;
@@ -138,7 +138,7 @@ export class Traces {
     this.#parts = this.#parts.filter((part) => part.lsn > lsn);
   }
 
-  /** This node has its part in another's operation once its log is durable up to where it stands now. */
+  /** Logs this node's part in another node's operation once the log is durable up to its present end. */
   awaitDurable(told: WireTrace, arrivedMs: number): void {
     const { store } = this.#options;
     const part = { told, arrivedMs, lsn: store.lastLsn };

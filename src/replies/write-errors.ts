@@ -3,7 +3,7 @@ import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import { bitCount } from '../model/bit-count.js';
 import { type ReplyError, refusal } from './replies.js';
 
-/** Why a write is refused, or what became of it is not known. */
+/** Errors of writes: refusals, and failures with an unknown outcome. */
 
 /** `reachable`: the members of the set that can be reached, as bits. */
 export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet): ReplyError {

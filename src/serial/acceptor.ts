@@ -27,7 +27,7 @@ import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { NO_ROOM } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 
-/** Called with an answer, or with the reason why there is none, once the state that it tells is on disk. */
+/** Called with an answer once the state that it reports is on disk, or with an error. */
 export type OnAnswer = (answer: SerialAnswer | ReplyError) => void;
 
 export function isReplyError(answer: SerialAnswer | ReplyError): answer is ReplyError {
@@ -35,8 +35,8 @@ export function isReplyError(answer: SerialAnswer | ReplyError): answer is Reply
 }
 
 /**
- * This node as an acceptor (docs/design/serial-keys.md#rounds). What it promised and accepted is on disk before it answers,
- * unless the node has none: it is another node after each start then, and nobody asks for the promises of the former one.
+ * This node as an acceptor (docs/design/serial-keys.md#rounds). Promises and accepted states are on disk before it
+ * answers. A node without a disk gets a new identity at each start, so it is never asked about promises that it forgot.
  */
 export class SerialAcceptor {
   readonly #store: Store;
@@ -77,7 +77,7 @@ export class SerialAcceptor {
     }
   }
 
-  /** Tells a client the state that this node has of a key. It is for people, so the epoch does not matter. */
+  /** Shows a client this node's state of a key. It is for diagnosis, so the epoch does not matter. */
   inspect(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
     const { namespace, key } = decodeSerialRead(bytes, view, start + FRAME_HEADER_BYTES, end);
@@ -130,7 +130,7 @@ export class SerialAcceptor {
     this.#whenSynced(() => answer({ kind: 'accepted' }));
   }
 
-  /** The promise that is in the way is on the device too before it is spoken of. */
+  /** The promise that causes the refusal is synced too before it is reported. */
   #refuse({ promised }: SerialState, answer: OnAnswer): void {
     this.#whenSynced(() => answer({ kind: 'refused', promised }));
   }
@@ -139,7 +139,7 @@ export class SerialAcceptor {
     return this.#store.serial.look(namespace, hash, viewOf(key), 0, key.length);
   }
 
-  /** False when there is no room, which was answered then. */
+  /** Stores the next state. If there is no room, answers with an error and returns false. */
   #keep(
     namespace: number,
     hash: number,
@@ -149,7 +149,7 @@ export class SerialAcceptor {
     answer: OnAnswer,
   ): boolean {
     const store = this.#store;
-    // Consensus passes the memory bound, as repair does.
+    // Like a repair, consensus may exceed the memory limit.
     const room = store.room(store.serial.bytesOf(key.length, next), RecordKind.tombstone);
     if (room !== 'ok') answer(NO_ROOM[room]);
     else store.serial.keep(namespace, hash, key, next, held);
@@ -168,7 +168,7 @@ export class SerialAcceptor {
   }
 }
 
-/** The sender's clock has passed every counter that it speaks of: what has not was damaged on the way. */
+/** The sender's clock has passed every counter that it sends, so a higher one was damaged on the way. */
 function checkCounter(view: DataView, start: number, counter: number): void {
   if (counter <= frameCounter(view, start)) return;
   throw new ProtocolError('bad-request', start, `counter ${counter} above the sender's clock`);

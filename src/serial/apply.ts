@@ -21,10 +21,9 @@ const NO_VALUE = new Uint8Array(0);
 const NO_STAMP: WireStamp = { counter: 0, node: 0 };
 
 /**
- * What a round starts from: the state of the highest accepted ballot or, where nothing was accepted, the newest plain
- * version, whose stamp enters as the id of an operation that was applied. Otherwise that write could be applied,
- * overwritten, and applied again (docs/design/serial-keys.md#a-promise-refuses-plain-writes). What has expired at
- * `wallMs` is deleted by this very round.
+ * The state from which a round starts. If nothing was accepted yet, `base` is the newest plain version, and its stamp
+ * is remembered as the id of an applied operation. Otherwise that write could be applied, overwritten, and applied
+ * again (docs/design/serial-keys.md#a-promise-refuses-plain-writes). A value that has expired at `wallMs` is deleted.
  */
 export function adopt(base: SerialState, wallMs: number, stamp: () => WireStamp): SerialState {
   let state = base;
@@ -40,9 +39,8 @@ export function adopt(base: SerialState, wallMs: number, stamp: () => WireStamp)
 }
 
 /**
- * Applies operations one after the other, each exactly once: one whose id the state knows is answered from there. `stamp`
- * gives each version a stamp of its own. The results stand in the order of the operations. Of all operations the state remembers
- * those that are to be kept.
+ * Applies operations in order, each exactly once: one whose id the state remembers gets its remembered result. `stamp`
+ * gives each new version its stamp, and `kept` says how many operations the new state remembers.
  */
 export function applyAll(
   namespace: number,
@@ -71,7 +69,7 @@ interface Applied {
   readonly result: SerialResult;
 }
 
-/** What `state` itself says of operations is out of date while `remembered` is added to. */
+/** Applies one operation. `state.operations` is stale during a round; `remembered` is current. */
 function apply(
   state: SerialState,
   remembered: RememberedOperations,
@@ -91,7 +89,7 @@ function apply(
       return { state, result: { kind: 'summed', value: registerValue(state) + task.entries } };
     case 'settle': {
       const { accepted, content } = state;
-      // Since the old deletion was found the key may have had a value and lost it again: that one's retries have not ended.
+      // If a later ballot was accepted, this may be a newer deletion, whose operations can still be retried.
       const isOld = task.forgets !== undefined && compareBallots(accepted, task.forgets) === 0;
       if (isOld && content !== SerialContent.value) remembered.clear(state.stamp.counter);
       return { state, result: resultOf(state) };
@@ -127,7 +125,7 @@ function apply(
   }
 }
 
-/** The result of an operation that is remembered, or may be forgotten; undefined: it is to be applied. */
+/** The result for an operation that is remembered, or may be forgotten; undefined if it is to be applied. */
 function find(
   state: SerialState,
   remembered: RememberedOperations,
@@ -146,7 +144,7 @@ function find(
   if (task.kind === 'change') return knownChange(state, operation, task, known);
   if (known.verdict === SerialVerdict.failed) {
     const actual = heldValue(state);
-    // What it was compared with then is gone; what it is compared with now differs too, or it is only said to have failed.
+    // The value that it failed against is gone. Answer with the present one if that differs too, else with an error.
     if (task.kind !== 'cas' || isEqual(actual, task.expected)) return { kind: 'cancelled' };
     return { kind: 'compared', applied: false, stamp: state.stamp, actual };
   }
@@ -157,13 +155,13 @@ function find(
 }
 
 /**
- * Whether the state may have forgotten what became of an operation that it does not remember.
+ * Whether an operation that the state does not remember may have been applied, and then forgotten.
  *
- * A repeated copy may be forgotten if the operation can have been applied before the oldest version that the state
- * remembers: at any time since it was named, or, where all copies came to this node, since its first round here.
+ * A retry may be forgotten if an earlier attempt can have been applied before the oldest remembered version: at any
+ * time since the id was chosen or, if all attempts came to this node, since its first round here.
  *
- * A first copy can only have been overtaken by a repeated copy or by a `resolve`. `remembered.forgotten` covers those. If
- * more were asked of it, a client that is far away could not write a key that others write all the time.
+ * A first attempt can only have been overtaken by a retry or by a `resolve`, and `remembered.forgotten` covers those. A
+ * stricter check would keep a distant client from ever writing a key that others write all the time.
  */
 function isForgotten(
   state: SerialState,
@@ -189,7 +187,7 @@ function write(
   nextStamp: () => WireStamp,
 ): SerialState {
   const stamp = nextStamp();
-  // Its coordinator names it, once: every further copy of it carries this id.
+  // An operation without an id is named after its first stamp, and every retry carries that id.
   operation.id ??= operationIdOfStamp(stamp);
   remembered.add({ id: operation.id, stamp, verdict: appliedBy(operation) });
   // A comparison may name a time to live and delete: a deletion has no deadline.
@@ -218,14 +216,14 @@ function add(
 }
 
 /**
- * The failure of a repeated copy is kept, or an earlier copy that is late would be judged anew, and have an effect
- * (docs/design/serial-keys.md#an-operation-has-its-effect-once). That of a first copy is not, since no other one exists.
+ * Remembers that a retry failed. Otherwise a delayed earlier attempt would be judged anew, and could be applied
+ * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no such note.
  */
 function keepFailure(state: SerialState, remembered: RememberedOperations, { id, isElsewhere }: SerialOperation): void {
   if (id !== undefined && isElsewhere) remembered.add({ id, stamp: state.stamp, verdict: SerialVerdict.failed });
 }
 
-/** What was not applied so far is cancelled: a late copy of it finds that, so the answer stays true. */
+/** An operation that was not applied is remembered as cancelled, so that the answer stays true if it arrives late. */
 function resolve(state: SerialState, remembered: RememberedOperations, id: OperationId): SerialResult {
   const index = remembered.find(id);
   if (index !== -1) {
@@ -254,7 +252,7 @@ function isEqual(one: Uint8Array | undefined, other: Uint8Array | undefined): bo
   return Buffer.compare(one, other) === 0;
 }
 
-/** The state in the form in which it is proposed: in `ballot`, with `next` promised along with it. */
+/** The state as it is proposed in the ballot `accepted`, with the next ballot `promised` along with it. */
 export function proposalOf(
   state: SerialState,
   accepted: SerialState['accepted'],
@@ -264,6 +262,6 @@ export function proposalOf(
   const { content, operations, forgotten } = state;
   const isSettled = content === SerialContent.tombstone && operations.length === 0 && forgotten !== 0;
   if (!isSettled || forgotten > accepted.counter) return proposal;
-  // What equals the ballot is not written down, so that a deleted key takes 32 bytes and its name.
+  // Fields that equal the ballot are not stored, so a deleted key takes only 32 bytes and its name.
   return { ...proposal, forgotten: accepted.counter, stamp: { counter: accepted.counter, node: accepted.node } };
 }

@@ -2,7 +2,6 @@ import { type AppliedOperation, type KeyChange, SerialContent, type SerialState,
 import { applyChange, type Changed, type KeyContent } from '../model/apply-change.js';
 import type { ChangeResult, SerialOperation, SerialResult, SerialTask } from './operation.js';
 
-/** What the state of a serial key holds. */
 export function contentOf({ content, value, expiresAtMs, stamp }: SerialState): KeyContent {
   return { value: content === SerialContent.value ? value : undefined, expiresAtMs, stamp };
 }
@@ -20,7 +19,7 @@ export function changeResult(
   return { kind: 'changed', applied, stamp, value, expiresAtMs };
 }
 
-/** The answer to a change that had no effect on `state`. */
+/** The answer to a change that was not applied to `state`. */
 export function refusedChange(
   state: SerialState,
   change: KeyChange,
@@ -30,8 +29,8 @@ export function refusedChange(
 }
 
 /**
- * The answer to a change that was applied, or refused, before. A state keeps no values of the past. So what the key held then
- * is known only to the node that proposed the change, or while nothing has followed it.
+ * The answer to a retry of a change that the state remembers. A state keeps no past values, so the value of that time
+ * is known only to the node that proposed the change, or while no later write has replaced it.
  */
 export function knownChange(
   state: SerialState,
@@ -41,7 +40,7 @@ export function knownChange(
 ): SerialResult {
   if (verdict === SerialVerdict.failed) {
     const changed = applyChange(contentOf(state), change, valueBytesMax);
-    // What it met then is gone; it is only known to have had no effect.
+    // It failed then but would succeed now. The reason is lost; all that is known is that it had no effect.
     return changed.kind === 'applied' ? { kind: 'cancelled' } : refusedChange(state, change, changed);
   }
   const isSame = (other: SerialState['stamp']): boolean => other.counter === stamp.counter && other.node === stamp.node;

@@ -65,7 +65,7 @@ import { type KeptPromise, RoundDriver, type RoundOptions, type SerialContext } 
 
 /** A power of two: keys with operations under way are found among so many lists. */
 const KEY_BUCKETS = 1024;
-/** Promises that are left when the oldest have made room. */
+/** When there are too many kept promises, the oldest are dropped until this many are left. */
 const KEPT_AFTER_DROP: number = SERIAL_KEPT_PROMISES_MAX - 1024;
 
 /** Results of a round that are answered as errors. */
@@ -78,7 +78,7 @@ const FAILURES = {
 } as const;
 
 export interface SerialCoordinatorOptions extends RoundOptions, QuestionsOptions {
-  /** Operations that a key remembers at most. */
+  /** The most operations that a key remembers. */
   readonly operationsMax: number;
   readonly store: Store;
   readonly replies: Replies;
@@ -89,8 +89,8 @@ export interface SerialCoordinatorOptions extends RoundOptions, QuestionsOptions
 }
 
 /**
- * Has a `RoundDriver` for each serial key that operations wait for (docs/design/serial-keys.md#rounds). Any owner may
- * drive rounds, but nodes send operations to the preferred one.
+ * Keeps a `RoundDriver` for each serial key with waiting operations, and answers the operations
+ * (docs/design/serial-keys.md#rounds). Any owner may drive rounds, but nodes send operations to the preferred one.
  */
 export class SerialCoordinator extends Questions<RoundDriver> implements SerialContext {
   readonly options: SerialCoordinatorOptions;
@@ -99,17 +99,17 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   /** Operations that wait here for a round, or for its end. */
   unanswered = 0;
   /**
-   * Promises for next rounds by the hash of the key, the oldest first. Of two keys with the same hash only the later one has
-   * its promise kept. The other key cannot use it by mistake, since its state names other ballots.
+   * Promises for next rounds by the hash of the key, the oldest first. Of two keys with the same hash only the later
+   * one has its promise kept. The other key cannot use it by mistake, since its state names other ballots.
    */
   readonly #kept: Map<number, KeptPromise> = new Map();
   /** Bytes of the values in the operations under way. */
   #heldBytes = 0;
-  /** Until then copies of operations are expected that were lost on their way, or whose answer was. */
+  /** Until this time retries are expected, and keys remember extra operations (see `remembers`). */
   #copiesUntilMs = 0;
-  /** How many operations more than usual the rounds of this node may carry until the next sweep. */
+  /** How many extra remembered operations all rounds of this node may still carry until the next sweep. */
   #extraBudget = SERIAL_COPIES_OPERATIONS_PER_SWEEP;
-  /** The Lamport clock at `#sampledMs`, and at the mark before that. Operations below the earlier one are old. */
+  /** The Lamport clock is sampled every `SERIAL_REMEMBERED_MS`. Operations below the previous sample are old. */
   #sampledMs = 0;
   #sampledCounter = 0;
   #oldCounter = 0;
@@ -162,8 +162,8 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   }
 
   /**
-   * Why there is no room for what the operation writes. Acceptors store a proposal whatever room they have, so the coordinator
-   * checks before it proposes. A repeated operation passes, since it may have been written already and only needs its answer.
+   * The error if there is no room for the operation. Acceptors store a proposal regardless of the memory limit, so the
+   * coordinator checks before it proposes. A retry passes, since it may be applied already and only need its answer.
    */
   #full({ namespace, key, hash, task, isRepeated }: SerialOperation): ReplyError | undefined {
     if (this.#heldBytes > SERIAL_VALUES_BYTES_MAX && heldBytesOf(task) !== 0) return TOO_LONG_WAITING;
@@ -197,8 +197,8 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   }
 
   /**
-   * Whether an operation of `session` on a key with this hash is under way here. Those that only read count for a later write
-   * alone. Hot while there are none.
+   * Whether an operation of `session` on a key with this hash is under way here. Reads count only if `isWrite`. Hot
+   * while there are none.
    */
   isUnderWay(session: object, hash: number, isWrite: boolean): boolean {
     for (let driver = this.underWay.first(hash); driver !== undefined; driver = driver.following) {
@@ -245,6 +245,16 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     this.#copiesUntilMs = this.options.turn.nowMs + SERIAL_COPIES_MS;
   }
 
+  /**
+   * How many operations a key remembers after a round. A retry whose first attempt may be forgotten ends as `unknown`,
+   * so more is safer, but every round writes and sends the whole list, 28 bytes an operation.
+   *
+   * - Usually 63, and 4 more for each waiting operation, because on a busy key many overtake a client that retries.
+   * - For ten seconds after a lost peer or a retry, when more retries are likely: as many as fit, up to 1023.
+   * - All keys of a node share a budget for those extra operations. Without it, thousands of long rounds would be slow,
+   *   cause more retries, and so keep the lists long for ever.
+   * - Old operations, of half a minute to a minute ago, are forgotten down to the last 8.
+   */
   remembers(waiting: number, held: number): Kept {
     const { operationsMax, turn } = this.options;
     const usual = Math.min(SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING * waiting, operationsMax);
@@ -308,7 +318,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     const isLast =
       compareBallots(state.promised, kept.ballot) === 0 && compareBallots(state.accepted, kept.accepted) === 0;
     if (!isLast || !state.isVote) return undefined;
-    // The value is copied, since it may be the answer to a read, which waits for the round.
+    // Copy the value out of the log: it may be the answer to a read, which is sent after the round.
     return { ballot: kept.ballot, state: { ...state, value: briefCopy(state.value, 0, state.value.length) } };
   }
 
@@ -323,12 +333,13 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
         this.#answerDone(operation, result, driver);
         return;
       case 'compared':
-        // A failed comparison may be long, as it names the value, and may be refused for that. An applied one must be answered.
+        // A failed comparison carries the actual value, so its reply may be refused as too large. An applied one never
+        // is.
         if (result.applied) replies.body(target, opcode, 0, correlation, encodeCasReply(result));
         else replies.report(target, opcode, correlation, encodeCasReply(result));
         return;
       case 'changed':
-        // The value may be refused for its length. That the change was applied must be answered.
+        // As above: a client must always learn that its change was applied.
         if (result.applied) replies.body(target, opcode, 0, correlation, encodeChangeReply(result));
         else replies.report(target, opcode, correlation, encodeChangeReply(result));
         return;
@@ -353,7 +364,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     this.#letGo(operation);
     const { target, opcode, correlation, isSent, isRepeated } = operation;
     if (target === undefined) return;
-    // This copy had no effect, but an earlier copy may have had one.
+    // This attempt had no effect, but an earlier one may have had.
     const outcome = isSerialWrite(operation) && (isSent || isRepeated) ? 'unknown' : error.outcome;
     this.options.replies.error(target, opcode, correlation, { ...error, outcome });
   }
@@ -385,7 +396,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     const { stamp, value, expiresAtMs } = result;
     const { counter, node } = stamp;
     if (opcode === Opcode.quorumGet) {
-      // The acceptors that answered hold what was decided. What the others hold does not matter.
+      // The acceptors that answered hold the decided state. The others do not matter.
       const responses = driver.holders.map((holder) => ({ node: holder, kind: 'same' }) as const);
       const reply = { agreed: true, stamp, value, expiresAtMs, responses };
       replies.quorumGet(target, correlation, reply);

@@ -23,19 +23,19 @@ export type SerialTask =
     }
   /** No value becomes longer than `valueBytesMax`. */
   | { readonly kind: 'change'; readonly change: KeyChange; readonly valueBytesMax: number }
-  /** Of the register of a counter: negative amounts are subtracted. */
+  /** Adds to the register of a counter; the amount may be negative. */
   | { readonly kind: 'add'; readonly amount: bigint }
-  /** The value of a counter: of its register, and of its entries, which were read already. */
+  /** Reads a counter: the value of its register plus `entries`, the sum of its entries. */
   | { readonly kind: 'sum'; readonly entries: bigint }
-  /** What became of the operation with that id; if it had no effect so far, it never will. */
+  /** Asks whether the operation with this id was applied, and cancels it if not. */
   | { readonly kind: 'resolve'; readonly of: OperationId }
   /**
-   * The node's own: makes what is undecided decided, what has expired deleted, and what is deleted small, if nothing was
-   * accepted since the ballot `forgets`.
+   * Maintenance by the node itself: completes an undecided round and deletes an expired value. A deleted key also
+   * forgets its operations, if `forgets` is still its accepted ballot.
    */
   | { readonly kind: 'settle'; readonly forgets: Ballot | undefined };
 
-/** What has a register of its own: a key, or a counter. */
+/** Names a serial key, or the register of a counter. */
 export interface SerialName {
   /** A `Namespace`. */
   readonly namespace: number;
@@ -43,7 +43,7 @@ export interface SerialName {
   readonly hash: number;
 }
 
-/** Where the answer goes, and by when; the target is undefined for what a node does for itself. */
+/** Where the answer goes, and by when. The target is undefined for the node's own maintenance. */
 export interface SerialAsker {
   readonly target: ReplyTarget | undefined;
   readonly opcode: number;
@@ -54,28 +54,28 @@ export interface SerialAsker {
 /** One operation on its way; it is answered through `target` exactly once. */
 export interface SerialOperation extends SerialName, SerialAsker {
   readonly task: SerialTask;
-  /** Undefined until it is applied, for what its coordinator names itself. */
+  /** Undefined if the client gave none, until the coordinator applies or forwards the operation. */
   id: OperationId | undefined;
-  /** An earlier copy of it may have had its effect. */
+  /** This is a retry, so an earlier attempt may have been applied. */
   isRepeated: boolean;
   /**
-   * The earlier copy may have gone to another node. It may have had its effect at any time since the client named the
-   * operation, or may arrive later.
+   * An earlier attempt may have gone to another node. It may have been applied at any time since the client chose the
+   * id, or may still arrive.
    */
   isElsewhere: boolean;
-  /** The first round of this node that carried it gave its version a counter above this one. 0 before that round. */
+  /** Every version that this node has proposed for it has a counter above this one; 0 before its first round here. */
   since: number;
-  /** An Accept that carries its effect has left: from then on its outcome may be unknown. */
+  /** An Accept with its effect was sent, so from now on a failure has an unknown outcome. */
   isSent: boolean;
-  /** Of a change: its result by the stamp of each version that this node has proposed for it, any of which may be decided. */
+  /** For a change: the result of each version that this node has proposed for it, any of which may be decided. */
   proposed: readonly ChangeResult[];
-  /** Of its values, as the coordinator counts them while it is under way there. */
+  /** Bytes of its values that the coordinator has counted against its limit. */
   heldBytes: number;
   /** The coordinator counts it among the unanswered. */
   isCounted: boolean;
 }
 
-/** What a change that was applied, or whose condition did not hold, is answered. */
+/** The result of a change that was applied, or whose condition did not hold. */
 export interface ChangeResult extends ChangeReply {
   readonly kind: 'changed';
 }
@@ -85,13 +85,13 @@ export type SerialResult =
   | ChangeResult
   /** A change had no effect, since the value is no number or would become too long. */
   | { readonly kind: 'no-number' | 'too-long' }
-  /** A change was applied, and what it is to tell is not known any more. */
+  /** A change was applied earlier, and the value that it was to return is no longer known. */
   | { readonly kind: 'untold' }
   | {
       readonly kind: 'done';
       readonly stamp: WireStamp;
       readonly value: Uint8Array | undefined;
-      /** Of the value that a read found; 0: it never expires. */
+      /** When the value that a read found expires; 0 for never. */
       readonly expiresAtMs: number;
     }
   | {
@@ -105,7 +105,7 @@ export type SerialResult =
   | { readonly kind: 'overflow' }
   | { readonly kind: 'summed'; readonly value: bigint }
   | { readonly kind: 'resolved'; readonly resolution: number; readonly stamp: WireStamp }
-  /** It was resolved as not applied before this copy of it came. */
+  /** A `resolve` cancelled it, or an earlier attempt failed its comparison. */
   | { readonly kind: 'cancelled' }
   /** The state has forgotten whether it was applied. */
   | { readonly kind: 'forgotten' };
@@ -126,10 +126,10 @@ export function isSerialWrite({ task }: SerialOperation): boolean {
   }
 }
 
-/** The longest number of 64 bits in digits. */
+/** Length of the longest signed 64-bit number in decimal. */
 const NUMBER_TEXT_BYTES = 20;
 
-/** Bytes of value that it may store; 0: it reads, deletes, or concerns what is there. An empty value counts as one. */
+/** Bytes of value that the task may store, at least 1; 0 if it stores no new value. */
 export function writtenBytes(task: SerialTask): number {
   switch (task.kind) {
     case 'write':
@@ -151,12 +151,12 @@ export function writtenBytes(task: SerialTask): number {
   }
 }
 
-/** Bytes of the values that it holds. */
+/** Total size of the values that the task carries. */
 export function heldBytesOf(task: SerialTask): number {
   return valuesOf(task).reduce((sum, value) => sum + (value?.length ?? 0), 0);
 }
 
-/** Bytes of the longest of them. */
+/** Size of the longest value that the task carries. */
 export function longestValue(task: SerialTask): number {
   return valuesOf(task).reduce((most, value) => Math.max(most, value?.length ?? 0), 0);
 }
@@ -179,7 +179,7 @@ export function serialOperation(
   id: OperationId | undefined,
   isRepeated: boolean,
 ): SerialOperation {
-  // In one literal: to spread an object and add properties to it takes the engine 5 µs.
+  // One literal, because spreading an object and adding properties takes V8 5 µs.
   return {
     namespace,
     key,
@@ -200,7 +200,7 @@ export function serialOperation(
   };
 }
 
-/** What a request asks for; the coordinator has fixed the deadline of its value. Throws ProtocolError. */
+/** The task of a request; `expiresAtMs` is its time to live as a point in time. Throws `ProtocolError`. */
 export function serialTask(
   opcode: number,
   request: SerialRequest,

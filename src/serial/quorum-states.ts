@@ -3,11 +3,11 @@ import { kindOfContent } from '../model/acceptor-rules.js';
 import { compareVersions } from '../model/version-order.js';
 
 /**
- * What a quorum of acceptors that promised nothing agrees on. A serial read answers that at once, and the key stays a plain
- * one. Undefined if some have promised, or if one of them may hold what the others have not heard of; then a round decides.
+ * The plain version on which a quorum of acceptors without promises agrees. A serial read answers it at once, and the
+ * key stays plain. Undefined if some have promised, or their versions differ; then a round decides.
  *
- * Deletions agree also where some acceptors have purged them. An acceptor that holds nothing, and whose purge watermark is
- * the highest stamp of all, knows that every owner held the deletions below (docs/design/copies.md#purging-deletions).
+ * Deletions agree even if some acceptors have purged them. An acceptor without a version, whose purge watermark is the
+ * highest stamp of all, knows that every owner held the deletions below (docs/design/copies.md#purging-deletions).
  */
 export function agreedVersion(states: readonly SerialState[]): SerialState | undefined {
   if (states.some(({ promised }) => promised.counter !== 0)) return undefined;
@@ -19,7 +19,7 @@ export function agreedVersion(states: readonly SerialState[]): SerialState | und
   });
 }
 
-/** The state of the highest accepted ballot or, where there is none, the newest plain version, purged deletions included. */
+/** The state with the highest accepted ballot, or if there is none the newest plain version or purge watermark. */
 export function newestOf(states: readonly SerialState[]): SerialState {
   return states.reduce((newest, state) => {
     const accepted = compareBallots(state.accepted, newest.accepted);
@@ -33,7 +33,7 @@ export function newestOf(states: readonly SerialState[]): SerialState {
       newest.stamp.node,
       kindOfContent(newest.content),
     );
-    // A deletion is preferred to a purge watermark with its very stamp, because it has the id of its operation.
+    // A deletion beats a purge watermark with the same stamp, because it has the id of its operation.
     return order > 0 || (order === 0 && newest.content === SerialContent.never) ? state : newest;
   });
 }

@@ -2,8 +2,8 @@ import { countOperations, REGISTER_NUMBER_BYTES, SerialContent, type SerialState
 import { viewOf } from '../model/view-of.js';
 
 /**
- * The register of a counter as the state of a serial key (PROTOCOL.md, "Serial state"): its value is an i64, and behind it
- * stands, for each operation that the state remembers, what that one led to, so that a retried add is answered as it was.
+ * The register of a counter is stored like a serial key (PROTOCOL.md, "Serial state"). Its value is an i64, followed by
+ * the result of each remembered operation, so that a retried add gets its original answer.
  */
 export const REGISTER_MIN: bigint = -(2n ** 63n);
 export const REGISTER_MAX: bigint = 2n ** 63n - 1n;
@@ -20,13 +20,13 @@ export function registerBytes(value: bigint): Uint8Array {
   return bytes;
 }
 
-/** What each of the operations that it remembers led to, in their order. */
+/** The results of the remembered operations, in their order. */
 export function resultsOf({ content, operations, value }: SerialState): Uint8Array {
   if (content === SerialContent.value) return value.subarray(REGISTER_NUMBER_BYTES);
   return new Uint8Array(REGISTER_NUMBER_BYTES * countOperations(operations));
 }
 
-/** The value of a register that holds `number`, with what its operations led to. */
+/** The value bytes of a register that holds `number`, followed by the results. */
 export function packRegister(number: Uint8Array, results: Uint8Array): Uint8Array {
   const value = new Uint8Array(REGISTER_NUMBER_BYTES + results.length);
   value.set(number.subarray(0, REGISTER_NUMBER_BYTES));

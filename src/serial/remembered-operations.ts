@@ -20,21 +20,21 @@ import {
 import { viewOf } from '../model/view-of.js';
 import { resultsOf } from './register.js';
 
-/** Quick enough: 1023 shrink to 63 within 320 more. */
+/** A round forgets at most this many operations for each of its own. So 1023 shrink to 63 within 320 operations. */
 const FORGOTTEN_PER_ADDED = 4;
 
 const NO_RESULTS = new Uint8Array(0);
 
-/** What a state is to remember. */
+/** How many operations a state should remember; see `SerialCoordinator.remembers`. */
 export interface Kept {
-  /** So many operations at most, `SERIAL_OPERATIONS_MIN` or more. */
+  /** The upper limit, at least `SERIAL_OPERATIONS_MIN`. */
   readonly most: number;
-  /** Those named, and applied, below this counter are old: the last few of them are enough. */
+  /** Operations whose id and stamp are below this Lamport counter are forgotten, down to `SERIAL_OPERATIONS_MIN`. */
   readonly old: number;
 }
 
 /**
- * The operations that a state remembers, while a round applies more. They are copied once for each round and not for each
+ * The operations that a state remembers, while a round adds to them. The list is copied once per round and not per
  * operation, since a key with hundreds of writers remembers hundreds.
  */
 export class RememberedOperations {
@@ -42,9 +42,9 @@ export class RememberedOperations {
   /** The results of the operations on a register; undefined for a key. */
   #results: Uint8Array | undefined;
   #forgotten: number;
-  /** How many may be added. */
+  /** Operations in this round, so the most that can be added. */
   readonly #roundSize: number;
-  /** Memory of this round, in which `#operations` has room behind it; undefined until one is added. */
+  /** This round's copy of the list, with room to append; undefined until an operation is added. */
   #room: DataView | undefined;
   #resultsRoom: DataView | undefined;
   #hasChanged = false;
@@ -56,7 +56,7 @@ export class RememberedOperations {
     this.#roundSize = roundSize;
   }
 
-  /** Whether any was added since the state was read, or all were forgotten. */
+  /** Whether any operation was added or forgotten since the state was read. */
   get hasChanged(): boolean {
     return this.#hasChanged;
   }
@@ -70,7 +70,7 @@ export class RememberedOperations {
     return this.#results ?? NO_RESULTS;
   }
 
-  /** The highest sequence among the forgotten ones whose first copy may be on its way still; 0 while none was forgotten. */
+  /** The highest sequence of a forgotten operation whose first attempt may still arrive; 0 if none was forgotten. */
   get forgotten(): number {
     return this.#forgotten;
   }
@@ -104,8 +104,8 @@ export class RememberedOperations {
   }
 
   /**
-   * Forgets the oldest, down to `most`, and those that are `old`; how far is kept, since guessing would apply one twice. A few for
-   * each that may have been added: where one operation waits now many may be about to come back.
+   * Forgets the oldest operations down to `most`, and those that are `old`. `forgotten` records how far, so that none
+   * is applied twice. The list shrinks gradually, because a small round may be followed by the retries of many clients.
    */
   keep({ most, old }: Kept): void {
     const count = countOperations(this.#operations);
@@ -120,7 +120,9 @@ export class RememberedOperations {
     this.#hasChanged = true;
   }
 
-  /** Forgets all of them: those that were applied led to versions with counters up to `counter`, above their sequences. */
+  /**
+   * Forgets all operations. `counter` is that of the newest version, which is above the sequence of each applied one.
+   */
   clear(counter: number): void {
     const awaited = highestAwaited(this.#operations, countOperations(this.#operations));
     this.#forgotten = Math.max(this.#forgotten, counter, awaited);
@@ -132,12 +134,12 @@ export class RememberedOperations {
   }
 
   /**
-   * Up to which sequence an operation may have been applied that is not remembered any more, where the newest version has
-   * this counter.
+   * The highest sequence that an applied and then forgotten operation can have; `counter` is that of the newest
+   * version.
    *
-   * A state that has forgotten the oldest remembers `SERIAL_OPERATIONS_MIN` at least; one that remembers fewer has all since it
-   * forgot everything (`clear`). The node that applied an operation had a clock above its sequence, so the versions made
-   * since have higher counters.
+   * `keep` leaves at least `SERIAL_OPERATIONS_MIN` operations, so a shorter list is complete since the last `clear`.
+   * Otherwise the oldest remembered version is the bound: the node that applied an operation had a clock above its
+   * sequence, so all later versions have higher counters.
    */
   forgottenUpTo(counter: number): number {
     const areAll = this.#forgotten === 0 || countOperations(this.#operations) < SERIAL_OPERATIONS_MIN;

@@ -35,7 +35,7 @@ import { isSerialWrite, type SerialName, type SerialOperation, type SerialResult
 import { agreedVersion, newestOf } from './quorum-states.js';
 import type { Kept } from './remembered-operations.js';
 
-/** Reads change nothing. */
+/** For reads, which forget no operations. */
 const ALL_KEPT: Kept = { most: Number.POSITIVE_INFINITY, old: 0 };
 
 export interface RoundOptions {
@@ -56,7 +56,7 @@ export interface KeptPromise {
   readonly accepted: Ballot;
 }
 
-/** What the round drivers of a node share: their coordinator. */
+/** What a round driver needs from the `SerialCoordinator`. */
 export interface SerialContext {
   readonly options: RoundOptions;
   /** The owners that can be asked, as bits. */
@@ -66,17 +66,17 @@ export interface SerialContext {
   forget(driver: RoundDriver): void;
   /** Sends the present question; false when the member cannot be asked. */
   send(driver: RoundDriver, member: number, opcode: number, body: Uint8Array): boolean;
-  /** Tells a member that what it is asked belongs to an operation that is followed. */
+  /** Tells a member that the question belongs to a traced operation. */
   follow(member: number, trace: Trace): void;
   keep(driver: RoundDriver, promise: KeptPromise): void;
   /**
-   * Takes the promise that was kept for the key, with the state that was decided. Undefined if this node's acceptor has
-   * promised or accepted anything since. The operations of the state stand in the log, and are valid for this call only.
+   * Takes the promise that was kept for the key, with the decided state. Undefined if this node's acceptor has promised
+   * or accepted anything since. The state's `operations` point into the log, so they must be used at once.
    */
   takeKept(driver: RoundDriver): { readonly ballot: Ballot; readonly state: SerialState } | undefined;
-  /** Copies of operations may come: for a while keys remember as many operations as they can. */
+  /** Retries are likely soon: for a while, keys remember as many operations as they can. */
   expectCopies(): void;
-  /** How many operations a key is to remember while `waiting` of them wait here; `held`: how many it remembers now. */
+  /** How many operations a key should remember, if `waiting` wait for it here and it remembers `held` now. */
   remembers(waiting: number, held: number): Kept;
   answer(operation: SerialOperation, result: SerialResult, driver: RoundDriver): void;
   /** Answers an operation with an error, whose outcome is `unknown` if an Accept with it has left before. */
@@ -90,11 +90,11 @@ export interface SerialContext {
 type Phase = 'idle' | 'reading' | 'preparing' | 'accepting' | 'waiting';
 
 /**
- * Drives the serial operations on one key, or on the register of one counter. Those that wait go into one round
- * (docs/design/serial-keys.md#rounds). A driver lives while operations wait. The promise for its next round outlives it in
- * the coordinator.
+ * Drives the serial operations on one key, or on the register of one counter. The waiting operations go into one round
+ * together (docs/design/serial-keys.md#rounds). A driver lives while operations wait; the promise for its next round is
+ * kept by the coordinator.
  *
- * Invariant: what is answered was decided, that is accepted durably by a quorum in one ballot.
+ * Invariant: a result is answered only once it is decided, that is durably accepted by a quorum in one ballot.
  */
 export class RoundDriver extends Question implements SerialName {
   readonly namespace: number;
@@ -121,7 +121,7 @@ export class RoundDriver extends Question implements SerialName {
    * answers are fast.
    */
   #timeoutMs: number = SERIAL_PHASE_MS;
-  /** Traces of those operations here that are traced. */
+  /** Traces of the sampled operations on this key. */
   #traces: Trace[] = [];
   #timer: Timer | undefined;
 
@@ -143,14 +143,14 @@ export class RoundDriver extends Question implements SerialName {
     return this.#waiting.length + this.#batch.length;
   }
 
-  /** Whether an operation of `session` is under way; one that only reads counts for a later write alone. */
+  /** Whether an operation of `session` is under way. Reads count only if `isWrite`. */
   isUnderWay(session: object, isWrite: boolean): boolean {
     const counts = (operation: SerialOperation): boolean =>
       operation.target?.session === session && (isWrite || isSerialWrite(operation));
     return this.#waiting.some(counts) || this.#batch.some(counts);
   }
 
-  /** While operations are answered: the members that said that they hold what the answers speak of. */
+  /** The members that answered the last question. Valid while its operations are being answered. */
   get holders(): readonly number[] {
     return this.set.members.filter((_, at) => (this.answered & (1 << at)) !== 0);
   }
@@ -163,8 +163,8 @@ export class RoundDriver extends Question implements SerialName {
   }
 
   /**
-   * Another epoch is in force. The owners that it names are asked anew, in another ballot. What was sent before may still be
-   * accepted, so those operations count as repeated. Returns the operations if this node is no owner any more.
+   * Another epoch is in force. The owners that it names are asked anew, in another ballot. What was sent before may
+   * still be accepted, so those operations count as repeated. Returns the operations if this node is no owner any more.
    */
   onEpoch(): SerialOperation[] {
     this.#giveUp();
@@ -196,7 +196,7 @@ export class RoundDriver extends Question implements SerialName {
     if (!this.#mayBeEnough()) this.#again();
   }
 
-  /** Answers operations that are past their deadline, and begins another attempt where acceptors do not answer. */
+  /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
   sweep(nowMs: number): void {
     const isDue = (operation: SerialOperation): boolean => operation.deadlineMs <= nowMs;
     for (const operation of this.#waiting.filter(isDue)) this.#context.expire(operation);
@@ -217,8 +217,8 @@ export class RoundDriver extends Question implements SerialName {
   }
 
   /**
-   * Whether an owner can be asked that was not, or that refused. Asking the others once more would only add to what their
-   * disks and lines are busy with.
+   * Whether a reachable owner was not asked, or has refused. If not, another attempt would only add load to the disks
+   * and links that are already slow.
    */
   #mayFindMore(): boolean {
     return (this.#context.reachable(this.set) & ~this.#expected) !== 0;
@@ -229,7 +229,7 @@ export class RoundDriver extends Question implements SerialName {
     return this.asked & ~(this.failed & ~this.answered);
   }
 
-  /** What waits goes into one attempt: a fast read when nothing else is asked, otherwise a round. */
+  /** Begins an attempt for the waiting operations: a read without a round if they only read, otherwise a round. */
   #step(): void {
     if (this.#waiting.length === 0) {
       this.#phase = 'idle';
@@ -272,7 +272,7 @@ export class RoundDriver extends Question implements SerialName {
     }
   }
 
-  /** The promise kept from the last round: its state is the one that this node accepted last. */
+  /** Skips Prepare if the last round left a promise for this one; false if it did not. */
   #proposeUnderKeptPromise(alive: number): boolean {
     const kept = this.#context.takeKept(this);
     if (kept === undefined) return false;
@@ -304,7 +304,7 @@ export class RoundDriver extends Question implements SerialName {
     return { counter, node: self, generation };
   }
 
-  /** The node that drove a busy key before may have left operations behind, which their clients send again. */
+  /** Proposes after a Prepare. If another node drove this busy key before, its clients may now send retries. */
   #takeOver(base: SerialState, alive: number): void {
     const isBusy = countOperations(base.operations) >= SERIAL_REMEMBERED;
     if (isBusy && base.accepted.node !== this.#context.options.self) this.#context.expectCopies();
@@ -313,7 +313,7 @@ export class RoundDriver extends Question implements SerialName {
 
   #propose(base: SerialState, alive: number): void {
     const { lamport, turn } = this.#context.options;
-    // Each version gets a stamp above all that are in the state. Whether the clock's lease has so many is seen before sending.
+    // New stamps must be above all in the state. Check first that the clock's lease covers the whole batch.
     const floor = Math.max(base.stamp.counter, this.#ballot.counter);
     if (!lamport.hasStamps(floor, SERIAL_BATCH_MAX + 2)) {
       this.#onLeaseShort();
@@ -361,7 +361,7 @@ export class RoundDriver extends Question implements SerialName {
     }
   }
 
-  /** A quorum that reports one accepted ballot, all by vote, speaks of what was decided; higher promises do not matter. */
+  /** If a quorum has voted for one ballot, its state is decided. Higher promises do not matter. */
   #onRead(): void {
     const [first, ...others] = this.#states;
     const isDecided =
@@ -393,7 +393,7 @@ export class RoundDriver extends Question implements SerialName {
     }
     this.#attempts = 0;
     this.#outbid = NO_BALLOT;
-    // The patience shrinks step by step, or slow disks would have to time out again after each quick round.
+    // The timeout shrinks step by step, or slow disks would time out again after each quick round.
     const isQuick = 4 * (this.#context.options.turn.nowMs - this.#phaseBeganMs) < this.#timeoutMs;
     if (isQuick) this.#timeoutMs = Math.max(SERIAL_PHASE_MS, this.#timeoutMs / 2);
     for (const [at, operation] of operations.entries()) this.#context.answer(operation, this.#results[at], this);
@@ -415,7 +415,7 @@ export class RoundDriver extends Question implements SerialName {
     for (const trace of this.#traces) trace.mark(stage);
   }
 
-  /** Whether this node's own acceptor is to be asked, unless the others' answers have led beyond the question `id`. */
+  /** Marks this node's own acceptor as asked; false if it is no acceptor, or the question `id` is over already. */
   #asksSelf(alive: number, id: number): boolean {
     const { selfIndex } = this.set;
     if (selfIndex === -1 || (alive & (1 << selfIndex)) === 0 || id !== this.id) return false;
@@ -431,7 +431,7 @@ export class RoundDriver extends Question implements SerialName {
     this.#context.options.turn.wake();
   }
 
-  /** Whether those that were asked, and have not failed, are a quorum. */
+  /** Whether the owners that have answered, or still may, are a quorum. */
   #mayBeEnough(): boolean {
     return this.isEnough(this.#expected);
   }

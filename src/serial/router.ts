@@ -42,10 +42,10 @@ interface EarlyOperation {
 }
 
 /**
- * Takes serial operations to the key's preferred owner, the first live one of its preference list, where all that wait go
- * into one round. When that owner is lost, they go on here or at another owner, under the same id.
+ * Sends serial operations to the key's preferred owner, the first live one of its preference list, so that they share
+ * rounds and do not outbid each other. If that owner is lost, they go on here or at another owner, under the same id.
  *
- * Invariant: an operation that another node sent here is sent on only in an epoch that is not older than the sender's. So
+ * Invariant: a forwarded operation is forwarded again only in an epoch that is not older than the sender's. So
  * operations do not circle between nodes that know different owners.
  */
 export class SerialRouter {
@@ -69,7 +69,7 @@ export class SerialRouter {
     for (const { operation, epoch } of this.#early.splice(0)) this.submit(operation, true, epoch);
   }
 
-  /** Answers what has waited past its deadline. */
+  /** Fails the operations whose deadline has passed while they waited for an epoch. */
   sweep(nowMs: number): void {
     if (this.#early.length === 0) return;
     const due = this.#early.filter(({ operation }) => operation.deadlineMs <= nowMs);
@@ -80,7 +80,7 @@ export class SerialRouter {
     }
   }
 
-  /** `isForwarded`: another node has chosen this one, which drives it itself; it did so in `epoch`. */
+  /** Drives the operation here, or forwards it. `isForwarded`: another node, in `epoch`, chose this one to drive it. */
   submit(operation: SerialOperation, isForwarded: boolean, epoch = 0): void {
     const { self, sets, forwarder, coordinator } = this.#options;
     const { target, opcode, correlation, deadlineMs, hash, task } = operation;
@@ -91,7 +91,7 @@ export class SerialRouter {
     }
     if (target === undefined) return;
     if (epoch > sets.epoch) {
-      // The owners that this node knows would send the operation back to the node that sent it here.
+      // By this node's older epoch, the operation might go back to its sender. It waits for the newer epoch.
       if (this.#early.length >= SERIAL_EARLY_MAX || this.#earlyBytes > SERIAL_VALUES_BYTES_MAX) {
         coordinator.fail(operation, TOO_MANY_EARLY);
         return;
@@ -141,13 +141,13 @@ export class SerialRouter {
   }
 
   /**
-   * The member that drives an operation on a key with this hash, as things stand; `isChosen`: another node has chosen this one.
-   * While operations on the key are under way here, later ones stay here too, so that they do not overtake them.
+   * The member that should drive an operation on a key with this hash; `isChosen` if another node chose this one. While
+   * operations on the key are under way here, later ones stay here too, so that they cannot overtake them.
    */
   proposerOf(hash: number, opcode: number, isChosen: boolean): number {
     const { self, sets, forwarder, coordinator } = this.#options;
     if (!sets.ofHash(hash).coordinates) return forwarder.choose(sets.preferenceOfHash(hash));
-    // A quorumGet cannot be asked of another node in this form.
+    // A serial quorumGet has no encoding in which it could be forwarded.
     if (isChosen || opcode === Opcode.quorumGet || coordinator.isBusy(hash)) return self;
     return this.preferredOwner(hash);
   }
@@ -159,7 +159,7 @@ export class SerialRouter {
     return sets.preferenceOfHash(hash).find(isLive) ?? self;
   }
 
-  /** Undefined when the operation needs an id and none can be given right now. */
+  /** Encodes the operation for forwarding. Undefined if it needs an id, and the clock's lease has none left now. */
   #bodyOf(operation: SerialOperation): Uint8Array | undefined {
     const { lamport, self, turn } = this.#options;
     const { task, namespace, key, target } = operation;

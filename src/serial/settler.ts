@@ -25,19 +25,19 @@ export interface SerialSettlerOptions {
 const SETTLE_TIMEOUT_MS = 2000;
 
 /**
- * Runs rounds for serial keys that no client asks for. Such a round completes what a proposer left undecided, deletes what has
- * expired, and makes deletions small. The preferred replica of a key does it, and so does one whose promise keeps it from
- * taking what the others have accepted.
+ * Runs maintenance rounds, which no client asked for. Such a round completes one that a proposer left undecided,
+ * deletes an expired value, or makes a deleted key forget its operations. The preferred owner of a key runs it. So does
+ * an owner that lags, because its promise makes it refuse the state that the others have accepted.
  */
 export class SerialSettler {
   readonly #options: SerialSettlerOptions;
   #found: UnsettledKey[] = [];
-  /** Where the log ended at `#sampledMs`, and at the mark before: what stands below that one is old. */
+  /** The end of the log is sampled every `SERIAL_SETTLE_AFTER_MS`. Records up to the previous sample are old. */
   #sampledMs = 0;
   #sampledLsn = 0;
   #oldLsn = 0;
   #restUntilMs = 0;
-  /** When keys that lag are settled. */
+  /** When the round for each lagging key is due. */
   readonly #dueMs: WeakMap<LaggingKey, number> = new WeakMap();
 
   constructor(options: SerialSettlerOptions) {
@@ -61,8 +61,8 @@ export class SerialSettler {
   }
 
   /**
-   * Only the replica itself knows that it lags. Of several that do, the first in the preference list begins, and its round
-   * brings the others up to date before it is their turn. What fails is found again by the next comparison.
+   * Only a replica itself knows that it lags. If several do, the first in the preference list begins, and its round
+   * brings the others up to date before they are due. After a failure, the next comparison finds the key again.
    */
   #settleLagging(nowMs: number): void {
     const { self, store, sets } = this.#options;
@@ -80,7 +80,7 @@ export class SerialSettler {
     }
   }
 
-  /** Looks at some more keys; once it has been round, it rests: a small index would be walked through in every tick. */
+  /** Looks at some more keys. It rests after a full pass, or a small index would be walked in every tick. */
   #walk(nowMs: number, wallMs: number): void {
     const { serialWalk } = this.#options.store;
     const { rounds } = serialWalk;

@@ -19,7 +19,7 @@ export interface AdminRequestsOptions {
   readonly conflicts: () => ConflictLog | undefined;
 }
 
-/** What administrators ask of this very node (PROTOCOL.md, "Administration"). */
+/** Answers the requests of administrators that concern this one node (PROTOCOL.md, "Administration"). */
 export class AdminRequests {
   readonly #options: AdminRequestsOptions;
 
@@ -81,7 +81,7 @@ export class AdminRequests {
     const message = kill.isGraceful ? 'an administrator asked the node to end' : 'an administrator killed the node';
     telemetry.log('warn', 'killed', { message, graceful: kill.isGraceful });
     replies.body(session, Opcode.kill, 0, correlation, NO_BYTES);
-    // The answer leaves at the end of this turn; what was not answered by then never is.
+    // The timer lets this reply leave at the end of the turn. Requests that are unanswered by then stay so.
     timers.start(0, () => (kill.isGraceful ? process.drain() : process.kill()));
   }
 }

@@ -13,7 +13,7 @@ import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../rep
 import { segmentCapacity } from '../storage/log/segment-header.js';
 import type { SnapshotSession, SnapshotSessions } from '../storage/snapshot-sessions.js';
 
-/** Answers what a backup asks: a snapshot of this node's log, its chunks, and that it is done with it. */
+/** Answers the requests of a backup: open a snapshot of this node's log, read its chunks, close it. */
 export class BackupRequests {
   readonly #sessions: SnapshotSessions;
   readonly #replies: Replies;

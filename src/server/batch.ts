@@ -18,14 +18,14 @@ import { BATCH_FULL } from './refusals.js';
 /** Kinds of items in a batch reply (PROTOCOL.md, "Batches"). */
 const ITEM = { value: 0, absent: 1, error: 2 } as const;
 
-/** Results that wait for the last item of their batch, of all batches of a node. */
+/** Bytes of the results that wait for the last item of their batch, summed over all batches of a node. */
 export interface BatchRoom {
   bytes: number;
 }
 
 /**
- * A `getMany` or `setMany`: its items run like single requests, with this object in the place of a connection. When the
- * last one is answered the results leave as one frame, in the order of the items.
+ * A `getMany` or `setMany`. Its items run like single requests, with this object as their reply target. When the last
+ * one is answered the results leave as one frame, in the order of the items.
  */
 export class Batch implements ReplyTarget {
   readonly trace: undefined = undefined;
@@ -41,10 +41,9 @@ export class Batch implements ReplyTarget {
   readonly #results: (Uint8Array | undefined)[];
   #unanswered: number;
   readonly #room: BatchRoom;
-  /** Of all results so far. */
+  /** Size of the results so far. */
   #bytes = 0;
 
-  /** Of `count` items. */
   constructor(replies: Replies, room: BatchRoom, { target, opcode, correlation }: Request, count: number) {
     this.#replies = replies;
     this.#room = room;
@@ -56,7 +55,7 @@ export class Batch implements ReplyTarget {
     this.#unanswered = count;
   }
 
-  /** The reply has a bound, and all that wait have one together: the client asks for what does not fit by itself. */
+  /** Each reply is bounded, and so are all waiting replies together. The client asks singly for what does not fit. */
   get saturation(): ReplyError | undefined {
     const added = this.out.end;
     const isFull = this.#bytes + added > BATCH_REPLY_BYTES_MAX || this.#room.bytes + added > BATCH_RESULTS_BYTES_MAX;
@@ -64,8 +63,8 @@ export class Batch implements ReplyTarget {
   }
 
   /**
-   * Runs the items that stand at `[at, end)` where the key of `request` is to be looked for; the rest of it is the same for
-   * all. Throws `ProtocolError` when they are malformed; nothing has begun then.
+   * Runs the items at `[at, end)` of `request.keyValue.bytes`, reusing `request` for each. Throws `ProtocolError` if
+   * any is malformed, before the first has begun.
    */
   run(operations: Operations, request: Request, at: number, end: number): void {
     const { keyValue } = request;
@@ -75,7 +74,7 @@ export class Batch implements ReplyTarget {
     request.opcode = set ? Opcode.set : Opcode.get;
     for (const [index, { keyStart, keyLength, valueLength }] of items.entries()) {
       this.inflight++;
-      // An item that was timed has left another target here.
+      // Set each time, because a sampled item replaces the target.
       request.target = this;
       request.correlation = index;
       keyValue.keyStart = keyStart;
@@ -84,7 +83,7 @@ export class Batch implements ReplyTarget {
       keyValue.valueLength = valueLength;
       operations.run(request);
     }
-    // Counted before the next batch of this turn begins.
+    // Count the immediate results before the next batch of this turn begins.
     this.#take();
   }
 
@@ -94,7 +93,7 @@ export class Batch implements ReplyTarget {
     if (this.#unanswered === 0) this.#answer();
   }
 
-  /** Takes in what was answered. */
+  /** Moves the replies in `out` to the results. */
   #take(): void {
     const { bytes, view } = this.out;
     for (let at = 0; at < this.out.end; at += frameBytes(view, at)) {

@@ -17,15 +17,15 @@ export interface ChangeRequestsOptions {
   readonly replies: Replies;
   /** Undefined until this node belongs to a cluster. */
   readonly changes: () => Changes | undefined;
-  /** Number of the member with that UUID; 0 for a stranger. */
+  /** Number of the member with that UUID; 0 if it is no member. */
   readonly numberOf: (uuid: string) => number;
-  /** What a change would move, for people and tools. Throws `RangeError` with a sentence when it is refused. */
+  /** Describes what a change would move. Throws `RangeError` with the reason if the change is refused. */
   readonly preview: (request: WireRequest) => object;
 }
 
 /**
- * Requests for changes of the cluster. A node asks for itself to join, and passes on what members were asked; all else
- * needs the key of an administrator.
+ * Answers requests to change the cluster. A new node may ask for its own join, and a member may pass on any change that
+ * it was asked for. Everything else needs the key of an administrator.
  */
 export class ChangeRequests {
   readonly #options: ChangeRequestsOptions;
@@ -54,7 +54,7 @@ export class ChangeRequests {
     }
     if (opcode === Opcode.epochChange) {
       const reason = changes.ask(request, isMember);
-      // A member knows by itself who is away.
+      // A member knows by itself which nodes are away.
       const hindrance = isMember ? undefined : changes.hindrance;
       if (reason === undefined) replies.body(target, opcode, 0, correlation, Buffer.from(hindrance ?? ''));
       else refuse(refusal('bad-request', reason));

@@ -64,7 +64,7 @@ export interface ClientRequestsOptions {
   readonly replication: () => ReplicationComponents | undefined;
   readonly topology: () => WireTopology | undefined;
   readonly limits: () => RequestLimits;
-  /** Why nothing is accepted any more; undefined while the node serves. */
+  /** The error for all requests while the node stops; undefined while it serves. */
   readonly closing: () => ReplyError | undefined;
   readonly status: () => object;
   readonly backups: BackupRequests;
@@ -76,7 +76,7 @@ const BATCH_FIXED_BYTES = 4;
 /** Fixed bytes of the body of a counterGet: consistency, options, bytes of the name. */
 const COUNTER_FIXED_BYTES = 4;
 
-/** Reads what clients ask in frames of the protocol, and what other nodes forward, and has it done. */
+/** Decodes the request frames of clients, and those that other nodes forward, and dispatches them. */
 export class ClientRequests {
   readonly #options: ClientRequestsOptions;
   readonly #request: Request = new Request();
@@ -101,12 +101,12 @@ export class ClientRequests {
     this.refuse(target, view, start, hasValue ? requestTooLarge(frameBytes, limits) : frameTooLarge(frameBytes));
   }
 
-  /** Answers a request frame that is not read any further. */
+  /** Refuses a request frame without reading its body. */
   refuse(target: ReplyTarget, view: DataView, start: number, error: ReplyError): void {
     this.#options.operations.refuse(this.#begin(target, view, start), error);
   }
 
-  /** Takes over what the header of a frame says. */
+  /** Fills the reused request from the header of a frame, and counts it as in flight. */
   #begin(target: ReplyTarget, view: DataView, start: number): Request {
     const request = this.#request;
     target.inflight++;
@@ -122,14 +122,14 @@ export class ClientRequests {
     return request;
   }
 
-  /** Why no request is taken now, whatever it asks. */
+  /** The refusals that do not depend on the operation. */
   #notNow({ target, token }: Request): ReplyError | undefined {
     const { inflightMax } = this.#options.limits();
     if (target.inflight > inflightMax) return tooManyInFlight(inflightMax);
     return this.#options.closing() ?? (this.#options.lamport.observeClient(token) ? undefined : CLOCK_AHEAD);
   }
 
-  /** Has a request done, or says why it is refused. */
+  /** Dispatches a request, or returns why it is refused. */
   #run(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): ReplyError | undefined {
     const { target, opcode, correlation } = request;
     const { replies, backups, changes, status } = this.#options;
@@ -218,10 +218,10 @@ export class ClientRequests {
     return undefined;
   }
 
-  /** What changes a key is named by its client, and the frame's counter is not below that; resolve names what it asks about. */
+  /** A serial write, or a resolve, needs an id from a client whose sequence is not above the frame's counter. */
   #isSoundId({ opcode, token }: Request, id: OperationId | undefined): boolean {
     if (id === undefined || !isClientOperationId(id)) return false;
-    // Another process than the one that made the operation may ask about it, and no node may have heard of it.
+    // A resolve may come from another process than the operation did, and no node may have seen that sequence yet.
     return id.sequence <= token || (opcode === Opcode.resolve && this.#options.lamport.observeClient(id.sequence));
   }
 
@@ -264,7 +264,7 @@ export class ClientRequests {
       at += TTL_BYTES;
     }
     request.consistency = view.getUint8(body);
-    // Its items may be sent on, each to an owner of its key.
+    // Its items may be forwarded, each to an owner of its key.
     request.isForwarded = false;
     keyValue.bytes = bytes;
     keyValue.view = view;

@@ -1,19 +1,19 @@
 import type { Timers } from '../ports/timers.js';
 
-/** Hellos answered in one turn of the event loop, 0.3 ms each: requests, peers and other connections wait meanwhile. */
+/** Hellos answered in one turn of the event loop. Each takes 0.3 ms, during which everything else waits. */
 const HELLOS_PER_TURN = 4;
 
 /** A connection whose hello has arrived. */
 export interface Greeter {
   readonly closed: boolean;
-  /** Works out the keys, and answers. */
+  /** Derives the keys, and answers. */
   answerHello(): void;
 }
 
 /**
- * Hellos that wait to be answered. All clients dial a node at once when it comes back, and together their handshakes may take
- * longer than each waits. So the first come first, those whose connection has closed meanwhile cost nothing, and other nodes and
- * administrators do not wait for clients.
+ * Hellos that wait to be answered. All clients dial a node at once when it comes back, and their handshakes together
+ * may take longer than their timeout. So hellos are answered in order of arrival, those of closed connections are
+ * skipped, and nodes and administrators go before clients.
  */
 export class HandshakeQueue {
   readonly #timers: Timers;
@@ -30,7 +30,7 @@ export class HandshakeQueue {
     this.#plan();
   }
 
-  /** What became ready meanwhile is read in between, and with it that a client has gone. */
+  /** Sockets are read between two batches, which reveals the clients that have given up. */
   #plan(): void {
     if (this.#isPlanned) return;
     this.#isPlanned = true;

@@ -86,9 +86,9 @@ export class KeyRouter {
     return this.#lines.all().reduce((sum, { waiting }) => sum + waiting.length, 0);
   }
 
-  /** A get, set, delete, contains or quorumGet to which its client has given no id, of a key with this set of owners. Hot. */
+  /** A get, set, delete, contains or quorumGet without an operation id; `set` has the owners of its key. Hot. */
   run(request: Request, set: ReplicaSet): void {
-    // Nothing is in the way of most.
+    // The usual case: no earlier operation can conflict.
     const isPlain = request.consistency !== Consistency.serial;
     if (isPlain && set.coordinates && this.#isIdle(request.keyValue.hash)) this.#beginPlain(request, set);
     else this.#runInOrder(request);
@@ -124,8 +124,8 @@ export class KeyRouter {
   }
 
   /**
-   * A plain read was told that the key is serial, and goes on as a round. Plain writes of its session that it began beside may
-   * become rounds at another node: it stays behind them, and in front of what waits for it.
+   * Continues a plain read as a serial one, because its key turned out to be serial. Earlier plain writes of its
+   * session may become rounds at another node, so the read waits for them, in front of the operations that wait for it.
    */
   onSerial(asker: Asker, key: Uint8Array, hash: number): void {
     const { router, replies } = this.#options;
@@ -139,7 +139,7 @@ export class KeyRouter {
     if (!begin()) this.#wait(hash, { target, deadlineMs, bytes: key.length, begin, fail }, true);
   }
 
-  /** Has the operation done, unless an earlier one of its session has to end first: then it is false. Hot. */
+  /** Begins the operation; false if an earlier one of its session has to end first. Hot. */
   #begin(request: Request): boolean {
     const { opcode, consistency, isForwarded, keyValue } = request;
     const { self, sets, forwarder, router } = this.#options;
@@ -153,7 +153,7 @@ export class KeyRouter {
         this.#beginPlain(request, set);
         return true;
       }
-      // On a key that is known to be serial it goes the way of the serial operations in front of it.
+      // On a key that is known to be serial, it can follow the earlier serial operations on their route.
       if (!set.coordinates || !this.#isSerial(keyValue)) return false;
     }
     if (!this.#mayBegin(session, hash, isWrite, true, router.proposerOf(hash, opcode, false), isForwarded))
@@ -169,13 +169,13 @@ export class KeyRouter {
     return store.lookup(hash, view, keyStart, keyLength) && store.found.serial;
   }
 
-  /** Has a plain operation done. Hot. */
+  /** Hot. */
   #beginPlain(request: Request, set: ReplicaSet): void {
     const { opcode } = request;
     if (!set.coordinates) this.#forward(request);
     else if (opcode === Opcode.set || opcode === Opcode.delete) this.#write(request, set);
     else {
-      // One owner, and no change pending: its version is that of every quorum.
+      // With a single owner and no pending change, a local read is a quorum read.
       const isAlone = set.majority === 1 && set.nextMajority === 0;
       const isLocal = opcode !== Opcode.quorumGet && (isAlone || request.consistency === Consistency.one);
       if (isLocal) this.#options.localReads.read(request);
@@ -190,11 +190,10 @@ export class KeyRouter {
     if (trace !== undefined) traces.followWrite(trace, set);
   }
 
-  /** One of the owners does it. */
   #forward(request: Request): void {
     const { target, opcode, correlation, keyValue } = request;
     const { forwarder, sets, replies } = this.#options;
-    // It was an owner when the request began to wait.
+    // This node was still an owner when the request began to wait.
     if (request.isForwarded) {
       replies.error(target, opcode, correlation, NOT_REPLICA);
       return;
@@ -206,7 +205,7 @@ export class KeyRouter {
     body.clearAndShrink();
   }
 
-  /** Whether nothing about a key with this hash is under way, or waits, but plain writes that this node coordinates. Hot. */
+  /** Whether no operation on a key with this hash is under way or waits, apart from plain writes driven here. Hot. */
   #isIdle(hash: number): boolean {
     const { coordinator, forwarder, reads } = this.#options;
     return (
@@ -217,17 +216,17 @@ export class KeyRouter {
     );
   }
 
-  /** Whether earlier operations of the session on a key with this hash wait here, so that a later one has to as well. Hot. */
+  /** Whether earlier operations of the session on this hash wait here, so that a later one has to wait too. Hot. */
   #hasLine(session: object, hash: number): boolean {
     return this.#lines.size !== 0 && this.#lineOf(session, hash) !== undefined;
   }
 
   /**
-   * Whether an operation may begin at `member` beside those of its session on the key that are not answered yet. Two reads may,
-   * and a later operation that goes the same way as the earlier one: plain ones through the store, serial ones through rounds.
-   * But a plain read could see a write that follows it.
+   * Whether an operation may begin at `member` while its session has unanswered operations on the key. Two reads may
+   * overlap. So may two operations on the same route (both plain or both serial, at the same node), except a plain read
+   * and a later write, since the read could see the write.
    *
-   * `isForwarded`: the session is that of another node, which has seen to the order of each of its clients. Hot.
+   * `isForwarded`: the session belongs to another node, which has already ordered the operations of each client. Hot.
    */
   #mayBegin(
     session: object,
@@ -246,7 +245,7 @@ export class KeyRouter {
     return (isHere && !isSerial) || !writes.isUnderWay(session, hash);
   }
 
-  /** Has an operation on a key with this hash wait behind the others of its session; `isFirst`: in front of them. */
+  /** Queues an operation behind the others of its session on this hash, or with `isFirst` in front of them. */
   #wait(hash: number, operation: WaitingOperation, isFirst = false): void {
     if (this.#waitingBytes > ORDER_WAITING_BYTES_MAX) {
       operation.fail(TOO_MANY_BEHIND);
@@ -259,10 +258,10 @@ export class KeyRouter {
     else this.#lines.add({ session, hash, following: undefined, waiting: [operation] });
   }
 
-  /** End of turn: begins what nothing is in the way of any more. */
+  /** End of turn: begins the waiting operations that are no longer blocked. */
   flush(): void {
     for (const line of this.#lines.all()) {
-      // It is out of the line meanwhile: a read that begins may be told that its key is serial, and come back to the front.
+      // Take it out of the line first: a read that begins may find its key serial, and rejoin the line at the front.
       let next = line.waiting.shift();
       while (next?.begin() === true) {
         next.target.trace?.mark('begun');
@@ -274,7 +273,7 @@ export class KeyRouter {
     }
   }
 
-  /** Answers what has waited past its deadline. */
+  /** Fails the waiting operations that are past their deadline. */
   sweep(nowMs: number): void {
     for (const line of this.#lines.all()) {
       const due = line.waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);

@@ -1,7 +1,7 @@
 import { FRAME_HEADER_BYTES, frameOpcode, keyHash, Opcode } from '@memdb/protocol';
 import { LOOKAHEAD_FRAMES_MAX, LOOKAHEAD_FRAMES_MIN } from '../model/limits.js';
 
-/** What looking ahead needs of the replication of this node. */
+/** The part of `ReplicationComponents` that `Lookahead` uses. */
 export interface Warmable {
   readonly hashSeed: number;
   /** Whether the store is large enough for its lookups to miss the processor's cache. */
@@ -15,10 +15,9 @@ const KEY_LENGTH_AT = 2;
 const KEY_AT = 4;
 
 /**
- * Reads the keys of pipelined requests before the first of them is worked on, and has the store bring all of them into
- * the processor's cache at once. A lookup costs two to four cache misses, one after the other; those of 64 requests
- * overlap. Nothing depends on it but speed: it decides nothing, and what it cannot make sense of it leaves alone.
- * Hot: `bench -- speed` watches it.
+ * Hashes the keys of pipelined requests before the first is handled, and has the store prefetch them all into the
+ * processor's cache. A lookup costs two to four cache misses in sequence; this way those of 64 requests overlap. It
+ * only affects speed, and ignores malformed frames. Hot: `bench -- speed` watches it.
  */
 export class Lookahead {
   readonly #replication: () => Warmable | undefined;
@@ -28,7 +27,7 @@ export class Lookahead {
     this.#replication = replication;
   }
 
-  /** Looks at the frames in `bytes[start, end)`; returns where the first one lies that it did not look at. */
+  /** Looks at the frames in `bytes[start, end)`; returns the offset of the first one that it did not look at. */
   look(bytes: Uint8Array, view: DataView, start: number, end: number): number {
     const replication = this.#replication();
     if (replication?.worthWarming !== true) return end;

@@ -5,16 +5,16 @@ import type { OperationLog } from '../replies/operation-log.js';
 import { type Request, RequestTarget } from '../replies/request.js';
 import { type RequestId, Trace, traceFields } from '../replies/traces.js';
 
-/** Slots by opcode and consistency; consistencies are below `LEVEL_SLOTS`, a power of two. */
+/** Metrics are indexed by opcode and consistency. Consistencies are below `LEVEL_SLOTS`, a power of two. */
 const LEVEL_SLOTS = 8;
 const SLOTS: number = 256 * LEVEL_SLOTS;
-/** The rate of requests follows what happens within about so many milliseconds. */
+/** Time constant of the moving average of the request rate. */
 const RATE_WINDOW_MS = 5000;
 
 /**
- * Counts the operations of clients (`operations_total`) and times a sample of them, from the request to the answer
- * (`operation_seconds`). A timed operation is answered through an object in front of its target; the others cost nothing.
- * Those of the sample that take long are logged, with what each stage took.
+ * Counts the operations of clients (`operations_total`), and times and traces a sample of them (`operation_seconds`). A
+ * sampled operation gets a wrapper around its reply target, which notices the answer; the others cost nothing. Slow
+ * sampled operations are logged with the time of each stage.
  */
 export class OperationMetrics {
   readonly #clock: Clock;
@@ -22,7 +22,7 @@ export class OperationMetrics {
   readonly #log: OperationLog;
   readonly #counters: (Counter | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #histograms: (Histogram | undefined)[] = new Array(SLOTS).fill(undefined);
-  /** Operations since the last one of the sample. */
+  /** Operations since the last sampled one. */
   #unwatched = 0;
   #nextId: RequestId | undefined;
   #ratedCount = 0;
@@ -36,7 +36,7 @@ export class OperationMetrics {
     this.#ratedMs = clock.monotonicMs();
   }
 
-  /** Requests a second, lately, each item of a batch counted: the load of a node, as others see it. */
+  /** Moving average of requests a second, each item of a batch counted. Other nodes see it as this node's load. */
   get perSecond(): number {
     const elapsedMs = this.#clock.monotonicMs() - this.#ratedMs;
     if (elapsedMs > 0) {
@@ -49,7 +49,7 @@ export class OperationMetrics {
     return Math.round(this.#perMs * 1000);
   }
 
-  /** An operation begins; `level` is its consistency, 0 for one that has none. Hot. */
+  /** Counts an operation; `level` is its consistency, or 0 if it has none. Hot. */
   count(opcode: number, level: number): void {
     const slot = opcode * LEVEL_SLOTS + (level & (LEVEL_SLOTS - 1));
     const counter = this.#counters[slot];
@@ -57,20 +57,20 @@ export class OperationMetrics {
     else counter.value++;
   }
 
-  /** Whether the next operation is one of the sample. Hot. */
+  /** Whether the next operation is to be sampled. Hot. */
   isDue(): boolean {
     if (++this.#unwatched < this.#log.every) return false;
     this.#unwatched = 0;
     return true;
   }
 
-  /** The next operation belongs to the sample of another node, which traces it under this id. */
+  /** Samples the next operation, because the node that forwarded it traces it under this id. */
   follow(id: RequestId): void {
     this.#unwatched = this.#log.every;
     this.#nextId = id;
   }
 
-  /** Times and traces this operation, under `ownId()` unless another node traces it; `path` says how it is done. */
+  /** Times and traces this operation, under `ownId()` unless another node traces it. `path` names its route. */
   watch(request: Request, path: string, ownId: () => RequestId): void {
     const id = this.#nextId ?? ownId();
     this.#nextId = undefined;

@@ -44,7 +44,7 @@ interface Answer {
   readonly end: number;
 }
 
-/** Takes the replies to operations that the node asks for itself. */
+/** The reply target for operations that the node itself asks for. */
 class OwnRequests implements ReplyTarget {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   readonly closed = false;
@@ -85,12 +85,12 @@ class OwnRequests implements ReplyTarget {
   }
 }
 
-/** A position of the listing is a partition and a position in it, in one number. */
+/** A position of the listing is `partition * POSITIONS + position in the partition`. */
 const POSITIONS: number = 2 ** 32;
 const NO_BYTES = new Uint8Array(0);
 const NO_STAMP = { counter: 0, node: 0 };
 
-/** Reads keys and lists them for watches, by the operations that clients ask for. */
+/** Reads and lists keys for watches, with the same operations that clients use. */
 export class OperationsForWatches implements WatchReads {
   readonly #operations: Operations;
   readonly #replication: ReplicationComponents;
@@ -120,7 +120,7 @@ export class OperationsForWatches implements WatchReads {
       appendWatchedVersion(out, version);
       name.end = out.end;
     };
-    // A node that owns the keys alone answers at once: clients have their turn between two waves.
+    // A sole owner answers at once, so `done` waits for the end of the turn: clients are served between two waves.
     const target: OwnRequests = new OwnRequests(names.length, onAnswer, () => this.#timers.endOfTurn(done));
     target.room = WATCH_STEP_BYTES_MAX - out.end;
     const operations = this.#operations;
@@ -164,7 +164,7 @@ export class OperationsForWatches implements WatchReads {
         lsns.push(partitionOfHash(hash, sets.partitions) * POSITIONS + scanPosition(hash) + 1);
       }
       const reachLsn = next === undefined ? LISTED : next.partition * POSITIONS + next.position;
-      // Long keys may fill a page before it has got beyond one position.
+      // Long keys with one hash may fill a whole page without moving the position.
       if (next !== undefined && reachLsn <= after) ask(next);
       else done({ names, lsns, reachLsn });
     };
@@ -187,7 +187,7 @@ function keyVersion(key: Uint8Array, { flags, bytes, view, start, end }: Answer)
   return { key, value: bytes.subarray(start + STAMP_BYTES, valueEnd), stamp, expiresAtMs };
 }
 
-/** A counter that adds have led out of its range has no value until others lead it back. */
+/** A counter outside the 64-bit range has no value until further adds bring it back. */
 function counterVersion(key: Uint8Array, { flags, view, start, end }: Answer): WatchedVersion | undefined {
   const isError = (flags & Flag.error) !== 0;
   if (isError && view.getUint16(start, true) !== ErrorCode['counter-overflow']) return undefined;

@@ -48,13 +48,13 @@ export interface OperationsOptions {
   readonly limits: () => RequestLimits;
 }
 
-/** No request holds what it needs for longer than so many times `limits.request_timeout`, whatever time it names. */
+/** The timeout that a client asks for is capped at this multiple of `limits.request_timeout`. */
 const GRANTED_TIMEOUTS = 30;
 
 /**
- * The operations on keys and counters, whatever protocol a client asked for them by: checks every bound, and lets this node
- * coordinate the operation if it owns the key, or another one if it does not. The answer goes to the target of the request,
- * now or later.
+ * The entry point for operations on keys and counters, from MemDB's protocol and from the Redis endpoint alike. It
+ * checks the limits, counts and samples the operation, hashes the key, and hands it on: operations on keys go to
+ * `KeyRouter`. The answer goes to the target of the request, now or later.
  */
 export class Operations {
   readonly metrics: OperationMetrics;
@@ -68,7 +68,7 @@ export class Operations {
     this.#refused = telemetry.counter('operations_refused_total', 'Requests refused before they began.');
   }
 
-  /** Monotonic milliseconds by which a request is to be answered that has so many left; 0: it names none. Hot. */
+  /** The monotonic deadline of a request with this timeout; 0 stands for the default timeout. Hot. */
   deadlineOf(timeoutMs: number): number {
     const { requestTimeoutMs } = this.#options.limits();
     const timeout = timeoutMs === 0 ? requestTimeoutMs : Math.min(timeoutMs, requestTimeoutMs * GRANTED_TIMEOUTS);
@@ -80,7 +80,7 @@ export class Operations {
     return this.#options.replication()?.writes.isHeldUp(inflight, bytes) === true;
   }
 
-  /** Serial operations that this node drives, or has passed on. Hot. */
+  /** Serial operations that this node drives, or has forwarded. Hot. */
   get serialUnderWay(): number {
     const replication = this.#options.replication();
     return replication === undefined
@@ -93,7 +93,7 @@ export class Operations {
     return this.#options.replication()?.writes.takes(count, bytes) === true;
   }
 
-  /** Answers a request that nothing was done for. */
+  /** Answers a request with an error before it has begun. */
   refuse({ target, opcode, correlation }: Request, error: ReplyError): void {
     this.#refused.value++;
     this.#options.replies.error(target, opcode, correlation, error);
@@ -111,7 +111,7 @@ export class Operations {
     const limits = this.#options.limits();
     this.metrics.count(opcode, levelOf(opcode, consistency));
     if (keyLength === 0) return KEY_EMPTY;
-    // A longer key that is stored is still read and deleted.
+    // A key that was stored before the limit was lowered can still be read and deleted.
     if (keyLength > limits.keyBytesMax && opcode === Opcode.set) return keyTooLarge(keyLength, limits);
     if (keyValue.valueLength > limits.valueBytesMax) return valueTooLarge(keyValue.valueLength, limits);
     const replication = this.#options.replication();
@@ -129,7 +129,7 @@ export class Operations {
     return undefined;
   }
 
-  /** An operation at consistency `serial` that its client has given an id, under which it is found if it is sent again. */
+  /** An operation at consistency `serial`. If it writes, it has an id from its client, by which a retry is known. */
   runSerially(request: Request, serial: SerialRequest): void {
     const refusal = this.#runSerially(request, serial);
     if (refusal !== undefined) this.refuse(request, refusal);
@@ -157,7 +157,7 @@ export class Operations {
     return undefined;
   }
 
-  /** A counterAdd or counterGet: the name of the counter is the key of the request. A counterGet adds nothing. */
+  /** A counterAdd, or without `amount` a counterGet. The name of the counter is the key of the request. */
   runCounter(request: Request, amount: CounterAdd | undefined): void {
     const refusal = this.#runCounter(request, amount);
     if (refusal !== undefined) this.refuse(request, refusal);
@@ -194,7 +194,7 @@ export class Operations {
       if (target.trace !== undefined) replication.traces.followWrite(target.trace, set);
       return undefined;
     }
-    // One owner, and no change pending: what it holds is that of every quorum.
+    // With a single owner and no pending change, a local read is a quorum read.
     const isAlone = set.majority === 1 && set.nextMajority === 0 && set.members.length === 1;
     if (isAlone || consistency === Consistency.one) reads.readHere(request);
     else reads.read(request);
@@ -209,14 +209,14 @@ export class Operations {
     else replication.scans.scan(request, bytes, view, start, end);
   }
 
-  /** What has changed since a token; the answer may wait for a change. */
+  /** Asks for the changes since a token; the answer may wait for one. */
   watch(request: Request, asked: WatchRequest): void {
     const watches = this.#options.watches();
     if (watches === undefined) this.refuse(request, NOT_FOUNDED);
     else watches.watch(request, asked);
   }
 
-  /** An add to the register of a counter: at consistency `serial`. */
+  /** An add at consistency `serial`, which goes to the register of the counter. */
   addSerially(request: Request, add: SerialAdd): void {
     const refusal = this.#addSerially(request, add);
     if (refusal !== undefined) this.refuse(request, refusal);
@@ -250,7 +250,7 @@ export class Operations {
     replication.keys.runSerially(serialOperation({ namespace, key, hash }, task, request, id, isRepeated), request);
   }
 
-  /** Times and traces the operation if it is one of the sample. Hot. */
+  /** Times and traces the operation if it is its turn to be sampled. Hot. */
   #sample(request: Request, path: string, { traces }: ReplicationComponents): void {
     if (this.metrics.isDue()) this.metrics.watch(request, path, () => traces.nextId());
   }

@@ -56,19 +56,19 @@ export interface PeerRequestsOptions {
   /** Undefined until the cluster is founded. */
   readonly epochs: () => Epochs | undefined;
   readonly transfers: () => Transfers | undefined;
-  /** 0 until the cluster is founded and this node admitted to it: nothing about data is answered before. */
+  /** 0 until the cluster is founded and has admitted this node. No request about data is answered before. */
   readonly epoch: () => number;
-  /** Number of the member with that UUID; 0 for a stranger. */
+  /** Number of the member with that UUID; 0 if it is no member. */
   readonly numberOf: (uuid: string) => number;
   readonly membership: () => Membership | undefined;
-  /** Undefined until then. */
+  /** Undefined until this node is admitted. */
   readonly replica: () => Replica | undefined;
   readonly counters: () => CounterReplica | undefined;
   readonly acceptor: () => SerialAcceptor | undefined;
   readonly audit: ComparisonReplica;
   readonly scanPages: () => ScanPages | undefined;
   readonly logPages: () => LogPages | undefined;
-  /** A member holds so many keys beyond its bounds. */
+  /** A member reports by how many keys it exceeds its limits. */
   readonly onPressure: (member: number, keys: number) => void;
   readonly clock: Clock;
   readonly traces: () => Traces | undefined;
@@ -77,10 +77,13 @@ export interface PeerRequestsOptions {
 const NO_BYTES = new Uint8Array(0);
 const CLOCK_BYTES = 8;
 
-/** What nodes ask of each other. Everything about data is fenced by the exact epoch (docs/design/owners.md#epochs). */
+/**
+ * Dispatches the requests of other nodes. A request about data is refused unless it was made in exactly this node's
+ * epoch (docs/design/owners.md#epochs).
+ */
 export class PeerRequests {
   readonly #options: PeerRequestsOptions;
-  /** A request that its sender follows, and that comes next on its connection. */
+  /** The trace that a peer has announced for the next request that it forwards. */
   #announced: { readonly session: Session; readonly trace: WireTrace } | undefined;
 
   constructor(options: PeerRequestsOptions) {
@@ -175,7 +178,7 @@ export class PeerRequests {
     }
   }
 
-  /** What a `ping` asks for: its own body, or this node's clock in the place of eight zeros. */
+  /** The reply to a `ping` echoes its body. A body of eight zeros asks for this node's wall clock instead. */
   #pong(body: Uint8Array): Uint8Array {
     if (body.length !== CLOCK_BYTES || body.some((byte) => byte !== 0)) return body;
     const told = new Uint8Array(CLOCK_BYTES);
@@ -183,13 +186,13 @@ export class PeerRequests {
     return told;
   }
 
-  /** A frame of a peer takes its time: an answer to a `ping` that was not asked is a sign of life. */
+  /** While a long frame of a peer arrives slowly, sends an unrequested `ping` reply as a sign of life. */
   onSlowFrame(session: Session): void {
     session.inflight++;
     this.#options.replies.body(session, Opcode.ping, 0, 0, NO_BYTES);
   }
 
-  /** What a peer follows, this node does too, and logs its part in it. */
+  /** A peer traces an operation: this node logs its own part in it under the same id. */
   #onTrace(session: Session, trace: WireTrace): void {
     const { clock } = this.#options;
     const traces = this.#options.traces();
@@ -218,7 +221,7 @@ export class PeerRequests {
     if (session.state.kind === 'open') epochs()?.onShown(numberOf(session.state.peer.identity), epoch);
   }
 
-  /** Nodes log what they are told, and compare it: they get the epoch as it was decided. */
+  /** Peers get the epoch exactly as it was decided, because they log and compare it. */
   #onTopology(session: Session, correlation: number): void {
     session.inflight++;
     const epochs = this.#options.epoch() === 0 ? undefined : this.#options.epochs();
@@ -271,7 +274,7 @@ export class PeerRequests {
     return false;
   }
 
-  /** The page of this replica alone, for the node that drives a scan. */
+  /** Makes this replica's page for the node that coordinates a scan. */
   #scan(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);

@@ -1,13 +1,13 @@
 import { BATCH_ITEMS_MAX, TTL_MS_MAX } from '@memdb/protocol';
 import { type ReplyError, refusal } from '../replies/replies.js';
 
-/** What bounds the requests of clients; each can change while the node runs. */
+/** Limits on the requests of clients; each can change while the node runs. */
 export interface RequestLimits {
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
-  /** Requests of one connection that are not answered. */
+  /** Unanswered requests per connection. */
   readonly inflightMax: number;
-  /** How long a request may take that names no time. */
+  /** Timeout of a request that brings none of its own. */
   readonly requestTimeoutMs: number;
 }
 
@@ -60,7 +60,7 @@ export function valueTooLarge(bytes: number, limits: RequestLimits): ReplyError 
   const limit = limits.valueBytesMax;
   return refusal('value-too-large', `the value has ${bytes} bytes and the limit is ${limit} (limits.max_value)`);
 }
-/** Of a set or cas whose frame has so many bytes. */
+/** For a set, cas or change whose whole frame, of `bytes`, is too long to be read. */
 export function requestTooLarge(bytes: number, limits: RequestLimits): ReplyError {
   const limit = limits.valueBytesMax;
   return refusal(
@@ -77,13 +77,13 @@ export function frameTooLarge(bytes: number): ReplyError {
 export function batchTooLarge(count: number): ReplyError {
   return refusal('batch-too-large', `the batch has ${count} items and the limit is ${BATCH_ITEMS_MAX}; split it`);
 }
-/** Of an item whose value does not fit into the reply to its batch. */
+/** For an item whose value does not fit into the reply to its batch. */
 export const BATCH_FULL: ReplyError = refusal(
   'batch-too-large',
   'the values of this batch do not fit into one reply; ask for this key alone',
 );
 
-/** Whether a value may live so long. */
+/** Whether a time to live is in the allowed range. */
 export function isSoundTtl(ttlMs: number): boolean {
   return ttlMs >= 1 && ttlMs <= TTL_MS_MAX;
 }

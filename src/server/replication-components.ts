@@ -59,7 +59,7 @@ export interface ReplicationComponentsOptions {
   readonly random: Random;
   /** Restart count of the data directory. */
   readonly generation: number;
-  /** Operations that a serial key remembers at most. */
+  /** The most operations that a serial key remembers. */
   readonly operationsMax: number;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
@@ -67,8 +67,9 @@ export interface ReplicationComponentsOptions {
 }
 
 /**
- * What a node does for the data of its cluster: writes and reads of keys, counters, serial keys and scans, each driven by a part
- * of its own, and a stream to every other member. This class makes the parts and tells each what happens to the cluster.
+ * Creates the parts of a node that handle data (plain writes and reads, counters, serial keys, scans, comparison, and a
+ * stream to every other member) and wires them together. It passes events on to them: epochs, links, replies of peers,
+ * syncs and timers. Requests of clients enter through `Operations`.
  */
 export class ReplicationComponents {
   readonly self: number;
@@ -77,7 +78,6 @@ export class ReplicationComponents {
   readonly writes: KeyWrites;
   readonly reads: KeyReads;
   readonly forwarder: Forwarder;
-  /** The operations that are followed. */
   readonly traces: Traces;
   readonly counters: { readonly adds: CounterAdds; readonly reads: CounterReads; readonly replica: CounterReplica };
   readonly serial: {
@@ -154,7 +154,7 @@ export class ReplicationComponents {
     this.#saveCursors();
   }
 
-  /** An epoch is about to be logged, where the log ends at `lsn`: what later starts must know of it is logged before. */
+  /** An epoch is about to be logged after `lsn`. First logs the stream positions that a restart in it will need. */
   onLogging(next: WireTopology, lsn: number): void {
     const oldest = new Map<number, number>();
     this.writes.noteOldest(oldest);
@@ -163,9 +163,9 @@ export class ReplicationComponents {
   }
 
   /**
-   * An epoch is in force; links to its members exist already. Every quorum under way starts again under it, with the
-   * stamp that it has (docs/design/owners.md#epochs). A node that the epoch does not name coordinates nothing more. No
-   * owner compares with it since, so a deletion that is newer than its writes may be purged already
+   * An epoch is in force; links to its members exist already. Every quorum operation under way starts again under it,
+   * and keeps its stamp (docs/design/owners.md#epochs). A node that the epoch does not name stops coordinating: no
+   * owner compares with it any more, so a deletion that is newer than its writes may be purged already
    * (test/regression/a-removed-node-coordinates-nothing-more.test.ts).
    */
   onEpoch(topology: WireTopology): void {
@@ -197,12 +197,12 @@ export class ReplicationComponents {
     this.counters.adds.release();
   }
 
-  /** Versions that this node had coordinated, and lost in a crash, came back, and stand at the end of the log. */
+  /** Versions that this node coordinated, and lost in a crash, came back from a peer and were appended to the log. */
   onReturned(): void {
     for (const stream of this.streams) stream?.onReturned();
   }
 
-  /** Up to where in the log a member has acknowledged all that this node coordinated for it. */
+  /** The LSN up to which a member has acknowledged everything that this node coordinated for it. */
   cursorOf(member: number): number {
     return this.streams[member]?.cursor ?? 0;
   }
@@ -212,7 +212,7 @@ export class ReplicationComponents {
     return this.writes.hasPendingIn(partition) || this.counters.adds.hasPendingIn(partition);
   }
 
-  /** From where on in the log an owner of a partition is to be sent what this node coordinated. */
+  /** The LSN after which an owner of a partition gets this node's writes by stream. The simulator checks it. */
   owedFrom(owner: number, partition: number): number {
     return this.#positions.from(owner, partition);
   }
@@ -224,12 +224,12 @@ export class ReplicationComponents {
     return parts.reduce((sum, { pending }) => sum + pending, serial.router.waiting);
   }
 
-  /** Whether lookups miss the processor's cache; below this many keys it holds what they read. */
+  /** Whether there are so many keys that lookups miss the processor's cache. */
   get worthWarming(): boolean {
     return this.#options.store.keys >= WARM_KEYS_MIN;
   }
 
-  /** Several keys are looked up next: see `Store.warm`. Hot. */
+  /** Prefetches keys that are about to be looked up: see `Store.warm`. Hot. */
   warm(hashes: Float64Array, count: number, values: boolean): void {
     this.#options.store.warm(hashes, count, values);
   }
@@ -271,11 +271,11 @@ export class ReplicationComponents {
     this.counters.reads.onLost(member);
     this.scans.onLost(member);
     this.serial.coordinator.onLost(member);
-    // A suspect may still answer what it was sent: forwarded writes wait for it while its connection stands.
+    // A suspect member may still answer, so forwarded requests wait for it while its link is up.
     if (this.#options.links[member]?.isUp !== true) this.forwarder.onLost(member);
   }
 
-  /** The own log is durable up to `lsn`. */
+  /** This node's log is durable up to `lsn`. */
   onDurable(lsn: number): void {
     // Traces first: an answer ends its trace, which would then lack the time of the sync.
     this.traces.onDurable(lsn);
@@ -297,12 +297,12 @@ export class ReplicationComponents {
     this.#options.turn.wake();
   };
 
-  /** A member holds so many keys beyond its bounds. */
+  /** A member reports by how many keys it exceeds its limits. */
   onPressure(member: number, keys: number): void {
     this.#evictor?.onPressure(member, keys);
   }
 
-  /** A reply on a peer link. True when it belonged to replication. */
+  /** Dispatches a reply on a peer link; false if it belongs to no part here. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     switch (operationOf(opcode)?.part) {
@@ -326,7 +326,7 @@ export class ReplicationComponents {
       case 'comparison':
         this.audit.onReply(link, bytes, view, start, end);
         return true;
-      // The other node did it in the place of this one.
+      // Replies to forwarded requests.
       case 'keys':
       case 'serial':
       case 'counters':
@@ -340,7 +340,7 @@ export class ReplicationComponents {
   #onStreamReply(link: PeerLink, view: DataView, start: number, end: number): void {
     const stream = this.streams[link.number];
     if (frameOpcode(view, start) === Opcode.streamAck) {
-      // What was stored under another epoch is sent, and counted, again.
+      // An acknowledgement from another epoch does not count: those records are sent again.
       if (frameEpoch(view, start) === this.sets.epoch) stream?.onAcknowledged(view, start, end);
     } else if ((frameFlags(view, start) & Flag.error) !== 0) {
       this.#refusedStreams.value++;
@@ -383,7 +383,7 @@ export class ReplicationComponents {
     }
   }
 
-  /** Of a node that is no member any more nothing is told: alerts would wait for it for ever. */
+  /** The gauges vanish when the peer is no member any more, or alerts about it would never end. */
   #measure(peer: number): void {
     const { telemetry } = this.#options;
     const labels = { peer };

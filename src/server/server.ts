@@ -44,7 +44,7 @@ export interface ServerOptions {
 export class Server {
   readonly #options: ServerOptions;
   readonly #sessions = new Set<Session>();
-  /** Those that have not proved a key yet, and those of clients. */
+  /** Sessions that have not proved a key yet. */
   readonly #unproven = new Set<Session>();
   readonly #clients = new Set<Session>();
   readonly #accepted: Counter;
@@ -87,14 +87,14 @@ export class Server {
     this.#listener = undefined;
   }
 
-  /** Sends what was answered and closes every connection. */
+  /** Sends the buffered replies and closes every connection. */
   stop(): void {
     this.stopAccepting();
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
     for (const session of this.#sessions) session.end();
   }
 
-  /** The own log is durable up to `lsn`: peers' streams are acknowledged. */
+  /** This node's log is durable up to `lsn`: acknowledges the streams of peers. */
   onDurable(lsn: number): void {
     for (const session of this.#sessions) session.stream?.onDurable(lsn);
   }
@@ -147,8 +147,7 @@ export class Server {
   }
 
   /**
-   * The bound is one on clients: whatever they do, and however low it was set, members reach each other, and
-   * administrators come in to change it.
+   * The limit applies to clients only. So members still reach each other, and an administrator can connect to raise it.
    */
   readonly #refusesClients = (): string | undefined => {
     const { connectionsMax } = this.#options.limits();
@@ -170,7 +169,7 @@ export class Server {
   };
 }
 
-/** Whether a request needs no feature but those that its connection agreed on. */
+/** Whether the connection has agreed on every feature that the request needs. */
 function isAgreed(features: number, view: DataView, start: number, end: number): boolean {
   const opcode = frameOpcode(view, start);
   const needed = featureOf(opcode);

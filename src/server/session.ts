@@ -28,13 +28,12 @@ import type { IncomingStream } from '../replicas/incoming-stream.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../replies/replies.js';
 import type { HandshakeQueue } from './handshake-queue.js';
 
-/** A request up to the largest that any node accepts is answered with the limit; beyond that the peer speaks nonsense. */
+/** A frame up to this size that exceeds the limits is skipped and refused. A longer one closes the connection. */
 const SKIPPED_FRAME_BYTES_MAX: number = maxFrameBytes(KEY_BYTES_HARD_MAX, VALUE_BYTES_HARD_MAX);
 
-/** Refusals that say nothing against the key. */
+/** Refusals of a handshake that are no failures of authentication. */
 const PROVEN_REFUSALS: ReadonlySet<ErrorCodeName> = new Set(['duplicate-node', 'same-node', 'overloaded']);
 
-/** What a connection is. Changed by `Session` only. */
 export type SessionState =
   | { readonly kind: 'handshaking'; readonly handshake: ServerHandshake; readonly startedMs: number }
   | { readonly kind: 'open'; readonly peer: ServerHandshakeResult }
@@ -49,21 +48,21 @@ export interface SessionContext {
   readonly maxFrameBytes: (role: number) => number;
   /** A request of an authenticated peer. Throws `ProtocolError` when it is malformed. */
   readonly onRequest: (session: Session, bytes: Uint8Array, view: DataView, start: number, end: number) => void;
-  /** Requests that have arrived and are handed over next; returns up to where it looked (see `FrameReader`). */
+  /** Shows buffered requests before they are handled; returns how far it looked (see `FrameReader`). */
   readonly onAhead: (session: Session, bytes: Uint8Array, view: DataView, start: number, end: number) => number;
   /** A request too long to be read; its header stands at `start`. */
   readonly onTooLarge: (session: Session, view: DataView, start: number, frameBytes: number) => void;
-  /** A node is sending a long frame over a slow line: it is to hear that this one is there. */
+  /** A long frame of a peer is arriving slowly, and the peer needs a sign of life. */
   readonly onSlowFrame: (session: Session) => void;
   readonly onOpen: (session: Session, peer: ServerHandshakeResult) => void;
   readonly onClosed: (session: Session) => void;
   readonly onAuthenticationFailed: () => void;
 }
 
-/** Idle buffers kept: as many connections as answer in one turn under load. */
+/** Idle buffers kept: about as many as connections get replies in one turn under load. */
 const KEPT_MAX = 64;
 
-/** Output buffers between uses, so that memory grows with the connections that talk and not with those that are open. */
+/** Shares output buffers, so that memory grows with the active connections and not with the open ones. */
 export class OutgoingPool {
   readonly #idle: OutgoingBuffer[] = [];
 
@@ -83,25 +82,25 @@ export class OutgoingPool {
  */
 export class Session implements ConnectionHandler, ReplyTarget {
   readonly id: number;
-  /** Those that both sides have; 0 before the handshake is over. */
+  /** The features that both sides have; 0 before the handshake is over. */
   features = 0;
   inflight = 0;
   closed = false;
   dirty = false;
-  /** A connection follows nothing: what stands in front of it for one operation may. */
+  /** Never traced itself: a traced operation wraps it in a `RequestTarget`. */
   readonly trace: undefined = undefined;
   /** The stream of a peer node; undefined for clients. */
   stream: IncomingStream | undefined;
   #state: SessionState;
-  /** The first frame, until it is its turn to be answered. */
+  /** The first frame, while it waits in the `HandshakeQueue`. */
   #hello: Uint8Array | undefined;
   #isGreeted = false;
   #out: OutgoingBuffer | undefined;
   #paused = false;
-  /** What the peer was seen to have taken or sent last, and for how many sweeps it has not moved. */
+  /** The peer's byte count, received or sent, at the last sweep, and for how many sweeps it has not moved. */
   #progress = 0;
   #quietSweeps = 0;
-  /** Since when frames have come cut, or when the sender was last told that they come; 0: the last one was whole. */
+  /** When an incomplete frame began, or its sender last got a sign of life; 0 between frames. */
   #cutMs = 0;
   readonly #connection: Connection;
   readonly #context: SessionContext;
@@ -138,7 +137,6 @@ export class Session implements ConnectionHandler, ReplyTarget {
     return this.#out;
   }
 
-  /** Of what comes through this connection. */
   get session(): object {
     return this;
   }
@@ -150,7 +148,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
 
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.closed) return;
-    // What is stored for a peer is answered once it is durable: nothing else may happen in this turn.
+    // Records from a peer are acknowledged once durable, so the turn must end with a commit even if it is otherwise
+    // idle.
     this.#context.turn.wake();
     try {
       this.#reader.push(bytes, view, start, end);
@@ -164,8 +163,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
   }
 
   /**
-   * What the peer asks meanwhile stands behind its long frame. Unanswered it would hold this node for gone, give up the
-   * connection, and send the same frame again, for ever.
+   * The peer's pings are queued behind its long frame. Without a sign of life it would take this node for dead, close
+   * the connection, and send the same frame again, for ever.
    */
   #reassure(): void {
     const { nowMs } = this.#context.turn;
@@ -200,8 +199,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
   }
 
   /**
-   * Closes connections that do not authenticate within their time, or get stuck in what they take or send. To the others the
-   * limits apply that are in force now.
+   * Closes the connection if it has not authenticated in time, or is stuck in reading or sending. Also applies the
+   * present limit on frames.
    */
   sweep(nowMs: number): void {
     if (this.#state.kind === 'open') this.#reader.setMaxFrameBytes(this.#context.maxFrameBytes(this.role));
@@ -219,7 +218,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     } else this.#quietSweeps = 0;
   }
 
-  /** Counted in sweeps and not by the clock: who was not heard because this node stood still is not to blame. */
+  /** Counts sweeps and not time, so that a pause of this process is not blamed on the peer. */
   #isStuckAt(progress: number): boolean {
     if (progress !== this.#progress) {
       this.#progress = progress;
@@ -235,7 +234,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.#connection.destroy();
   }
 
-  /** Sends what was answered, then closes. */
+  /** Sends the buffered replies, then closes. */
   end(): void {
     if (this.closed) return;
     this.flush();
@@ -257,7 +256,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     else if (this.#state.kind === 'handshaking') {
       const { handshake } = this.#state;
       if (this.#isGreeted) {
-        // A peer that does not wait for its answer has it now.
+        // The peer has sent its next frame without waiting, so its hello is answered out of turn.
         this.answerHello();
         if (!this.closed) this.#onHandshake(handshake, bytes, view, start, end);
         return;
@@ -277,13 +276,13 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.#onHandshake(handshake, hello, new DataView(hello.buffer), 0, hello.length);
   }
 
-  /** Told and skipped, so that the other requests of the connection go on. */
+  /** The frame is refused and skipped, so that the other requests of the connection go on. */
   #onFrameTooLarge(view: DataView, start: number, frameBytes: number): void {
     if (this.#state.kind === 'open') this.#context.onTooLarge(this, view, start, frameBytes);
     else this.#malformed(view, start, `a frame of ${frameBytes} bytes before authentication`);
   }
 
-  /** What arrived at `start` is no frame. A peer that tries TLS is answered that there is none here. */
+  /** The bytes at `start` are no frame. A peer that tries TLS is told that this node has none. */
   #malformed(view: DataView, start: number, reason: string): void {
     if (this.#state.kind !== 'handshaking' || !beginsTls(view, start)) {
       this.close('warn', 'session-malformed', reason);
@@ -302,7 +301,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
       case 'continue':
         return;
       case 'failed': {
-        // A node whose directory is a copy did prove its key, and a client that is one too many may have the right one.
+        // A node with a copied directory did prove its key, and a client over the limit may have the right one.
         const isProven = step.isProven === true;
         if (!isProven && !PROVEN_REFUSALS.has(step.code)) this.#context.onAuthenticationFailed();
         this.#ended(isProven ? 'debug' : 'warn', 'session-refused', step.reason);

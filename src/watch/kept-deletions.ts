@@ -2,13 +2,13 @@ import { DELETIONS_KEPT_SHORT_MS } from '../model/limits.js';
 import type { Store } from '../storage/store.js';
 
 /**
- * Keeps the deletions of the last minute from being purged while watchers follow this log, and for a minute after. A watcher that
- * comes back within that time goes on without a gap (docs/design/watch.md#gaps).
+ * Keeps the deletions of the last minute from being purged while watchers follow this log, and for a minute after. A
+ * watcher that comes back within that time goes on without a gap (docs/design/watch.md#gaps).
  */
 export class KeptDeletions {
   readonly #store: Store;
   readonly #keptMs: number;
-  /** Where the log ended at times gone by, the oldest first. Empty while the log is not followed. */
+  /** Past ends of the log with their times, the oldest first. Empty while the log is not followed. */
   #marks: { readonly atMs: number; readonly lsn: number }[] = [];
   #followedMs = 0;
 
@@ -22,7 +22,7 @@ export class KeptDeletions {
     if (this.#marks.length === 0) this.#mark(nowMs);
   }
 
-  /** Lets go of what is old enough. False once nothing is kept. */
+  /** Allows the purge of deletions that are old enough. Returns false once none are held back. */
   tick(nowMs: number): boolean {
     if (this.#marks.length === 0) return false;
     const keptMs = this.#store.isShortOfMemory ? Math.min(this.#keptMs, DELETIONS_KEPT_SHORT_MS) : this.#keptMs;

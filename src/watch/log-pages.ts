@@ -41,12 +41,12 @@ class Walk {
     this.#prefixes = new PrefixSet(request.prefixes);
   }
 
-  /** It has taken as long as one request may. */
+  /** The walk has used up the budget of one request. */
   get isLong(): boolean {
     return this.#recordsLeft === 0 || this.#bytes >= LOG_WALK_BYTES;
   }
 
-  /** Moves to the next record with such a name; false at the end of the log, and once the walk is long. Hot. */
+  /** Moves to the next record with a matching name; false at the end of the log, or of the budget. Hot. */
   next(): boolean {
     const { cursor } = this;
     const { afterLsn, namespace } = this.#request;
@@ -55,7 +55,7 @@ class Walk {
       if (cursor.lsn <= afterLsn) continue;
       this.#recordsLeft--;
       this.#bytes += cursor.bytes;
-      // A bare promise counts too: compaction drops the plain record whose version it has taken over.
+      // A mere promise counts too, because it takes over the plain version, whose record compaction then drops.
       if (!isData(kind) || (namespaceOf(kind) === Namespace.key) !== (namespace === Namespace.key)) continue;
       this.nameLength = cursor.keyLength - (kind === RecordKind.counterEntry ? ENTRY_ID_BYTES : 0);
       if (this.#prefixes.matches(cursor.segment.bytes, cursor.keyStart, this.nameLength)) return true;
@@ -80,10 +80,10 @@ const NO_BYTES = new Uint8Array(0);
 export class LogPages {
   readonly #options: LogPagesOptions;
   readonly #deletions: KeptDeletions;
-  /** Where the last pages ended, by LSN. The next ones begin there, and a new cursor would begin at the start of a segment. */
+  /** Cursors at the ends of recent pages, by LSN. A new cursor would have to walk from the start of its segment. */
   readonly #cursors: Map<number, LogCursor> = new Map();
   #waiting: Waiting[] = [];
-  /** Up to where this node had dropped partitions that it owns again, as of an epoch. */
+  /** The highest LSN at which this node dropped a partition that it now owns again; cached per epoch. */
   #dropped = { epoch: 0, lsn: 0 };
   #timer: Timer | undefined;
 
@@ -92,7 +92,7 @@ export class LogPages {
     this.#deletions = new KeptDeletions(options.store, options.limits.deletionsKeptMs);
   }
 
-  /** Calls `done` with the body of the reply, in this turn or a later one. `asker`: what the request came through. */
+  /** Calls `done` with the body of the reply, in this turn or a later one. `asker` identifies the connection. */
   answer(asker: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
     const { turn, timers, limits } = this.#options;
     const { namespace } = request;
@@ -134,11 +134,13 @@ export class LogPages {
       if (this.#cursors.size <= LOG_CURSORS_KEPT) break;
       this.#cursors.delete(oldest);
     }
-    // Not only up to the reach: compaction may have dropped a record for a newer one that a power cut would take back.
+    // Sync the whole log: compaction may have dropped a record in favour of a later one that a power cut would undo.
     store.syncNow(() => done(out.bytes.subarray(0, out.end)));
   }
 
-  /** Counters are never purged. */
+  /**
+   * The highest LSN up to which records may be erased, by a dropped partition or a purge. Counters are never purged.
+   */
   #erasedLsn(namespace: number): number {
     const { store, sets } = this.#options;
     if (this.#dropped.epoch !== sets.epoch) {
@@ -158,7 +160,7 @@ export class LogPages {
     let nearest = -1;
     for (const lsn of this.#cursors.keys()) if (lsn <= afterLsn && lsn > nearest) nearest = lsn;
     const kept = this.#cursors.get(nearest);
-    // One at the end of the log is found at once.
+    // A new cursor finds the end of the log at once.
     const isNear = kept !== undefined && afterLsn < store.lastLsn && afterLsn <= kept.segment.lastLsn;
     return isNear ? kept.copy() : store.logCursor(Math.min(afterLsn, store.lastLsn));
   }

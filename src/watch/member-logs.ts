@@ -22,7 +22,7 @@ export interface MemberLogsOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly timers: Timers;
-  /** Of this node's own log. */
+  /** Makes the pages of this node's own log. */
   readonly pages: LogPages;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
@@ -35,7 +35,7 @@ export interface LogsRequest extends Pick<LogNamesRequest, 'namespace' | 'prefix
   readonly after: readonly number[];
 }
 
-/** A request to one member that is not answered yet. `done` gets nothing where the member refused, or was lost. */
+/** An unanswered request to one member. `done` gets undefined if the member refused, or was lost. */
 interface Asked {
   readonly member: number;
   readonly waits: boolean;
@@ -47,7 +47,7 @@ export class MemberLogs {
   readonly #options: MemberLogsOptions;
   /** By correlation id. */
   readonly #asked: Map<number, Asked> = new Map();
-  /** Members that were not waited for any longer. None is asked again before it has answered. */
+  /** Members that answered too slowly for a step. They are not asked again until they have answered. */
   readonly #late: Set<number> = new Set();
   #correlation = 0;
 
@@ -61,8 +61,8 @@ export class MemberLogs {
   }
 
   /**
-   * Calls `done` with a page for each member, undefined for those that cannot be asked. Once more than half of them have answered,
-   * the others are waited for until `LOG_PATIENCE_MS` are over.
+   * Calls `done` with a page for each member, undefined for those that cannot be asked. Once more than half of them
+   * have answered, the others are waited for until `LOG_PATIENCE_MS` are over.
    */
   pages({ namespace, prefixes, members, after }: LogsRequest, done: (pages: (LogNames | undefined)[]) => void): void {
     const { timers } = this.#options;
@@ -96,7 +96,7 @@ export class MemberLogs {
     }
   }
 
-  /** Calls `wake` whenever one of the logs has a record that the request asks for, and after a while where none has. */
+  /** Calls `wake` whenever one of the logs has a matching record, or has waited `LOG_WAIT_MS` in vain. */
   wait({ namespace, prefixes, members, after }: LogsRequest, wake: () => void): void {
     for (const [index, member] of members.entries()) {
       this.#ask(member, { namespace, prefixes, afterLsn: after[index], waits: true }, wake);
@@ -111,7 +111,7 @@ export class MemberLogs {
     const counts = (frameFlags(view, start) & Flag.error) === 0 && frameEpoch(view, start) === this.#options.sets.epoch;
     const page = counts && !asked.waits ? decodeLogNames(bytes, view, start + FRAME_HEADER_BYTES, end) : undefined;
     this.#asked.delete(correlation);
-    // A member that refuses would do so again at once.
+    // A refused wait wakes nothing, since the member would refuse the next request at once too.
     if (counts || !asked.waits) asked.done(page);
   }
 

@@ -5,8 +5,8 @@ import { LOG_PREFIXES_MAX } from '@memdb/protocol';
 const PREFIX_BYTES_MAX = 64;
 
 /**
- * Few and short prefixes that cover all of these, which are `byteText`s. The node that asks with them sorts out the names that no
- * watcher wants.
+ * A few short prefixes that cover all the given ones (`byteText`s). They may match more names, which the caller filters
+ * out.
  */
 export function coveringPrefixes(prefixes: Iterable<string>): string[] {
   const sorted = [...prefixes].sort();
@@ -22,7 +22,7 @@ export function coveringPrefixes(prefixes: Iterable<string>): string[] {
   }
 }
 
-/** What all of these begin with. */
+/** The longest common prefix of the strings. */
 export function commonPrefix([first = '', ...others]: Iterable<string>): string {
   let common = first;
   for (const other of others) while (!other.startsWith(common)) common = common.slice(0, -1);

@@ -14,7 +14,7 @@ interface Place {
 /** A key that pages name. */
 interface Name extends NameRead {
   readonly places: Place[];
-  /** The watchers whose prefixes it has. */
+  /** The groups of watchers whose prefix matches it. */
   readonly audiences: readonly Audience[];
   isQueued: boolean;
 }
@@ -28,26 +28,26 @@ interface Audience {
 
 /** What a step has for one watcher. */
 export type Outcome =
-  /** Changes may have been missed. It goes on from the ends of the logs. */
+  /** Changes may have been missed. The watcher goes on from the ends of the logs. */
   | { readonly kind: 'gap'; readonly positions: Positions }
   | {
       readonly kind: 'told';
       readonly positions: Positions;
       readonly versions: readonly NameRead[];
-      /** A key that it has yet to be told of has no quorum. */
+      /** A key that the watcher still has to hear of could not be read at quorum. */
       readonly isStuck: boolean;
-      /** It has been told all that the logs had, as far as they answered. */
+      /** The watcher has reached the ends of all logs that answered. */
       readonly isAtEnd: boolean;
     };
 
 const WAVE_GROWTH = 8;
 
 /**
- * One step of all watchers that wait: the keys that the pages of the logs name are read at quorum, each of them once, and each
- * watcher is told those above its own positions. The listing counts as one more log.
+ * One step of all watchers that wait: the keys that the pages of the logs name are read at quorum, each of them once,
+ * and each watcher is told those above its own positions. The listing counts as one more log.
  *
- * Invariants (docs/design/watch.md#positions): a position passes a record only with a version that was read after the page of
- * that record was made. Every read begins after the request that it answers has come.
+ * Invariants (docs/design/watch.md#positions): a position passes a record only with a version that was read after the
+ * page of that record was made. Every read begins after the request that it answers has come.
  */
 export class Step {
   /** The versions that were read, as they stand in replies. */
@@ -75,13 +75,13 @@ export class Step {
     for (const watcher of followers) this.#addToAudience(watcher);
     this.#prefixLengths = [...new Set(followers.map(({ prefix }) => prefix.length))];
     const named = this.#pages.map((page, log) => (page === undefined ? [] : this.#gather(page, log)));
-    // The logs take turns, so that each position moves also where not all is read.
+    // Keys are queued from the logs in turn, so that every position moves even if not all keys are read.
     const longest = Math.max(...named.map(({ length }) => length));
     for (let rank = 0; rank < longest; rank++) for (const names of named) this.#enqueue(names[rank]);
     for (const { request } of followers) for (const key of request.due) this.#enqueue(this.#nameOf(byteText(key)));
   }
 
-  /** Reads the keys, in growing waves since their values may be long, until all are read or the step has enough. */
+  /** Reads the keys until all are read or the step is full. The waves start small, since values may be long. */
   read(reads: WatchReads, namespace: number, keysMax: number, done: (count: number) => void): void {
     let count = 0;
     const wave = (most: number): void => {
@@ -99,7 +99,7 @@ export class Step {
     wave(WATCH_READS_FIRST);
   }
 
-  /** Once the keys are read. */
+  /** Call it after `read` is done. */
   outcomeOf(watcher: Watcher): Outcome {
     const from = this.#followedFrom(watcher);
     if (from === undefined) return { kind: 'gap', positions: this.#ends(watcher) };
@@ -108,7 +108,8 @@ export class Step {
     let isStuck = watcher.isListing && this.#pages[this.#logs.length] === undefined;
     for (const { end, places, hasFailed } of names) {
       if (end !== 0) continue;
-      // It stops at the first record. A later one may be an older version that came late, which compaction drops.
+      // An unread key stops the position before its first record: a later one may be a stale version that compaction
+      // drops.
       for (const { log, first, last } of places) {
         if (last <= from[log]) continue;
         to[log] = Math.min(to[log], Math.max(from[log], first - 1));
@@ -127,7 +128,7 @@ export class Step {
     return { kind: 'told', positions: to, versions, isStuck, isAtEnd };
   }
 
-  /** Its positions, unless a log has lost records above them or does not reach them. */
+  /** The watcher's positions; undefined if a log has erased records above its position, or ends before it. */
   #followedFrom({ positions }: Watcher): Positions | undefined {
     const isLost = (page: LogNames | undefined, log: number): boolean =>
       page !== undefined &&
@@ -136,7 +137,7 @@ export class Step {
     return this.#logs.some(isLost) ? undefined : positions;
   }
 
-  /** The listing begins after the positions are taken. A log that has not answered keeps its position, if it has one. */
+  /** Positions at the ends of the logs, and at the start of the listing. A silent log keeps its position, if any. */
   #ends({ positions, request }: Watcher): Positions {
     const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? UNHEARD);
     return [...ends, request.isFromNow && request.token.length === 0 ? LISTED : 0];
@@ -193,7 +194,7 @@ export class Step {
   }
 }
 
-/** Whether a position may pass a record of the key on its way from the one to the other. */
+/** Whether the move from `from` to `to` may pass a record of the key, in any log. */
 function isBetween(places: readonly Place[], from: Positions, to: Positions): boolean {
   return places.some(({ log, first, last }) => last > from[log] && first <= to[log] && to[log] > from[log]);
 }

@@ -30,14 +30,14 @@ export interface WatchLoopOptions {
 }
 
 /**
- * Runs one step after the other for the watchers that wait (docs/design/watch.md#steps). A watcher is part of one step at a time,
- * so the versions that it is told of a key were read one after the other.
+ * Runs one step after the other for the watchers that wait (docs/design/watch.md#steps). A watcher is part of one step
+ * at a time, so the versions that it is told of a key were read one after the other.
  */
 export class WatchLoop {
   readonly waiting: Set<Watcher> = new Set();
   readonly #options: WatchLoopOptions;
   readonly #namespace: number;
-  /** The number of the last step that began. What belongs to an earlier one is ignored. */
+  /** The number of the latest step. Callbacks of earlier steps are ignored. */
   #number = 0;
   #isStepping = false;
   /** Another step is to follow the one under way. */
@@ -45,7 +45,7 @@ export class WatchLoop {
   /** The last step began at the lowest positions, and did not bring all watchers to the ends of the logs. */
   #hasLeftSome = false;
   #timer: Timer | undefined;
-  /** When the last step ended, and before when no other one begins. */
+  /** When the last step ended, and the earliest time for the next one. */
   #endedMs = 0;
   #pausedUntilMs = 0;
 
@@ -60,7 +60,7 @@ export class WatchLoop {
     this.#want();
   }
 
-  /** Answers watchers that have waited long enough. Positions move now and then, whatever is written. */
+  /** Answers watchers that have waited long enough, and starts a step now and then so that idle positions move too. */
   sweep(nowMs: number): void {
     const { answers } = this.#options;
     for (const watcher of this.waiting) {
@@ -114,7 +114,7 @@ export class WatchLoop {
     logs.pages(request, (pages) => {
       if (number !== this.#number) return;
       const listedFrom = request.after[pages.length];
-      // This node may be cut off, and would tell of nothing for as long as that lasts.
+      // Without a majority of logs this node may be cut off, and its watchers would silently miss changes.
       if (2 * pages.filter((page) => page !== undefined).length <= pages.length) this.#refuse(watchers);
       else if (listedFrom === LISTED) onPages(pages, undefined);
       else {
@@ -124,7 +124,7 @@ export class WatchLoop {
     });
   }
 
-  /** From these positions on, or from the lowest of all. Where no watcher has any, logs tell only where they end. */
+  /** Asks from `from`, or from the lowest positions of all. If no watcher has any, logs only tell where they end. */
   #requestOf(watchers: readonly Watcher[], from?: Positions): LogsRequest {
     const { members } = this.#options.answers.tokens;
     const lowest = Array.from({ length: members.length + 1 }, () => LISTED);

@@ -1,14 +1,14 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
 
-/** Names of the listing, up to a position. */
+/** A page of key names, from a log or from the listing. */
 export interface ListedPage {
   readonly names: readonly string[];
-  /** The position of each name. They are to the listing what LSNs are to a log. */
+  /** The position of each name: its LSN, or its place in the listing. */
   readonly lsns: readonly number[];
   readonly reachLsn: number;
 }
 
-/** A key that is read for watchers, and what came of it. */
+/** A key that is read for watchers, and the result. */
 export interface NameRead {
   /** The `byteText` of the key. */
   readonly name: string;
@@ -19,10 +19,10 @@ export interface NameRead {
   hasFailed: boolean;
 }
 
-/** How watches learn what keys hold, and which keys there are. `done` is called in a later turn, or at the end of this one. */
+/** How watches read and list keys. `done` is called at the end of this turn at the earliest. */
 export interface WatchReads {
-  /** Reads keys at quorum, and appends their versions to `out` as replies have them. Where `out` grows too long, some are left out. */
+  /** Reads keys at quorum, and appends their encoded versions to `out`. Some are left out if `out` grows too long. */
   read(namespace: number, names: readonly NameRead[], out: OutgoingBuffer, done: () => void): void;
-  /** The next keys with a prefix behind a position of the listing; undefined where no quorum answered. */
+  /** Lists the next keys with a prefix after a position; the page is undefined if no quorum answered. */
   list(namespace: number, prefix: string, after: number, done: (page: ListedPage | undefined) => void): void;
 }

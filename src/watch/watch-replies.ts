@@ -13,9 +13,12 @@ import type { NameRead } from './watch-reads.js';
 import type { WatchTokens } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
 
-/** Answers watchers, each with the token of its positions. A watcher counts among the requests of its connection only meanwhile. */
+/**
+ * Answers watchers, each with the token of its positions. A waiting watcher does not count as in flight, so `inflight`
+ * is raised just before each reply lowers it.
+ */
 export class WatchReplies {
-  /** Those of the owners in force. */
+  /** For the owners in the epoch in force. */
   tokens: WatchTokens;
   readonly #replies: Replies;
   readonly #turn: Turn;
@@ -28,13 +31,13 @@ export class WatchReplies {
     this.#gaps = gaps;
   }
 
-  /** The watcher has got new positions at the ends of the logs. That is a gap, unless it was to begin there. */
+  /** Answers a watcher that was moved to the ends of the logs. That is a gap, unless it was to begin there. */
   begin(watcher: Watcher): void {
     if (watcher.request.token.length !== 0) this.#gaps.value++;
     this.#writeHead(watcher, watcher.isListing, 0);
   }
 
-  /** Tells the versions that stand in `read`, and returns their bytes. */
+  /** Answers with these versions, whose bytes are in `read`, and returns their size. */
   tell(watcher: Watcher, versions: readonly NameRead[] = [], read?: OutgoingBuffer): number {
     const bytes = versions.reduce((sum, { start, end }) => sum + end - start, 0);
     let at = this.#writeHead(watcher, false, bytes);
@@ -52,7 +55,7 @@ export class WatchReplies {
     this.#replies.error(target, Opcode.watch, correlation, error);
   }
 
-  /** Returns where the versions go; undefined where the connection takes no reply. */
+  /** Returns the offset for the versions; undefined if the connection is closed or saturated. */
   #writeHead(watcher: Watcher, isGap: boolean, versionsBytes: number): number | undefined {
     const { target, correlation, request, positions = [], isListing } = watcher;
     const { saturation } = target;

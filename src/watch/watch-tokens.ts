@@ -2,19 +2,21 @@ import { keyHash, readCounter, type WatchRequest, type WireTopology, writeCounte
 import { viewOf } from '../model/view-of.js';
 
 /**
- * How far a watcher has been told: one LSN for each log that is followed, and last how far the listing has come. Everything at or
- * below a position has been told.
+ * How far a watcher has been told: one LSN for each log that is followed, and last how far the listing has come.
+ * Everything at or below a position has been told.
  */
 export type Positions = readonly number[];
 
 /** The position of a listing that is at its end. */
 export const LISTED: number = Number.MAX_SAFE_INTEGER;
 
-/** The position in a log that was away when the watch began. It lies beyond the end, so the return of that log is a gap. */
+/**
+ * The position in a log that was away when the watch began. It lies beyond the end, so the return of that log is a gap.
+ */
 export const UNHEARD: number = Number.MAX_SAFE_INTEGER;
 
 const FORMAT = 1;
-/** format 1 + zero 1 + number of positions 2 + what it is for 8. */
+/** format 1 + zero 1 + number of positions 2 + hash of its scope 8. */
 const FIXED_BYTES = 12;
 
 /** Whether these bytes are laid out as a token, of whatever cluster. */
@@ -31,8 +33,8 @@ function positionsIn(token: Uint8Array): number[] {
 }
 
 /**
- * Writes and reads tokens while the same nodes own the same partitions. A token has a hash of what its positions are for: the
- * cluster, its owners, the prefix and the namespace. With any other hash a watch goes on with a gap.
+ * Encodes and decodes tokens for one assignment of partitions to owners. A token has a hash of its scope: the cluster,
+ * the owners, the prefix and the namespace. If that hash differs, the watch goes on with a gap.
  */
 export class WatchTokens {
   /** Numbers of the members whose logs are followed, in the order of the positions: all that own a partition. */
@@ -52,7 +54,7 @@ export class WatchTokens {
     return this.#seeds.every((seed, index) => seed === other.#seeds[index]);
   }
 
-  /** Undefined where the request has no token, or one that was made for something else. */
+  /** Undefined if the request has no token, or one of another scope. */
   positionsOf(request: WatchRequest): Positions | undefined {
     const { token } = request;
     if (token.length !== FIXED_BYTES + 8 * (this.members.length + 1)) return undefined;

@@ -9,10 +9,10 @@ export class Watcher {
   readonly prefix: string;
   readonly target: ReplyTarget;
   readonly correlation: number;
-  /** Monotonic milliseconds from which on it is answered without any change, and by which it is answered in any case. */
+  /** Monotonic times: from `untilMs` on it is answered even without a change, and by `deadlineMs` in any case. */
   untilMs = 0;
   deadlineMs = 0;
-  /** Undefined where it has none that count: it begins, or goes on with a gap. */
+  /** Undefined without a valid token: the watch begins, or goes on with a gap. */
   positions: Positions | undefined;
   /** Whether it was part of a step that has ended. */
   hasStepped = false;

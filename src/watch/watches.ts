@@ -19,19 +19,19 @@ export interface WatchesOptions extends LogPagesOptions, Omit<MemberLogsOptions,
   readonly telemetry: Telemetry;
 }
 
-/** What a watcher takes beside its prefix, its token, and the keys that are due; and each of those beside its bytes. */
+/** Estimated memory of a watcher, and of each key in its request, beside their own bytes. */
 const WATCHER_BYTES = 1024;
 const DUE_KEY_BYTES = 256;
 
-/** The change feed at one node (docs/design/watch.md): the watchers that wait here, and this node's log for those of all nodes. */
+/** The change feed at one node (docs/design/watch.md). It holds waiting watchers, and serves this log to all nodes. */
 export class Watches {
   readonly pages: LogPages;
   readonly logs: MemberLogs;
   readonly #options: WatchesOptions;
   readonly #answers: WatchReplies;
-  /** For each namespace two: a page of a listing may take long, and holds up no watcher that lists nothing. */
+  /** Two per namespace, so that slow pages of a listing do not hold up the watchers that list nothing. */
   readonly #loops: readonly WatchLoop[];
-  /** Of the watchers that waited at the last sweep, and of those that came since. */
+  /** Memory of the waiting watchers: recounted at each sweep, and raised for each new one. */
   #bytes = 0;
   #timer: Timer | undefined;
 
@@ -58,7 +58,7 @@ export class Watches {
   watch({ target, correlation, deadlineMs }: Asker, request: WatchRequest): void {
     const { turn, timers } = this.#options;
     const watcher = new Watcher(request, target, correlation);
-    // Waiting watchers have a bound of their own. A client does not say when it ends one, and goes on with other requests.
+    // Watchers have their own limit and do not count as in flight, since a client abandons them without notice.
     target.inflight--;
     const error = this.#refusalOf(watcher);
     if (error !== undefined) {
@@ -72,7 +72,7 @@ export class Watches {
     this.#timer ??= timers.start(WATCH_SWEEP_MS, this.#sweep);
   }
 
-  /** Another epoch is in force. Where it has other owners, the positions of all watchers count no more. */
+  /** Another epoch is in force. If it has other owners, the positions of all watchers become invalid. */
   onEpoch(topology: WireTopology): void {
     const tokens = new WatchTokens(topology);
     if (tokens.isSameAs(this.#answers.tokens)) return;

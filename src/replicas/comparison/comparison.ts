@@ -28,16 +28,16 @@ export interface ComparisonOptions {
   readonly onReturned: () => void;
 }
 
-/** Compares what this node holds with the other owners of its partitions, and purges on what it found. */
+/** Anti-entropy: keeps a `PeerComparison` for each other member, and a `Purger` that acts on their evidence. */
 export class Comparison {
   /** By member number. */
   readonly peers: (PeerComparison | undefined)[] = [];
   purger: Purger;
   readonly #options: ComparisonOptions;
   readonly #counters: ComparisonMetrics;
-  /** By partition that this node owns: whose evidence a purge needs. */
+  /** For each partition that this node owns: the members about which a purge needs evidence. */
   #others: Map<number, readonly number[]> = new Map();
-  /** Members of which there is a gauge. */
+  /** Members that have a gauge already. */
   readonly #measured: Set<number> = new Set();
   #timer: Timer | undefined;
 
@@ -56,9 +56,9 @@ export class Comparison {
   }
 
   /**
-   * Another epoch is in force. Evidence of an earlier one is void, because the owners may be others, and a new owner
-   * holds nothing yet. A partition that changes owners is not purged, for want of evidence about the new ones; nor is it
-   * while a former owner has not said that it is rid of it (`onReleased`).
+   * Another epoch is in force. Earlier evidence is discarded, because there may be new owners, which hold nothing yet.
+   * A partition is not purged while its owners change, for want of evidence about the new ones, nor before each former
+   * owner has reported that it has dropped it (`onReleased`).
    */
   onEpoch(topology: WireTopology): void {
     this.purger = this.#configure(topology);
@@ -88,7 +88,7 @@ export class Comparison {
         shared: shared.get(number) ?? [],
         partitions: topology.partitions,
         onEqual: (partition) => {
-          // Found in an earlier epoch, and durable only now: void, like all evidence of that one.
+          // The result is from an earlier epoch, and only became durable now.
           if (this.peers[number] !== peer) return;
           this.purger.onEqual(partition);
         },
@@ -117,7 +117,7 @@ export class Comparison {
     );
   }
 
-  /** A former owner has said in this epoch that it is rid of the partition: nothing depends on it any more. */
+  /** A former owner reports in this epoch that it has dropped the partition, so purges no longer wait for it. */
   onReleased(partition: number, node: number): void {
     if (this.#options.sets.ofPartition(partition).members.includes(node)) return;
     const others = this.#others.get(partition);

@@ -1,7 +1,7 @@
 import type { AuditVersion } from '@memdb/protocol';
 import { AUDIT_BUCKETS_LISTED_MAX, AUDIT_LOOKS_UNSTABLE } from '../../model/limits.js';
 
-/** A partition that differed from a peer's, while it is looked into. */
+/** The state of the repair of one partition that differs from a peer's. */
 export class PartitionRepair {
   readonly partition: number;
   /** When its table is compared again. */
@@ -9,16 +9,16 @@ export class PartitionRepair {
   /** The request that is under way; 0 for none. */
   correlation = 0;
   askedMs = 0;
-  /** Buckets still to be listed in this round. */
+  /** Buckets still to be listed before the tables are compared again. */
   buckets: number[] = [];
   /** Versions still to be fetched. */
   missing: AuditVersion[] = [];
-  /** Among the versions asked for are this node's own. */
+  /** Some of the requested versions were coordinated by this node. */
   returning = false;
-  /** Something came in this round. */
+  /** A version was fetched since the tables were last compared. */
   fetched = false;
   looks = 0;
-  /** How the tables differed at the last look: by bucket two words, 0 where they did not. */
+  /** XOR of the two tables at the last look, two words per bucket. */
   #difference: Int32Array | undefined;
 
   constructor(partition: number, dueMs: number) {
@@ -27,9 +27,9 @@ export class PartitionRepair {
   }
 
   /**
-   * Compares tables and chooses the buckets to list: those that differ just as they did at the last look. Writes on
-   * their way change the difference, a version that is really missing does not. Keys that are always being
-   * written can hide one in their bucket, so after some looks all that differs is chosen. Returns how many differ.
+   * Compares the tables, chooses the buckets to list, and returns how many differ. It chooses those that differ exactly
+   * as they did at the last look: writes in flight change the difference, a missing version does not. Busy keys can
+   * hide a missing version in their bucket, so after `AUDIT_LOOKS_UNSTABLE` looks any differing bucket is chosen.
    */
   compare(own: Int32Array, theirs: Int32Array): number {
     const difference = own.map((word, index) => word ^ theirs[index]);

@@ -42,29 +42,29 @@ export interface PeerComparisonOptions {
   /** Partitions that this node and the peer both own. */
   readonly shared: readonly number[];
   readonly partitions: number;
-  /** Partitions were found equal, and there is evidence of it. */
+  /** A partition was found equal, and the evidence is noted. */
   readonly onEqual: (partition: number) => void;
   /** Versions were appended; `returned` when some are this node's own, lost in a crash. */
   readonly onFetched: (returned: boolean) => void;
   readonly self: number;
 }
 
-/** Roots that were asked for. */
+/** An open request to compare roots, the digests of whole partitions. */
 interface RootsAsked {
   readonly correlation: number;
   readonly partitions: readonly number[];
-  /** Where the own log ended when the own roots were taken. */
+  /** The end of this node's log when its roots were taken. */
   readonly lsn: number;
   readonly askedMs: number;
 }
 
 /**
- * Compares this node's partitions with one peer's, round and round, and fetches what it lacks. Both sides do so: each
- * fetches for itself, so that nothing is pushed onto a replica that is busy or full.
+ * Compares this node's partitions with one peer's in an endless cycle, and fetches the versions that this node lacks.
+ * Each side fetches for itself, so that nothing is pushed onto a replica that is busy or full.
  *
- * A partition whose roots differ is repaired: its table is compared after a moment, and once more, since writes on
- * their way make short-lived differences; what still differs is listed, and the newer records are fetched. Repair
- * needs no care about timing: the newest stamp wins whatever arrives first.
+ * If the roots of a partition differ, its table is compared after a moment, and then once more, since writes in flight
+ * make short-lived differences. Buckets that still differ are listed, and the newer records are fetched. Timing does
+ * not matter to a repair, since the newest stamp wins in any order.
  */
 export class PeerComparison {
   /**
@@ -76,7 +76,7 @@ export class PeerComparison {
   peerCounter = 0;
   readonly #options: PeerComparisonOptions;
   readonly #repairs: Map<number, PartitionRepair> = new Map();
-  /** Partitions that differ and wait for their turn to be looked into, the first one first. */
+  /** Partitions that differ and wait for their repair to begin, in order. */
   readonly #waiting: Set<number> = new Set();
   #link: PeerLink | undefined;
   #roots: RootsAsked | undefined;
@@ -192,7 +192,7 @@ export class PeerComparison {
     }
   }
 
-  /** Equal at the peer, durably; it is evidence once the own side is durable too. */
+  /** The peer has synced these equal partitions. That becomes evidence once this node has synced too. */
   #noteEqual(partitions: readonly number[], lsn: number, peerCounter: number): void {
     const { store, onEqual } = this.#options;
     this.peerCounter = Math.max(this.peerCounter, peerCounter);
@@ -229,7 +229,7 @@ export class PeerComparison {
   #askList(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
     const bucket = repair.buckets.pop();
     if (bucket === undefined) {
-      // Nothing to fetch: the peer lacks something, and sees to it itself.
+      // If nothing was fetched, it is the peer that lacks versions, and it fetches them itself.
       if (repair.fetched && repair.looks < AUDIT_LOOKS_MAX) {
         repair.dueMs = nowMs + AUDIT_TICK_MS;
         repair.fetched = false;

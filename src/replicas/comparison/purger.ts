@@ -9,27 +9,27 @@ export interface PurgerOptions {
   readonly store: Store;
   readonly lamport: LamportClock;
   readonly counters: ComparisonMetrics;
-  /** By partition that this node owns: the members that own it beside this node. */
+  /** For each partition that this node owns: its other owners. */
   readonly others: ReadonlyMap<number, readonly number[]>;
   /** By member number. */
   readonly peers: readonly (PeerComparison | undefined)[];
 }
 
 /**
- * Lets go of tombstones and expired values (docs/design/copies.md#purging-deletions):
+ * Purges tombstones and expired values (docs/design/copies.md#purging-deletions).
  *
- * - Only on this node's own evidence: it compared equal with every other owner, in this epoch and over durable records,
- *   each at a moment after it held what is erased. Then no owner holds anything older of those keys.
- * - Each owner's clock was past the purge watermark at that moment, and every version that it had coordinated below was in
- *   its log. So this node holds, or knows to be deleted, every version at or below the watermark. That is what makes it safe
- *   to answer for an absent key with the watermark, and to refuse what comes at or below it: nothing acknowledged is refused.
- * - It never follows another node's watermark, and never drops a version because it lies below one.
+ * - It acts on this node's own evidence only: in this epoch, the node has compared equal with every other owner, over
+ *   durable records, after it held the record to be erased. So no owner holds an older version of that key.
+ * - At that moment each owner's clock was past the new purge watermark, and its log had every version that it had
+ *   coordinated below it. So this node holds, or knows to be deleted, every version up to the watermark. That makes it
+ *   safe to answer for an absent key with the watermark, and to refuse versions up to it.
+ * - It never adopts another node's watermark, and never drops a version because it lies below one.
  */
 export class Purger {
   readonly #options: PurgerOptions;
   /** Partitions for which new evidence came. */
   readonly #due: Set<number> = new Set();
-  /** By partition: when it last was rid of something, or had nothing to be rid of. */
+  /** By partition: when it was last purged, or seen with nothing to purge. */
   readonly #cleanMs: Map<number, number> = new Map();
   readonly #triedMs: Map<number, number> = new Map();
   #lookMs = 0;
@@ -43,7 +43,7 @@ export class Purger {
     if (this.#options.store.audit.mortalOf(partition) !== 0) this.#due.add(partition);
   }
 
-  /** Purges some of what is due. `wallMs` is the wall clock, for deadlines alone. */
+  /** Purges some of the due partitions. `wallMs` is only used to judge expiry. */
   tick(nowMs: number, wallMs: number): void {
     const { store } = this.#options;
     if (nowMs >= this.#lookMs) this.#look(nowMs);
@@ -58,7 +58,7 @@ export class Purger {
     }
   }
 
-  /** How long the partition that waits longest has not been rid of anything, in milliseconds. */
+  /** The longest time, in milliseconds, that a partition has been waiting for a purge. */
   oldestMs(nowMs: number): number {
     let oldest = 0;
     for (const cleanMs of this.#cleanMs.values()) oldest = Math.max(oldest, nowMs - cleanMs);
@@ -76,7 +76,7 @@ export class Purger {
     return blocked;
   }
 
-  /** Notes which partitions have nothing to be rid of; those without another owner need no evidence. */
+  /** Notes which partitions have nothing to purge. Those without another owner are due without evidence. */
   #look(nowMs: number): void {
     const { store, others } = this.#options;
     this.#lookMs = nowMs + PURGE_INTERVAL_MS;
@@ -89,12 +89,12 @@ export class Purger {
   #purge(partition: number, nowMs: number, wallMs: number): void {
     const { store, lamport, counters, others, peers } = this.#options;
     const members = others.get(partition);
-    // No evidence is asked for about it, and none would be lacking.
+    // Such a partition has no other owners on record, so it would be purged without any evidence.
     assert(members !== undefined, `partition ${partition} is to be purged by a node that does not own it`);
     let evidenceLsn = store.syncedLsn;
     let clock = lamport.current;
     for (const member of members) {
-      // Its clock has a say in what is over.
+      // A disconnected owner blocks the purge, because its clock has a say in what has expired.
       if (peers[member]?.canCompare !== true) return;
       evidenceLsn = Math.min(evidenceLsn, peers[member]?.evidenceOf(partition) ?? 0);
       clock = Math.min(clock, peers[member]?.peerCounter ?? 0);

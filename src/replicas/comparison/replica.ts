@@ -18,11 +18,10 @@ import { appendMoved } from '../../storage/log/moved-record.js';
 import type { Store } from '../../storage/store.js';
 
 /**
- * Answers what other replicas ask in order to compare: roots, tables, lists, records
- * (docs/design/copies.md#comparison).
+ * Answers the requests with which peers compare: roots, tables, lists and records (docs/design/copies.md#comparison).
  *
- * Invariant: an answer speaks of nothing that is not on the device by the time it leaves, whatever the durability is:
- * tombstones are purged on the strength of it.
+ * Invariant: an answer leaves only after the log is synced, whatever `storage.durability` is, because tombstones are
+ * purged on the strength of it.
  */
 export class ComparisonReplica {
   readonly #store: Store;
