@@ -22,7 +22,7 @@ import { WATCH_LIMITS } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
-import { Replication } from '../server/replication.js';
+import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
 import type { NodeConfig, NodePorts } from './options.js';
 import type { NodeComponents } from './recovery.js';
@@ -33,7 +33,7 @@ export interface ClusterComponents {
   readonly epochs: Epochs;
   readonly replica: Replica;
   readonly membership: Membership;
-  readonly replication: Replication;
+  readonly replication: ReplicationComponents;
   readonly watches: Watches;
   readonly changes: Changes;
   readonly transfers: Transfers;
@@ -131,7 +131,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     onAdmitted: () => turn.wake(),
     onRefused: options.onRefused,
   });
-  const replication = new Replication({
+  const replication = new ReplicationComponents({
     self,
     topology,
     store,
@@ -146,7 +146,6 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     operationLog: components.operationLog,
     eviction: config.storage.eviction === 'lru' ? store.bounds : undefined,
     random: ports.random,
-    durability: config.storage.durability,
     generation: identity.generation,
     operationsMax: config.limits.serialOperationsMax ?? SERIAL_OPERATIONS_MAX,
     links: membership.links,

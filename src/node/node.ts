@@ -18,7 +18,7 @@ import type { Address } from '../ports/transport.js';
 import { Turn } from '../ports/turn.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
-import type { Replication } from '../server/replication.js';
+import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
@@ -148,7 +148,7 @@ export class Node {
     return this.#cluster?.changes;
   }
 
-  get replication(): Replication | undefined {
+  get replication(): ReplicationComponents | undefined {
     return this.#cluster?.replication;
   }
 

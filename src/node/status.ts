@@ -7,7 +7,7 @@ import { formatAddress } from '../ports/address.js';
 import type { HostProcess } from '../ports/host-process.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Address } from '../ports/transport.js';
-import type { Replication } from '../server/replication.js';
+import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 
@@ -23,7 +23,7 @@ export interface NodeState {
   readonly lamport: LamportClock | undefined;
   readonly store: Store | undefined;
   readonly membership: Membership | undefined;
-  readonly replication: Replication | undefined;
+  readonly replication: ReplicationComponents | undefined;
   readonly transfers: Transfers | undefined;
   readonly changes: Changes | undefined;
   readonly server: Server | undefined;

@@ -83,8 +83,8 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     why: 'A copy of a serial add that the register knows is added once more.',
     workload: 'counters',
     file: APPLY,
-    find: 'return { state, result: known }; return add(state, remembered, operation, task.amount, stamp);',
-    replace: 'return add(state, remembered, operation, task.amount, stamp);',
+    find: 'const known = isSerialWrite(operation)',
+    replace: "const known = task.kind !== 'add' && isSerialWrite(operation)",
   },
   {
     name: 'serial-add-answered-anew',

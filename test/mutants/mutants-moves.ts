@@ -170,7 +170,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     replace: 'if (frameEpoch(view, start) === 0)',
     also: [
       {
-        file: 'dist/src/server/replication.js',
+        file: 'dist/src/server/replication-components.js',
         find: 'if (frameEpoch(view, start) === this.sets.epoch)',
         replace: 'if (true)',
       },

@@ -26,7 +26,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A replica purges without having compared with every other owner.',
     workload: 'purge',
     file: PURGER,
-    find: 'evidenceLsn = Math.min(evidenceLsn, peers[member]?.evidence.of(partition) ?? 0);',
+    find: 'evidenceLsn = Math.min(evidenceLsn, peers[member]?.evidenceOf(partition) ?? 0);',
     replace: '',
   },
   {
@@ -34,9 +34,9 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A replica purges when it compared equal with one of the other owners.',
     workload: 'purge',
     file: PURGER,
-    find: 'evidenceLsn = Math.min(evidenceLsn, peers[member]?.evidence.of(partition) ?? 0);',
+    find: 'evidenceLsn = Math.min(evidenceLsn, peers[member]?.evidenceOf(partition) ?? 0);',
     replace:
-      'evidenceLsn = Math.min(store.syncedLsn, Math.max(...others.get(partition).map((m) => peers[m]?.evidence.of(partition) ?? 0)));',
+      'evidenceLsn = Math.min(store.syncedLsn, Math.max(...others.get(partition).map((m) => peers[m]?.evidenceOf(partition) ?? 0)));',
   },
   {
     name: 'purged-tombstone-dropped-in-compaction',

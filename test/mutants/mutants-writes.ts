@@ -169,7 +169,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'catch-up-drops-deletes',
     why: 'Tombstones are not among what a peer is caught up with.',
-    file: 'dist/src/server/replication.js',
+    file: 'dist/src/server/replication-components.js',
     find: 'const isPlain = cursor.kind === RecordKind.value || cursor.kind === RecordKind.tombstone;',
     replace: 'const isPlain = cursor.kind === RecordKind.value;',
   },

@@ -169,7 +169,7 @@ test('a floor is never taken over from a peer, and an acknowledged write is read
   world.cut('n2', 'n3');
   world.cut('n1', 'n3');
   const compared = (): boolean =>
-    (cluster.node('n1').replication?.audit.peers[2]?.evidence.of(partitionOf(cluster, 'd')) ?? 0) > 0;
+    (cluster.node('n1').replication?.audit.peers[2]?.evidenceOf(partitionOf(cluster, 'd')) ?? 0) > 0;
   t.true(world.runUntil(compared, world.nowMs + PURGED_WITHIN_MS));
   world.cut('n1', 'n2');
   // r, with a stamp below the deletion's, from n3 reaches n1: acknowledged by both.

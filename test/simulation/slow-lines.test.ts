@@ -163,7 +163,7 @@ class Contest {
     const { self } = replication.serial.coordinator.options;
     const owners = topology.owners.filter((member) => member !== self);
     replication.sets.update({ ...topology, epoch: topology.epoch + 1, replicas: 2, owners });
-    replication.serial.onEpoch();
+    replication.serial.coordinator.onEpoch();
   }
 
   /** From now on a long value is on its way to both others. */
@@ -234,7 +234,7 @@ test('an expired value that was being deleted over slow lines as they broke keep
   const contest = new Contest(scene);
   const { world, cluster } = scene;
   const pending = (): number =>
-    cluster.names.reduce((sum, name) => sum + (cluster.node(name).replication?.serial.pending ?? 0), 0);
+    cluster.names.reduce((sum, name) => sum + (cluster.node(name).replication?.serial.coordinator.pending ?? 0), 0);
   let isOver = false;
   contest.set(
     () => {

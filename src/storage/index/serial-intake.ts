@@ -1,5 +1,5 @@
 import { compareStamps, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
-import { isNewer, relay, stream, streamPlain } from '../../model/acceptor-rules.js';
+import { isNewer, relay, takeTransferred, takeTransferredPlain } from '../../model/acceptor-rules.js';
 import {
   isConsensus,
   kindOf,
@@ -51,7 +51,7 @@ export class SerialIntake {
   takeState(namespace: number, hash: number, key: Uint8Array, copy: SerialState, isJoining: boolean): boolean {
     const own = this.#states.read(namespace, hash, viewOf(key), 0, key.length);
     if (copy.accepted.counter !== 0) {
-      const next = isJoining ? stream(own, copy) : relay(own, copy);
+      const next = isJoining ? takeTransferred(own, copy) : relay(own, copy);
       if (next !== undefined) this.#states.keep(namespace, hash, key, next);
       else this.#noteRefused(namespace, hash, key, own, copy);
       return true;
@@ -62,7 +62,7 @@ export class SerialIntake {
       if (isNewerPlain(copy, own)) this.#states.keepPlain(hash, key, copy);
       return true;
     }
-    const next = isJoining ? streamPlain(own, copy) : undefined;
+    const next = isJoining ? takeTransferredPlain(own, copy) : undefined;
     if (next !== undefined) this.#states.keep(namespace, hash, key, next);
     return isJoining;
   }

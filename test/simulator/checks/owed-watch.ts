@@ -1,4 +1,4 @@
-import type { Replication } from '../../../src/server/replication.js';
+import type { ReplicationComponents } from '../../../src/server/replication-components.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
@@ -9,8 +9,8 @@ export interface Owing {
     readonly partitions: number;
     ofPartition(partition: number): { readonly members: Iterable<number> };
   };
-  readonly owedFrom: Replication['owedFrom'];
-  readonly cursorOf: Replication['cursorOf'];
+  readonly owedFrom: ReplicationComponents['owedFrom'];
+  readonly cursorOf: ReplicationComponents['cursorOf'];
 }
 
 interface Debt {
