@@ -1,9 +1,9 @@
 import { BodyReader } from './body-reader.js';
 import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 
-/** What `kill` asks: which node is meant, and whether it may finish what it accepted. */
+/** A `kill` request. */
 export interface WireKill {
-  /** UUID of the node that is to end: a connection may have reached another one at the same address. */
+  /** UUID of the node to stop. It guards against another node having taken over the address. */
   readonly node: string;
   /** False: the process ends at once. True: it drains, syncs and exits with 0. */
   readonly isGraceful: boolean;
@@ -14,7 +14,7 @@ const KILL_BYTES: number = 4 + UUID_BYTES;
 const AT_ONCE = 1;
 const GRACEFUL = 2;
 
-/** Body of a kill (PROTOCOL.md, "Administration"). Throws RangeError for a UUID that is none. */
+/** Body of a kill (PROTOCOL.md, "Administration"). Throws RangeError for a malformed UUID. */
 export function encodeKill({ node, isGraceful }: WireKill): Uint8Array {
   const body = new Uint8Array(KILL_BYTES);
   body[0] = isGraceful ? GRACEFUL : AT_ONCE;
@@ -22,7 +22,7 @@ export function encodeKill({ node, isGraceful }: WireKill): Uint8Array {
   return body;
 }
 
-/** Reads what `encodeKill` wrote. Throws `ProtocolError` when it is malformed: nothing ends by accident. */
+/** Throws ProtocolError, so that a malformed request never stops a node. */
 export function decodeKill(bytes: Uint8Array, view: DataView, start: number, end: number): WireKill {
   const reader = new BodyReader('kill', bytes, view, start, end);
   const how = reader.u8('how');

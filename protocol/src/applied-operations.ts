@@ -2,7 +2,7 @@ import { readCounter, writeCounter } from './frame.js';
 import { OPERATION_ID_BYTES, type OperationId, readOperationId, writeOperationId } from './operation-id.js';
 import type { WireStamp } from './stamp.js';
 
-/** Of one operation that was applied: id 16, stamp of the result 10, u8 verdict, u8 zero. */
+/** Size of one remembered operation: id 16, stamp of the result 10, u8 verdict, u8 zero. */
 export const APPLIED_OPERATION_BYTES = 28;
 
 const STAMP_AT = OPERATION_ID_BYTES;
@@ -10,22 +10,22 @@ const NODE_AT = STAMP_AT + 8;
 const VERDICT_AT = NODE_AT + 2;
 
 /**
- * What became of an operation that a state remembers: it had its effect, by its first copy or by a repeated one, or never
- * will, by `resolve` or since its comparison failed. But for `applied` the first copy may be on its way still.
+ * The result of a remembered operation. `applied`: by its first attempt; `repeated`: by a retry; `cancelled`: by
+ * `resolve`; `failed`: its comparison failed. Except for `applied`, the first attempt may still be in flight.
  */
 export const SerialVerdict = { applied: 1, cancelled: 2, failed: 3, repeated: 4 } as const;
 
 export interface AppliedOperation {
   readonly id: OperationId;
-  /** Of the version that it made. */
+  /** Stamp of the version that the operation wrote. */
   readonly stamp: WireStamp;
   readonly verdict: number;
 }
 
 /**
- * The operations that a serial state remembers, oldest first, in the bytes in which they travel. A key with many writers
- * has hundreds of them, and its state is read and written several times in each round: an object for each would cost more
- * than all else that a round does (`bench -- cas` watches it).
+ * The operations that a serial state remembers, oldest first, in wire format. A key with many writers has hundreds,
+ * and each round reads and writes its state several times, so an object for each would dominate the cost of a round
+ * (`bench -- cas` watches it).
  */
 export type AppliedOperations = Uint8Array;
 
@@ -48,7 +48,7 @@ export function countOperations(operations: AppliedOperations): number {
   return operations.length / APPLIED_OPERATION_BYTES;
 }
 
-/** The operation in this place, 0 being the oldest. */
+/** Index 0 is the oldest. */
 export function operationAt(operations: AppliedOperations, index: number): AppliedOperation {
   const view = viewOf(operations);
   const at = index * APPLIED_OPERATION_BYTES;
@@ -59,7 +59,7 @@ export function operationAt(operations: AppliedOperations, index: number): Appli
   };
 }
 
-/** In which place an operation stands, -1 when it is not remembered. */
+/** The index of the operation with this id, or -1. */
 export function findOperation(
   operations: AppliedOperations,
   { sequence, sessionLow, sessionHigh }: OperationId,
@@ -74,14 +74,13 @@ export function findOperation(
   return -1;
 }
 
-/** Writes one at `at`, of `APPLIED_OPERATION_BYTES`. */
 export function writeAppliedOperation(view: DataView, at: number, { id, stamp, verdict }: AppliedOperation): void {
   writeOperationId(view, at, id);
   writeCounter(view, at + STAMP_AT, stamp.counter);
   view.setUint32(at + NODE_AT, stamp.node | (verdict << 16), true);
 }
 
-/** The highest sequence among those of the oldest `count` whose first copy may be on its way still; 0 when there are none. */
+/** The highest sequence among the oldest `count` operations whose first attempt may still arrive; 0 if none may. */
 export function highestAwaited(operations: AppliedOperations, count: number): number {
   const view = viewOf(operations);
   let highest = 0;
@@ -92,9 +91,8 @@ export function highestAwaited(operations: AppliedOperations, count: number): nu
 }
 
 /**
- * How many of the oldest, `most` at most, were named, and made their version, before the clock showed `counter`. An
- * operation that made none has the stamp of the version that it met, which may be hours old, or no stamp, so only its
- * name tells how old it is.
+ * Counts the oldest operations, up to `most`, whose sequence and stamp are both below `counter`. The stamp alone is
+ * not enough: an operation that wrote nothing has no stamp, or that of the version it found, which may be hours old.
  */
 export function countBelow(operations: AppliedOperations, counter: number, most: number): number {
   const view = viewOf(operations);
@@ -105,7 +103,7 @@ export function countBelow(operations: AppliedOperations, counter: number, most:
   return count;
 }
 
-/** The counter of the oldest version that one of them made; 0 when none did. */
+/** The stamp counter of the oldest operation that has a stamp; 0 if none has. */
 export function oldestCounter(operations: AppliedOperations): number {
   const view = viewOf(operations);
   for (let at = 0; at < operations.length; at += APPLIED_OPERATION_BYTES) {

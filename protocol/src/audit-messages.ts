@@ -4,7 +4,7 @@ import { AUDIT_LIST_MAX, AUDIT_PARTITIONS_MAX } from './limits.js';
 import { STAMP_BYTES, stampCounter, stampNode, writeStamp } from './stamp.js';
 
 /**
- * Bodies of the frames with which replicas compare what they hold (PROTOCOL.md, "Audit"). Not hot: objects.
+ * Bodies of the anti-entropy frames, with which replicas compare their data (PROTOCOL.md, "Audit"). Not hot.
  *
  * floor        0 stamp · 12 u64 cutoff in Unix ms                                                     (20 bytes)
  * auditRoots   u32 count, then per partition u32 partition, floor, two words              (32 bytes)
@@ -21,7 +21,7 @@ export const AUDIT_FLOOR_BYTES: number = STAMP_BYTES + 8;
 export const AUDIT_VERSION_BYTES = 16;
 const ROOT_BYTES: number = 4 + AUDIT_FLOOR_BYTES + 8;
 
-/** How far a replica purged a partition: a stamp, and the deadline up to which expired values went too. */
+/** A replica's purge watermark for a partition: a stamp for deletions, and a time (Unix ms) for expired values. */
 export interface WireFloor {
   readonly counter: number;
   readonly node: number;
@@ -31,12 +31,12 @@ export interface WireFloor {
 export interface AuditRoot {
   readonly partition: number;
   readonly floor: WireFloor;
-  /** All buckets of the table combined. */
+  /** Two digest words, combined from all buckets of the table. */
   readonly first: number;
   readonly second: number;
 }
 
-/** One version, by what identifies it. */
+/** Identifies one version of a key. */
 export interface AuditVersion {
   readonly hash: number;
   readonly counter: number;
@@ -124,7 +124,7 @@ export function encodeAuditTable({ partition, floor, table }: AuditTableReply): 
   return bytes;
 }
 
-/** `words` is the length of the table that both sides keep. */
+/** `words`: the length of the table, which is the same on both sides. */
 export function decodeAuditTable(view: DataView, start: number, end: number, words: number): AuditTableReply {
   mustEnd(start, 4 + AUDIT_FLOOR_BYTES + words * 4, end);
   const table = new Int32Array(words);

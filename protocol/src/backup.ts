@@ -8,24 +8,24 @@ export interface WireSegment {
   readonly id: number;
   readonly generation: number;
   readonly firstLsn: number;
-  /** What belongs to the snapshot lies before this offset. */
+  /** Length of the part of the segment that belongs to the snapshot. */
   readonly bytes: number;
-  /** Bytes of the file that it is to become; what is behind `bytes` is zero there. */
+  /** Size of the segment's file, which is zero after `bytes`. */
   readonly capacity: number;
 }
 
-/** What `backupOpen` answers: the log of one node as it was durable at one moment. */
+/** The reply to `backupOpen`: the durable part of one node's log at one moment. */
 export interface WireSnapshot {
-  /** Names the snapshot in `backupRead` and `backupClose`, at this node until it ends. */
+  /** Identifies the snapshot in `backupRead` and `backupClose`. Valid at this node until the snapshot is closed. */
   readonly session: number;
   /** UUID of the node. */
   readonly node: string;
-  /** Every record up to here is in the snapshot. */
+  /** The snapshot holds every record up to this LSN. */
   readonly lastLsn: number;
   readonly segments: readonly WireSegment[];
 }
 
-/** What `backupRead` asks for. */
+/** A `backupRead` request. */
 export interface WireChunk {
   readonly session: number;
   readonly id: number;

@@ -7,7 +7,7 @@ import { readCounter, writeCounter } from './frame.js';
  */
 export const BALLOT_BYTES = 16;
 
-/** Names one attempt of one proposer. Never used twice: a proposer's counter grows, and a restart has a count of its own. */
+/** Identifies one attempt of one proposer. Never reused: the counter grows, and each restart has a new generation. */
 export interface Ballot {
   readonly counter: number;
   readonly node: number;
@@ -28,7 +28,7 @@ export function writeBallot(view: DataView, offset: number, ballot: Ballot): voi
   view.setUint32(offset + 12, ballot.generation, true);
 }
 
-/** Reads what `writeBallot` wrote; whoever reads a frame checks the bounds and the counter before (`BodyReader.ballot`). */
+/** Checks nothing. For a received frame use `BodyReader.ballot`, which checks the bounds and the counter. */
 export function readBallot(view: DataView, offset: number): Ballot {
   return {
     counter: readCounter(view, offset),

@@ -13,8 +13,8 @@ import { finishFrame } from './plain-frame.js';
 import { appendWireBytes, type WireBytes } from './wire-bytes.js';
 
 /**
- * Writes a getMany. Throws MemDbError `batch-too-large` or `key-too-large`, not-applied, and leaves `out` as it was
- * then; the caller cuts a long list beforehand, by items (BATCH_ITEMS_MAX) and bytes (`maxFrameBytes`).
+ * Writes a getMany. Throws MemDbError `batch-too-large` or `key-too-large` and leaves `out` unchanged. The caller
+ * splits a long list first, by items (BATCH_ITEMS_MAX) and by bytes (`maxFrameBytes`).
  */
 export function writeGetManyRequest(
   out: OutgoingBuffer,
@@ -25,7 +25,7 @@ export function writeGetManyRequest(
   const at = begin(out, consistency, keys.length, 0);
   for (const key of keys) {
     const item = out.reserve(2);
-    // First append, then read `out.view`: growing replaces it.
+    // Append before reading `out.view`, which is replaced when the buffer grows.
     const keyBytes = appendChecked(out, at, key, STORED_KEY_BYTES_MAX, 'key-too-large');
     out.view.setUint16(item, keyBytes, true);
   }

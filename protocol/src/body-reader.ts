@@ -5,7 +5,7 @@ import { readCounter } from './frame.js';
 import { briefCopy } from './scratch-bytes.js';
 import { STAMP_BYTES, stampCounter, stampNode, type WireStamp } from './stamp.js';
 
-/** Reads a body field by field, for everything that is not hot. Throws ProtocolError rather than reading beyond `end`. */
+/** Reads a body field by field, outside the hottest paths. Throws ProtocolError instead of reading past `end`. */
 export class BodyReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -58,7 +58,7 @@ export class BodyReader {
     // Not `this.#bytes.slice`: that of a Buffer shares its memory.
     return Uint8Array.prototype.slice.call(this.#bytes, at, at + count);
   }
-  /** As `bytes`, for what lives no longer than a request. Hot. */
+  /** Like `bytes`, but the copy is in pooled memory and must not outlive the request. Hot. */
   brief(count: number, field: string): Uint8Array {
     const at = this.skip(count, field);
     return briefCopy(this.#bytes, at, at + count);
@@ -105,7 +105,7 @@ export class BodyReader {
     this.at = at + errorBodyBytes(this.#view, at, this.end);
     return error;
   }
-  /** Nothing may follow. */
+  /** Fails if bytes are left over. */
   finish(): void {
     if (this.at !== this.end) this.fail(`${this.end - this.at} bytes too many`);
   }

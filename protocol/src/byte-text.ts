@@ -1,4 +1,4 @@
-/** Bytes as a text of one character for each: what maps of keys are keyed by. */
+/** Bytes as a Latin-1 string, for use as the key of a `Map`. */
 export function byteText(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }

@@ -2,7 +2,7 @@ import { BodyReader } from './body-reader.js';
 import { ADDRESS_BYTES_MAX, NAME_BYTES_MAX, REPLICAS_MAX, SETTING_BYTES_MAX } from './limits.js';
 import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 
-/** What a node tells of itself when it asks to join. */
+/** How a node describes itself when it asks to join. */
 export interface WireNodeRecord {
   readonly uuid: string;
   readonly address: string;
@@ -12,7 +12,7 @@ export interface WireNodeRecord {
   readonly weight: number;
 }
 
-/** What is asked of a cluster: by a node for itself, or by an operator (PROTOCOL.md, "Changes"). */
+/** A request to change the cluster, from an operator or from a node about itself (PROTOCOL.md, "Changes"). */
 export type WireRequest =
   | { readonly kind: 'join'; readonly record: WireNodeRecord }
   | { readonly kind: 'leave' | 'remove'; readonly node: number }
@@ -21,7 +21,7 @@ export type WireRequest =
   | { readonly kind: 'weigh'; readonly node: number; readonly weight: number }
   | { readonly kind: 'move'; readonly node: number; readonly zone: string; readonly host: string }
   | { readonly kind: 'replicate'; readonly replicationFactor: number }
-  /** Without a value the setting is taken away, and the configuration of each node counts again. */
+  /** Without a value the setting is removed, and each node's own configuration applies again. */
   | { readonly kind: 'set'; readonly name: string; readonly value: string | undefined }
   | { readonly kind: 'pause' | 'resume' | 'abort' };
 
@@ -44,7 +44,7 @@ const TEXTS_MAX = 4;
 
 /**
  * Body of an epochChange: u8 kind, u8 replication factor, u16 node, u16 weight in hundredths, u16 number of texts, 16 bytes
- * UUID, then the texts, each u16 bytes and UTF-8. What a kind has no use for is 0.
+ * UUID, then the texts, each u16 bytes and UTF-8. Fields that a kind does not use are 0.
  */
 export function encodeRequest(request: WireRequest): Uint8Array {
   const texts = textsOf(request).map((text) => new TextEncoder().encode(text));

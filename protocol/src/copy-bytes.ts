@@ -1,4 +1,4 @@
-/** Up to here words through a DataView beat `set` of a `subarray`. */
+/** Up to this length, copying words through a DataView is faster than `set(subarray())`. */
 const WORD_COPY_BYTES_MAX = 224;
 
 /**
@@ -20,8 +20,8 @@ export function copyBytes(
   }
   let from = start;
   let to = offset;
-  // After a write the engine checks all anew that it knew of both views, so four words are read before four are written:
-  // 28 ns for 116 bytes instead of 44.
+  // V8 checks both views again after each write, so four words are read before any is written: 116 bytes take 28 ns
+  // instead of 44.
   for (const stripesEnd = start + (length & ~15); from < stripesEnd; from += 16, to += 16) {
     const a = sourceView.getInt32(from, true);
     const b = sourceView.getInt32(from + 4, true);

@@ -12,8 +12,8 @@ const ADDED = 20;
 const SUBTRACTED = 28;
 
 /**
- * Entries of one counter, in the bytes in which they travel: `counter` and `node` are the stamp of the entry's newest
- * state; sums are u64, as high and low u32.
+ * The entries of one counter, in wire format. `counter` and `node` are the stamp of an entry's newest state. Sums are
+ * u64, passed as high and low u32.
  */
 export class CounterEntryList {
   bytes: Uint8Array = new Uint8Array(8 * COUNTER_ENTRY_BYTES);
@@ -80,7 +80,7 @@ export class CounterEntryList {
     this.set(this.count - 1, counter, addedHigh, addedLow, subtractedHigh, subtractedLow);
   }
 
-  /** Another state of the entry at `index`. */
+  /** Overwrites the stamp counter and the sums of the entry at `index`. */
   set(
     index: number,
     counter: number,
@@ -110,12 +110,12 @@ export class CounterEntryList {
     );
   }
 
-  /** The entries as they travel, `count * COUNTER_ENTRY_BYTES` of them. */
+  /** The entries in wire format; a view, not a copy. */
   get encoded(): Uint8Array {
     return this.bytes.subarray(0, this.count * COUNTER_ENTRY_BYTES);
   }
 
-  /** Takes over `count` entries that begin at `view[at]`. Throws ProtocolError for what no node sends. */
+  /** Replaces the list with the `count` entries at `view[at]`. Throws ProtocolError for malformed entries. */
   read(view: DataView, at: number, count: number): void {
     this.clear();
     if (count > COUNTER_ENTRIES_MAX) throw new ProtocolError('bad-request', at, `${count} entries of a counter`);

@@ -4,7 +4,7 @@ import { MemDbError, ProtocolError } from './errors.js';
 /**
  * Bodies of the frames about counters (PROTOCOL.md, "Counters"). Offsets are from the start of the body.
  *
- * counterAdd     (but for consistency serial: `serial-add.ts`) 0 u8 consistency · 1 u8 options · 2 u16 name bytes · 4 name · u64 amount
+ * counterAdd     0 u8 consistency · 1 u8 options · 2 u16 name bytes · 4 name · u64 amount (serial: `serial-add.ts`)
  *   reply        stamp
  * counterGet     as a get
  *   reply        0 i64 value
@@ -26,8 +26,8 @@ const COUNTER_SUBTRACTS = 1;
 const AMOUNT_MAX: bigint = 2n ** 63n;
 
 /**
- * The body of a counterAdd of `amount`; a negative one is subtracted. Throws MemDbError `counter-overflow`, not-applied, for
- * an amount beyond the 64-bit range.
+ * The body of a counterAdd; a negative `amount` is subtracted. Throws MemDbError `counter-overflow` for an amount
+ * beyond the 64-bit range.
  *
  * @example encodeCounterAdd(Consistency.one, new TextEncoder().encode('hits'), 1n);
  */
@@ -62,7 +62,7 @@ export interface CounterAdd {
   readonly nameLength: number;
 }
 
-/** The body `[body, end)` of a counterAdd. Throws ProtocolError when no client sends it. */
+/** Reads the body `[body, end)` of a counterAdd. Throws ProtocolError. */
 export function decodeCounterAdd(view: DataView, body: number, end: number): CounterAdd {
   if (end - body < NAME_OFFSET) throw new ProtocolError('bad-request', body, 'counterAdd is cut');
   const options = view.getUint8(body + 1);
@@ -87,7 +87,7 @@ export function decodeCounterValue(view: DataView, body: number, end: number): b
   return view.getBigInt64(body, true);
 }
 
-/** Where the name of a counterEntries request `[body, end)` lies. Throws ProtocolError. */
+/** Locates the name in the counterEntries request `[body, end)`. Throws ProtocolError. */
 export function decodeCounterName(view: DataView, body: number, end: number): { start: number; length: number } {
   if (end - body < COUNTER_LIST_HEADER_BYTES) throw new ProtocolError('bad-request', body, 'counterEntries is cut');
   const length = view.getUint16(body + 2, true);
@@ -98,7 +98,7 @@ export function decodeCounterName(view: DataView, body: number, end: number): { 
   return { start, length };
 }
 
-/** Reads the entries of a counterEntries reply `[body, end)`; says whether the counter has a register. Throws ProtocolError. */
+/** Reads a counterEntries reply into `into`; returns whether the counter has a register. Throws ProtocolError. */
 export function readCounterEntries(view: DataView, body: number, end: number, into: CounterEntryList): boolean {
   if (end - body < COUNTER_LIST_HEADER_BYTES) throw new ProtocolError('bad-request', body, 'list is cut');
   const count = view.getUint16(body, true);
@@ -119,7 +119,7 @@ export function encodeCounterEntries(list: CounterEntryList, hasRegister: boolea
   return bytes;
 }
 
-/** Reads the entries of a counterMerge `[body, end)`, and says where the name lies. Throws ProtocolError. */
+/** Reads the entries of a counterMerge into `into`; returns the location of the name. Throws ProtocolError. */
 export function readCounterMerge(
   view: DataView,
   body: number,
@@ -142,7 +142,7 @@ export function counterListBytes(list: CounterEntryList, nameLength: number): nu
   return COUNTER_LIST_HEADER_BYTES + list.count * COUNTER_ENTRY_BYTES + nameLength;
 }
 
-/** Writes the list, and behind it the name `name[nameStart, +nameLength)`. */
+/** Writes the list, followed by the name `name[nameStart, nameStart + nameLength)`. */
 export function writeCounterList(
   bytes: Uint8Array,
   view: DataView,

@@ -12,20 +12,20 @@ import { BodyReader } from './body-reader.js';
  */
 const PREPARE_BYTES: number = 4 + BALLOT_BYTES;
 
-/** A proposer asks a voter to be the highest, or with a value to take it. */
+/** The ballot that a proposer asks a voter to promise (prepare), or in which to accept a value (accept). */
 export interface EpochProposal {
   /** The epoch that is being decided. */
   readonly epoch: number;
   readonly ballot: Ballot;
 }
 
-/** A value that a voter took, as encoded topology. */
+/** The value that a voter accepted: an encoded topology. */
 export interface EpochAccepted {
   readonly ballot: Ballot;
   readonly value: Uint8Array;
 }
 
-/** What a voter answers: whether it refused, and the highest ballot that it promised by then. */
+/** A voter's answer: whether it refused, and the highest ballot that it has promised. */
 export interface EpochAnswer {
   readonly isRefused: boolean;
   readonly promised: Ballot;

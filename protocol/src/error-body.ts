@@ -2,17 +2,17 @@ import { ErrorCode, type ErrorCodeName, errorCodeName, errorDefaults, type Outco
 import { MemDbError, ProtocolError } from './errors.js';
 import { ERROR_BODY_FIXED_BYTES, ERROR_MESSAGE_BYTES_MAX } from './limits.js';
 
-/** What an error body says; a `MemDbError` is one. */
+/** The fields of an error on the wire. `MemDbError` satisfies it. */
 export interface ErrorBody {
   readonly code: ErrorCodeName;
   readonly message: string;
   readonly outcome?: Outcome | undefined;
   readonly retryable?: boolean | undefined;
-  /** Only a node number travels; anything else becomes 0. */
+  /** Only a node number is sent; an address becomes 0. */
   readonly node?: string | number | undefined;
 }
 
-/** Longest prefix of `bytes[0, end)` that does not cut a UTF-8 character, at most ERROR_MESSAGE_BYTES_MAX bytes. */
+/** Truncates UTF-8 to ERROR_MESSAGE_BYTES_MAX bytes without splitting a character. */
 function prefixOfWholeCharacters(bytes: Uint8Array): Uint8Array {
   if (bytes.length <= ERROR_MESSAGE_BYTES_MAX) return bytes;
   let end = ERROR_MESSAGE_BYTES_MAX;
@@ -50,15 +50,15 @@ export function errorBodyBytes(view: DataView, offset: number, end: number): num
 }
 
 /**
- * The error whose body begins at `offset`. What a later version may send is understood as far as it can be: an
- * unknown code becomes `not-supported`, an unknown outcome `unknown`, and bytes behind the message are left alone.
+ * Reads the error body at `offset`. It tolerates later protocol versions: an unknown code becomes `not-supported`, an
+ * unknown outcome becomes `unknown`, and bytes after the message are ignored.
  */
 export function decodeErrorBody(bytes: Uint8Array, view: DataView, offset: number, end: number): MemDbError {
   const length = errorBodyBytes(view, offset, end);
   const number = view.getUint16(offset, true);
   const code = errorCodeName(number);
   const sent = new TextDecoder().decode(bytes.subarray(offset + ERROR_BODY_FIXED_BYTES, offset + length));
-  // The sentence ends up on somebody's terminal, and may come from a peer that has not authenticated.
+  // The message may be printed on a terminal, and may come from a peer that has not authenticated.
   const message = sent.replace(/\p{Cc}/gu, ' ');
   const node = view.getUint16(offset + 4, true);
   return new MemDbError(code ?? 'not-supported', code === undefined ? `${message} (error code ${number})` : message, {
@@ -68,7 +68,7 @@ export function decodeErrorBody(bytes: Uint8Array, view: DataView, offset: numbe
   });
 }
 
-/** The outcome of the error whose body begins at `offset` becomes `unknown`: an earlier copy of the request may have been applied. */
+/** Sets the outcome in the error body at `offset` to `unknown`, for when an earlier attempt may have been applied. */
 export function markUnknown(view: DataView, offset: number): void {
   view.setUint8(offset + 2, 1);
 }

@@ -1,9 +1,9 @@
-/** What became of the operation that failed: surely nothing, now and later; or possibly applied, or yet to be. */
+/** `not-applied`: the failed operation had no effect and never will. `unknown`: it may have been applied, or yet be. */
 export type Outcome = 'not-applied' | 'unknown';
 
 /**
- * Error codes by name. Names and numbers are stable and never reused; numbers from 60 on never travel, the client
- * makes them. PROTOCOL.md, "Errors", says what each means.
+ * Error codes by name. Names and numbers are stable and never reused. Numbers from 60 up are raised by the client and
+ * never sent. PROTOCOL.md, "Errors", explains each code.
  */
 export const ErrorCode = {
   'bad-request': 1,
@@ -88,7 +88,7 @@ const defaults: Readonly<Record<ErrorCodeName, ErrorDefaults>> = {
   'queue-full': refusedForNow,
 };
 
-/** The outcome and retryability of a code where nothing more is known; whoever knows better says so. */
+/** The outcome and retryability of an error that does not state its own. */
 export function errorDefaults(code: ErrorCodeName): { readonly outcome: Outcome; readonly retryable: boolean } {
   return defaults[code];
 }

@@ -1,20 +1,20 @@
 import { type ErrorCodeName, errorDefaults, type Outcome } from './error-codes.js';
 
 export interface MemDbErrorOptions {
-  /** Default: that of the code. */
+  /** Defaults to the usual outcome of the code. */
   readonly outcome?: Outcome | undefined;
-  /** Default: that of the code. */
+  /** Defaults to the usual value for the code. */
   readonly retryable?: boolean | undefined;
   /** The node that failed: its number, or its address where the number is unknown. */
   readonly node?: string | number | undefined;
   readonly cause?: unknown;
-  /** Of a serial operation: what `resolve` takes. */
+  /** For a serial operation: the id to pass to `resolve`. */
   readonly operationId?: string | undefined;
 }
 
 /**
- * An expected failure. `code` is stable, `outcome` says what became of the operation, and the message is a sentence
- * that tells a person what to do; never match on it.
+ * The error of every failed operation. Branch on `code`, which is stable, and on `outcome`. The message is for people
+ * and may change; never match on it.
  *
  * @example
  * try { await db.set(key, value) } catch (error) {
@@ -25,9 +25,11 @@ export class MemDbError extends Error {
   readonly code: ErrorCodeName;
   /** `not-applied`: had no effect, now or later. `unknown`: may have been applied, or may yet be. */
   readonly outcome: Outcome;
-  /** The same request may succeed later or at another node. Whether repeating is safe is what `outcome` says. */
+  /** True if the same request may succeed later or at another node. Check `outcome` to see whether a retry is safe. */
   readonly retryable: boolean;
+  /** The node that failed: its number, or its address if the number is not known. */
   readonly node: string | number | undefined;
+  /** Set when a serial operation failed. Pass it to `db.resolve` to learn whether the operation was applied. */
   readonly operationId: string | undefined;
 
   constructor(code: ErrorCodeName, message: string, options: MemDbErrorOptions = {}) {
@@ -46,12 +48,12 @@ export class MemDbError extends Error {
 export type ProtocolErrorCode = 'bad-request' | 'frame-too-large' | 'unsupported-version';
 
 /**
- * Bytes that are no frame of this protocol. The connection cannot go on: nobody knows where the next frame begins,
- * or the peer is not what it says.
+ * Received bytes violate the protocol. The connection must be closed, because the start of the next frame is unknown
+ * or the peer cannot be trusted.
  */
 export class ProtocolError extends Error {
   readonly code: ProtocolErrorCode;
-  /** Where, in bytes from the start of the buffer that was read. */
+  /** Offset of the problem from the start of the buffer that was read. */
   readonly offset: number;
 
   constructor(code: ProtocolErrorCode, offset: number, message: string) {

@@ -4,7 +4,7 @@ import { spareBuffers } from './spare-buffers.js';
 
 /** Counters stay below 2^53, so the upper word of one stays below 2^21. */
 const COUNTER_HIGH_LIMIT = 2 ** 21;
-/** A buffer for partial frames that is no larger stays with the reader; a larger one is let go after its frame. */
+/** The reader keeps its buffer for partial frames up to this size, and releases a larger one after its frame. */
 const PARTIAL_KEEP_BYTES_MAX = 4096;
 const PARTIAL_START_BYTES = 256;
 
@@ -12,7 +12,7 @@ const nothing = new Uint8Array(0);
 const nothingView = new DataView(nothing.buffer);
 
 export interface FrameReaderOptions {
-  /** Longest frame that is handed out, the length field included. */
+  /** Longest accepted frame, including the length field. */
   readonly maxFrameBytes: number;
   /**
    * A whole frame, `bytes[start, end)`, valid during this call only. `view` covers the same memory. The handler may
@@ -20,26 +20,26 @@ export interface FrameReaderOptions {
    */
   readonly onFrame: (bytes: Uint8Array, view: DataView, start: number, end: number) => void;
   /**
-   * A frame of more than `maxFrameBytes` began: its header stands at `start` and is valid during this call; its body
-   * is skipped as it arrives, so that the sender can be told and the connection goes on. Without this handler, and
-   * beyond `skipFrameBytesMax`, such a frame is refused by a ProtocolError.
+   * Called for a frame longer than `maxFrameBytes`; its header at `start` is valid during this call only. The body is
+   * skipped as it arrives, so that the sender can get an error and the connection survives. Without this handler, or
+   * above `skipFrameBytesMax`, such a frame is a ProtocolError.
    */
   readonly onFrameTooLarge?: ((view: DataView, start: number, frameBytes: number) => void) | undefined;
   /**
-   * Called before frames are handed out, with everything that has arrived from the next one on: several requests may be
-   * prepared together. Returns the offset up to which it looked, at least `start`; called again beyond that.
+   * Called with all received bytes from the next frame on, before those frames are delivered, so that several requests
+   * can be prepared together. Returns the offset it got to, at least `start`, and is called again from there.
    */
   readonly onAhead?: ((bytes: Uint8Array, view: DataView, start: number, end: number) => number) | undefined;
-  /** Longest frame that is skipped, the length field included. Default: none is. */
+  /** Longest frame that is skipped, including the length field. Default: no frame is skipped. */
   readonly skipFrameBytesMax?: number | undefined;
 }
 
 /**
- * Cuts a byte stream into frames. Whole frames are handed out where they arrived, nothing is copied. The cut frame at
- * the end of a chunk is kept and moved into the headroom in front of the next chunk (the transport port leaves some);
- * a frame that does not fit there, or needs several more chunks, is gathered in a buffer of its own, which grows with
- * the bytes that arrived: a peer that announces 8 MiB and sends 1 KiB holds 2 KiB. Large ones are used again
- * (`SpareBuffers`). Hot: `bench -- node` and `bench -- sizes` watch it.
+ * Splits a byte stream into frames. Complete frames are delivered in place, without copying. A partial frame at the end
+ * of a chunk is kept, and later moved into the headroom that the transport leaves before the next chunk. If it does not
+ * fit there, or needs more chunks, it is collected in a buffer that grows only as bytes arrive: a peer that announces
+ * 8 MiB and sends 1 KiB holds 2 KiB. Large buffers are reused (`SpareBuffers`).
+ * Hot: `bench -- node` and `bench -- sizes` watch it.
  */
 export class FrameReader {
   readonly #onFrame: FrameReaderOptions['onFrame'];
@@ -64,36 +64,36 @@ export class FrameReader {
     this.#maxFrameBytes = options.maxFrameBytes;
   }
 
-  /** Takes effect for the next frame, also when it was called from `onFrame`: the handshake has a limit of its own. */
+  /** Applies from the next frame, also when called from `onFrame`. The handshake has a lower limit than the rest. */
   setMaxFrameBytes(maxFrameBytes: number): void {
     this.#maxFrameBytes = maxFrameBytes;
   }
 
-  /** Nothing more is handed out, what is held is let go: the connection is closed. */
+  /** Delivers no more frames and releases the buffer. Call it when the connection closes. */
   stop(): void {
     this.#stopped = true;
     this.#skipBytes = 0;
     this.#release();
   }
 
-  /** Whether a frame has begun and not ended: a peer that leaves it so for long is to be closed. */
+  /** Whether a frame is partly received. A peer that stalls in this state should be disconnected. */
   get midFrame(): boolean {
     return this.#partialBytes > 0 || this.#skipBytes > 0;
   }
 
-  /** Bytes of cut frames that have arrived so far: it stands still while a peer sends no more of one. */
+  /** Total bytes received as parts of incomplete frames. It stops growing when a peer stalls within a frame. */
   get cutBytes(): number {
     return this.#cutBytes;
   }
 
-  /** Memory held for a frame that has not ended. */
+  /** Bytes of memory held for a partial frame. */
   get heldBytes(): number {
     return this.#partial.length;
   }
 
   /**
-   * Takes `bytes[start, end)`; `bytes[0, start)` may be overwritten. Throws ProtocolError (`frame-too-large`,
-   * `bad-request`, `unsupported-version`) for bytes that are no frame; the reader is stopped then.
+   * Consumes `bytes[start, end)` and may overwrite `bytes[0, start)`. For a malformed frame it stops the reader and
+   * throws ProtocolError (`frame-too-large`, `bad-request`, `unsupported-version`).
    */
   push(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.#stopped) return;
@@ -121,7 +121,7 @@ export class FrameReader {
     }
   }
 
-  /** The common case of a whole header, in few comparisons. */
+  /** Fast check of a complete header; `#refuse` handles the failures. */
   #isSound(view: DataView, at: number, length: number): boolean {
     return (
       length >= FRAME_HEADER_BYTES &&
@@ -132,8 +132,8 @@ export class FrameReader {
   }
 
   /**
-   * Judges as much of a header as is there. Throws for one that cannot be; returns true when it was complete and its
-   * frame is now being skipped, the header included.
+   * Validates the `available` bytes of a header, and throws if they are invalid. Returns true if the header is complete
+   * and its frame, header included, is now being skipped.
    */
   #refuse(view: DataView, at: number, available: number): boolean {
     if (available < 4) return false;
@@ -171,7 +171,7 @@ export class FrameReader {
     return at + skipped;
   }
 
-  /** Keeps the cut frame `bytes[at, end)`, which will have `frameBytes`; 0 when that is not known yet. */
+  /** Keeps the partial frame `bytes[at, end)`. `frameBytes` is its full length, or 0 if that is not known yet. */
   #keep(bytes: Uint8Array, at: number, end: number, frameBytes: number): void {
     const count = end - at;
     if (this.#partial.length < count) this.#allocate(Math.max(count, PARTIAL_START_BYTES), frameBytes);
@@ -180,7 +180,7 @@ export class FrameReader {
     this.#cutBytes += count;
   }
 
-  /** Goes on with the kept frame; returns where in the chunk to read on, at or before `at`. */
+  /** Continues the kept frame; returns the offset in the chunk from which to read on, which may be before `at`. */
   #resume(bytes: Uint8Array, at: number, end: number): number {
     const held = this.#partialBytes;
     const length = held >= 4 ? this.#partialView.getUint32(0, true) + 4 : 0;
@@ -196,7 +196,7 @@ export class FrameReader {
     return this.#gather(bytes, at, end);
   }
 
-  /** Fills the kept frame from `bytes[at, end)` and hands it out when it is whole; returns what was used up to. */
+  /** Adds `bytes[at, end)` to the kept frame and delivers it once complete; returns the offset of the unused rest. */
   #gather(bytes: Uint8Array, at: number, end: number): number {
     let from = at;
     if (this.#partialBytes < FRAME_HEADER_BYTES) {
@@ -220,7 +220,7 @@ export class FrameReader {
     return from;
   }
 
-  /** Moves bytes of the chunk behind the kept ones until there are `target` of them or the chunk ends. */
+  /** Appends bytes of the chunk to the kept frame until it has `target` bytes or the chunk ends. */
   #fill(bytes: Uint8Array, from: number, end: number, target: number): number {
     const count = Math.min(target - this.#partialBytes, end - from);
     const needed = this.#partialBytes + count;

@@ -15,10 +15,10 @@
  */
 export const PROTOCOL_VERSION = 1;
 export const FRAME_HEADER_BYTES = 28;
-/** What `length` counts beyond the body. */
+/** The header bytes that `length` includes. */
 export const FRAME_LENGTH_OVERHEAD: number = FRAME_HEADER_BYTES - 4;
 
-/** What a frame says before its body, its length excepted. One object may be filled in again for each frame. */
+/** The header fields other than length and version. One object may be reused for many frames. */
 export interface FrameHeader {
   opcode: number;
   flags: number;

@@ -5,10 +5,10 @@ import { BOOT_NONCE_BYTES } from './handshake-messages.js';
 import { ADDRESS_BYTES_MAX, GOSSIP_MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js';
 import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 
-/** A member's states as they travel: 0 to 3. */
+/** Member states, indexed by their number on the wire. */
 const STATES = ['alive', 'suspect', 'dead', 'left'] as const;
 
-/** One start of one node as gossip tells of it (PROTOCOL.md, "Gossip"). */
+/** The gossip entry for one run of one node (PROTOCOL.md, "Gossip"). */
 export interface WireMember {
   readonly uuid: string;
   readonly generation: number;
@@ -17,7 +17,7 @@ export interface WireMember {
   readonly claim: {
     readonly incarnation: number;
     readonly state: (typeof STATES)[number];
-    /** UUID of the accuser; empty for what a member says of itself. */
+    /** UUID of the accuser; empty if the member made the claim itself. */
     readonly by: string;
     /** Unix milliseconds. */
     readonly sinceMs: number;
@@ -28,19 +28,19 @@ export interface WireMember {
     readonly http: string;
     readonly zone: string;
     readonly host: string;
-    /** In hundredths: 0 to 655.35. */
+    /** 0 to 655.35, in steps of 0.01. */
     readonly weight: number;
     readonly release: string;
     readonly epoch: number;
     readonly load: number;
     /** 0 to 8. */
     readonly health: number;
-    /** LSN up to which its log is on its disk. */
+    /** LSN up to which the member's log is on disk. */
     readonly logEnd: number;
   };
 }
 
-/** uuid 16 + generation 4 + nonce 8 + incarnation 4 + state 1 + health 1 + weight 2 + by 16 + since 8 + version 4 + epoch 4 + load 4 + log end 8. */
+/** Size of the fields that `writeMember` writes before the texts. */
 const MEMBER_FIXED_BYTES = 80;
 const HEALTH_MAX = 8;
 const NO_UUID = new Uint8Array(UUID_BYTES);
@@ -50,7 +50,7 @@ export function memberBytes(member: WireMember): number {
   return textsOf(member).reduce((sum, text) => sum + 2 + Buffer.byteLength(text), MEMBER_FIXED_BYTES);
 }
 
-/** The body of `gossipPing`, `gossipExchange` and their answers, and of the answer to `introduce`: u16 count, members. */
+/** The body of `gossipPing`, `gossipExchange`, their replies and the reply to `introduce`: u16 count, members. */
 export function encodeMembers(members: readonly WireMember[]): Uint8Array {
   return withMembers(0, members);
 }
@@ -97,7 +97,7 @@ export function decodeRelayed(
   return { reached: reached === 1, members: readMembers(reader) };
 }
 
-/** The body of `introduce`: u8 1 when the sender wants to hear of the other members, u8 zero, then a list of one, the sender. */
+/** The body of `introduce`: u8 1 if the sender wants the other members, u8 zero, then a list of the sender alone. */
 export function encodeIntroduction(self: WireMember, wantsMembers: boolean): Uint8Array {
   const bytes = withMembers(2, [self]);
   bytes[0] = wantsMembers ? 1 : 0;

@@ -72,8 +72,8 @@ export type ClientHandshakeStep =
   | { readonly kind: 'continue' }
   | { readonly kind: 'done'; readonly result: ClientHandshakeResult }
   /**
-   * `peer`: what the other side proved to be; undefined when it proved nothing. The error of an unproven peer is a reason to
-   * dial again, and for nothing more.
+   * `peer` is the authenticated identity of the other side, or undefined if it is not authenticated. An error from an
+   * unauthenticated peer must cause nothing but another dial.
    */
   | { readonly kind: 'failed'; readonly error: MemDbError; readonly peer: ClientHandshakeResult | undefined };
 
@@ -84,8 +84,8 @@ type ClientState =
   | { readonly kind: 'ended' };
 
 /**
- * The dialing side of the handshake (PROTOCOL.md, "Handshake"), free of any transport. After a step of kind `failed`
- * the connection is to be closed once what stands in `out` has left.
+ * The dialing side of the handshake (PROTOCOL.md, "Handshake"); it does no I/O. After a `failed` step, the caller
+ * sends `out` and closes the connection.
  *
  * @example
  * const handshake = new ClientHandshake(options);
@@ -96,7 +96,7 @@ export class ClientHandshake {
   readonly #options: ClientHandshakeOptions;
   #state: ClientState = { kind: 'new' };
 
-  /** Throws MemDbError `bad-request` for a key id or secret that cannot be one. */
+  /** Throws MemDbError `bad-request` for a malformed key id or secret. */
   constructor(options: ClientHandshakeOptions) {
     if (!isKeyId(options.keyId)) {
       throw new MemDbError(
@@ -139,7 +139,7 @@ export class ClientHandshake {
     appendHandshakeFrame(out, Opcode.hello, hello);
   }
 
-  /** Takes one whole frame `[start, end)`; appends what is to be sent to `out`. Never throws for what it reads. */
+  /** Consumes the frame `[start, end)` and appends the answer to `out`. Bad input gives a `failed` step, no throw. */
   onFrame(bytes: Uint8Array, view: DataView, start: number, end: number, out: OutgoingBuffer): ClientHandshakeStep {
     const state = this.#state;
     this.#state = { kind: 'ended' };
@@ -209,7 +209,7 @@ export class ClientHandshake {
     return { kind: 'continue' };
   }
 
-  /** What an authentic node may still say that this side cannot go on with. */
+  /** The reason to reject a node even though it is authenticated, if there is one. */
   #unacceptable(welcome: Welcome): MemDbError | undefined {
     const { identity, bootNonce, clusterId, versions, features } = this.#options;
     const min = versions?.min ?? PROTOCOL_VERSION;
@@ -236,7 +236,7 @@ export class ClientHandshake {
     return undefined;
   }
 
-  /** The other side is told why, for its log. */
+  /** Sends the error code to the other side, for its log. */
   #fail(out: OutgoingBuffer, error: MemDbError, peer?: ClientHandshakeResult): ClientHandshakeStep {
     this.#state = { kind: 'ended' };
     const body = encodeErrorBody({ code: error.code, message: 'The dialing side refused the handshake.' });
@@ -249,7 +249,7 @@ export class ClientHandshake {
   }
 }
 
-/** The node's refusal. Nothing was asked yet, so whatever it says, nothing was applied. */
+/** The node's refusal. No request was sent yet, so the outcome is always `not-applied`. */
 function refusal(bytes: Uint8Array, view: DataView, start: number, end: number): MemDbError {
   const { code, message, retryable, node } = decodeErrorBody(bytes, view, start + FRAME_HEADER_BYTES, end);
   return new MemDbError(code, message, { outcome: 'not-applied', retryable, node });

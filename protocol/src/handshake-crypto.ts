@@ -25,20 +25,20 @@ function concatenate(...parts: readonly Uint8Array[]): Uint8Array {
 /** One side's part of an X25519 agreement (RFC 7748), for one handshake. */
 export interface KeyPair {
   readonly publicKey: Uint8Array;
-  /** 32 bytes that both sides reach, from the other's public key; all zeros when that is of low order. Call it once. */
+  /** The 32-byte shared secret; all zeros if the other public key is of low order. Call it only once. */
   agree(otherPublicKey: Uint8Array): Uint8Array;
 }
 
 /**
- * Makes pairs for handshakes. tweetnacl's is used unless a handshake is given another: a process that has one of its own saves two
- * milliseconds a connection, and forty for the first one after its start, when nothing is compiled yet.
+ * Creates key pairs for handshakes. The default is tweetnacl. A native implementation saves 2 ms per connection, and
+ * 40 ms on the first connection of a process, before the JIT has compiled anything.
  */
 export interface KeyAgreement {
   /** `random` fills with cryptographically strong bytes, for an agreement without a source of its own. */
   newPair(random: (bytes: Uint8Array) => void): KeyPair;
 }
 
-/** Never from tweetnacl's own generator. */
+/** Takes its randomness from `random`, never from tweetnacl's own generator. */
 export const naclAgreement: KeyAgreement = {
   newPair(random) {
     const secretKey = new Uint8Array(SECRET_BYTES);
@@ -75,7 +75,7 @@ export interface Proofs {
   readonly client: Uint8Array;
 }
 
-/** What each side shows to prove that it knows the secret, in this very exchange. The labels make reflection useless. */
+/** Each side's proof that it knows the secret, bound to this exchange. The labels defeat reflection attacks. */
 export function handshakeProofs(secret: Uint8Array, shared: Uint8Array, transcript: Uint8Array): Proofs {
   const sessionKey = nacl.hash(concatenate(secret, shared, transcript));
   return {

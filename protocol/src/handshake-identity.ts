@@ -1,15 +1,15 @@
-/** Not for secrets: it takes longer the more is equal. */
+/** Not constant-time, so not for secrets. */
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, index) => byte === b[index]);
 }
 
-/** Whether both clusters are known (16 zeros: not) and differ. */
+/** Whether both cluster ids are known (not 16 zeros) and differ. */
 export function isOtherCluster(a: Uint8Array, b: Uint8Array): boolean {
   const known = (id: Uint8Array): boolean => id.some((byte) => byte !== 0);
   return known(a) && known(b) && !sameBytes(a, b);
 }
 
-/** What is said of a node that has the identity of the one it dials. */
+/** The error for two ends of a connection that have the same node identity. `isSelf`: they are one process. */
 export function ownIdentity(isSelf: boolean): {
   readonly code: 'same-node' | 'duplicate-node';
   readonly message: string;

@@ -9,7 +9,7 @@ import { UUID_BYTES } from './uuid.js';
 
 export const BOOT_NONCE_BYTES = 8;
 
-/** Handshake frames keep this header for good: what the frames that follow look like is agreed on in them. */
+/** Handshake frames always have header version 1, because they negotiate the version of all later frames. */
 const HANDSHAKE_FRAME_VERSION = 1;
 
 /** versions 2, role 1, key id length 1, features 4, cluster 16, identity 16, generation 4, boot nonce 8, key 32, nonce 32. */
@@ -54,7 +54,6 @@ export function isKeyId(text: string): boolean {
   return keyIdPattern.test(text);
 }
 
-/** The hello's body. */
 export function encodeHello(hello: Hello): Uint8Array {
   const keyId = new TextEncoder().encode(hello.keyId);
   const address = new TextEncoder().encode(hello.advertisedAddress);
@@ -74,7 +73,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   return body;
 }
 
-/** The role that the frame of a hello claims; 0 when it is too short to claim one. */
+/** The role that a hello frame claims; 0 if the frame is too short. */
 export function claimedRole(hello: Uint8Array): number {
   return hello[FRAME_HEADER_BYTES + 2] ?? 0;
 }
@@ -110,7 +109,7 @@ function readRole(reader: BodyReader): Role {
   return reader.fail(`role ${role}`);
 }
 
-/** The welcome's body up to its proof: what the transcript covers. */
+/** The welcome's body without its proof: the part that the transcript covers. */
 export function encodeWelcome(welcome: Welcome): Uint8Array {
   const body = new Uint8Array(WELCOME_BYTES_WITHOUT_PROOF);
   const view = new DataView(body.buffer);
@@ -160,8 +159,8 @@ export function appendHandshakeFrame(out: OutgoingBuffer, opcode: Opcode, body: 
 }
 
 /**
- * A copy of the body of the handshake frame `[start, end)`. Throws ProtocolError unless it is the message that is due
- * and all else in its header is 0: nothing in the header is covered by the transcript, so nothing there may matter.
+ * A copy of the body of the handshake frame `[start, end)`. Throws ProtocolError unless it has the expected opcode and
+ * the other header fields are 0. The transcript does not cover the header, so the header must carry no information.
  */
 export function handshakeBody(
   bytes: Uint8Array,

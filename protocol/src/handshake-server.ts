@@ -74,12 +74,12 @@ export interface ServerHandshakeResult {
 export type ServerHandshakeStep =
   | { readonly kind: 'continue' }
   | { readonly kind: 'done'; readonly result: ServerHandshakeResult }
-  /** `reason` is for the log alone: it says more than the peer may know. */
+  /** `reason` is for the log only, because it says more than the peer may know. */
   | {
       readonly kind: 'failed';
       readonly code: ErrorCodeName;
       readonly reason: string;
-      /** The peer holds the key that it named, which is one of another role: that is no guessing. */
+      /** The peer proved a valid key of another role, so it is not guessing secrets. */
       readonly isProven?: boolean;
     };
 
@@ -89,17 +89,17 @@ type ServerState =
       readonly kind: 'awaiting-proof';
       readonly proof: Uint8Array;
       readonly result: ServerHandshakeResult;
-      /** Why no proof can be right; undefined when one can. */
+      /** Set if the key is unknown, so that every proof must fail; the reason, for the log. */
       readonly doubt: string | undefined;
     }
   | { readonly kind: 'ended' };
 
-/** One sentence for a wrong secret, a wrong role and an unknown key id: a stranger cannot find out which key ids exist. */
+/** The same message for a wrong secret, role or key id, so that an attacker cannot find out which key ids exist. */
 const AUTHENTICATION_FAILED = 'Authentication failed. Check the key id, the secret and the role of the key.';
 
 /**
- * The accepting side of the handshake (PROTOCOL.md, "Handshake"), free of any transport. After a step of kind
- * `failed` the connection is to be closed once what stands in `out` has left.
+ * The accepting side of the handshake (PROTOCOL.md, "Handshake"); it does no I/O. After a `failed` step, the caller
+ * sends `out` and closes the connection.
  */
 export class ServerHandshake {
   readonly #options: ServerHandshakeOptions;
@@ -110,17 +110,17 @@ export class ServerHandshake {
     this.#options = options;
   }
 
-  /** What stands against the peer so far: for the log when it closes, or says nothing, before it proved itself. */
+  /** Why the peer cannot authenticate, if known. For the log, when it closes or falls silent before its proof. */
   get doubt(): string | undefined {
     return this.#state.kind === 'awaiting-proof' ? this.#state.doubt : undefined;
   }
 
-  /** Whether the frame of a hello says that it comes from a client: nothing is proved yet. */
+  /** Whether a hello frame claims to come from a client. The claim is not authenticated yet. */
   isOfClient(hello: Uint8Array): boolean {
     return claimedRole(hello) === Role.client;
   }
 
-  /** Takes one whole frame `[start, end)`; appends what is to be sent to `out`. Never throws for what it reads. */
+  /** Consumes the frame `[start, end)` and appends the answer to `out`. Bad input gives a `failed` step, no throw. */
   onFrame(bytes: Uint8Array, view: DataView, start: number, end: number, out: OutgoingBuffer): ServerHandshakeStep {
     const state = this.#state;
     this.#state = { kind: 'ended' };
@@ -205,7 +205,7 @@ export class ServerHandshake {
     return this.#options.versions ?? { min: PROTOCOL_VERSION, max: PROTOCOL_VERSION };
   }
 
-  /** What can be refused before anything is proved, because it gives nothing away that welcome does not. */
+  /** Refusals that need no authentication, because they reveal nothing that the welcome would not. */
   #refusal(hello: Hello, out: OutgoingBuffer): ServerHandshakeStep | undefined {
     const { min, max } = this.#versions();
     if (hello.versionMax < min || hello.versionMin > max) {
@@ -223,7 +223,7 @@ export class ServerHandshake {
       const ids = `this node belongs to cluster ${formatUuid(clusterId)}, the peer asks for ${formatUuid(hello.clusterId)}`;
       return fail(out, Opcode.hello, 'wrong-cluster', `Not this cluster: ${ids}. Check the seeds.`, ids);
     }
-    // Before the keys are worked out: clients that are too many dial again and again.
+    // Before the costly key agreement, because surplus clients dial again and again.
     return this.#refuseClient(hello.role, Opcode.hello, out);
   }
 
@@ -232,7 +232,7 @@ export class ServerHandshake {
     return refusal === undefined ? undefined : fail(out, opcode, 'overloaded', refusal, refusal);
   }
 
-  /** What is told to a node only once both sides are proven: it stops for it. */
+  /** Refusals that make the dialing node shut down. They are sent only after both sides are authenticated. */
   #refuseNode(peer: ServerHandshakeResult, out: OutgoingBuffer): ServerHandshakeStep | undefined {
     const { identity, bootNonce, refuses } = this.#options;
     if (peer.identity === formatUuid(identity)) {
@@ -245,8 +245,8 @@ export class ServerHandshake {
   }
 
   /**
-   * An unknown key gets a random secret, and the exchange goes on to its proof: up to there it looks and
-   * costs the same as with a wrong secret.
+   * An unknown key gets a random secret and the exchange continues to the proof, so that it looks and costs the same
+   * as a wrong secret.
    */
   #secretFor(hello: Hello): { readonly secret: Uint8Array; readonly doubt: string | undefined } {
     const known = this.#options.keys(hello.role, hello.keyId);
@@ -270,7 +270,7 @@ function resultOf(hello: Hello, version: number, features: number): ServerHandsh
   };
 }
 
-/** The dialing side gave up: most often it could not verify this side's proof, because its secret is another. */
+/** The dialing side gave up, usually because it has a different secret and could not verify this side's proof. */
 function refused(
   state: ServerState,
   bytes: Uint8Array,
@@ -298,7 +298,7 @@ function fail(
   return { kind: 'failed', code, reason };
 }
 
-/** The name of a role, as it stands in key files and logs. */
+/** The name of a role in key files and logs. */
 export function roleName(role: Role): keyof typeof Role {
   switch (role) {
     case Role.client:

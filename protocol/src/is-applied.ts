@@ -2,10 +2,7 @@ import type { WireRequest } from './change-request.js';
 import type { WireTopology } from './topology.js';
 import type { WireNode } from './topology-rest.js';
 
-/**
- * Whether a topology shows what a request asks for: done, or part of the change that is pending. Then nobody has to ask
- * any more.
- */
+/** Whether a topology already reflects a request, as done or as pending. Such a request need not be sent again. */
 export function isTakenUp(topology: WireTopology, request: WireRequest): boolean {
   const { pending } = topology;
   const changes = pending?.changes ?? [];
@@ -19,7 +16,7 @@ export function isTakenUp(topology: WireTopology, request: WireRequest): boolean
       if (node === undefined) return topology.removed.some(({ number }) => number === request.node);
       const leaves = changes.some((change) => change.kind === 'leave' && change.node === request.node);
       if (changes.some((change) => change.kind === 'remove' && change.node === request.node)) return true;
-      // It may be asked to hand over, and be found dead before it did.
+      // A leaving node may be found dead before it has handed over, so `leave` does not satisfy a removal.
       return request.kind === 'leave' && (leaves || node.standing === 'departing');
     }
     case 'weigh': {
@@ -52,7 +49,7 @@ function nodeOf(topology: WireTopology, number: number): WireNode | undefined {
   return topology.nodes.find((node) => node.number === number);
 }
 
-/** As weights travel. */
+/** A weight with the precision that it has on the wire. */
 function hundredths(weight: number): number {
   return Math.round(weight * 100);
 }

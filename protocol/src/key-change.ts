@@ -2,19 +2,19 @@ import { BodyReader } from './body-reader.js';
 import { writeCounter } from './frame.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 
-/** What has to hold of a key for a change to have its effect. */
+/** The condition under which a change is applied. */
 export type ChangeCondition =
   | { readonly kind: 'none' | 'absent' | 'present' }
   | { readonly kind: 'value' | 'otherValue'; readonly value: Uint8Array }
   | { readonly kind: 'stamp'; readonly stamp: WireStamp };
 
-/** What becomes of the value. */
+/** What a change does to the value. */
 export type ChangeEffect =
   | { readonly kind: 'keep' | 'remove' }
   | { readonly kind: 'put' | 'append'; readonly value: Uint8Array }
   /**
-   * To a decimal number, an absent one counting as 0. A sum outside `least` to `most` is not stored, unless `saturates`: then
-   * the nearer bound is.
+   * Adds to a decimal number; an absent key counts as 0. A sum outside `least` to `most` is not stored; with
+   * `saturates` the nearer bound is stored instead.
    */
   | {
       readonly kind: 'add';
@@ -24,14 +24,14 @@ export type ChangeEffect =
       readonly saturates: boolean;
     };
 
-/** When the value is over afterwards. */
+/** When the value expires after the change. */
 export type ChangeExpiry =
   | { readonly kind: 'keep' | 'never' }
   | {
       readonly kind: 'at';
-      /** Unix milliseconds; 0: the time to live of the request counts. */
+      /** Unix milliseconds; 0 to use the time to live of the request. */
       readonly ms: number;
-      /** Only where the value has no deadline yet. */
+      /** Keep the value's deadline if it has one. */
       readonly unlessSet: boolean;
     };
 
@@ -40,7 +40,7 @@ export interface KeyChange {
   readonly condition: ChangeCondition;
   readonly effect: ChangeEffect;
   readonly expiry: ChangeExpiry;
-  /** Which value the reply has: the one `before` the change, or that `after` it. */
+  /** Which value the reply carries. */
   readonly tells: 'nothing' | 'before' | 'after';
 }
 
@@ -55,9 +55,8 @@ const FIXED_BYTES = 4;
 const AMOUNTS_BYTES = 24;
 
 /**
- * u8 condition · u8 effect, 16 for one that saturates · u8 expiry, 16 for one that keeps a deadline · u8 what is told ·
- * u32 bytes and value, or stamp, of the condition · u64 deadline · i64 amount, least, most, or value, of
- * the effect.
+ * u8 condition · u8 effect (+16: saturates) · u8 expiry (+16: unlessSet) · u8 tells · the condition's u32 length and
+ * value, or its stamp · the expiry's u64 deadline · the effect's i64 amount, least and most, or its value.
  */
 export function encodeKeyChange({ condition, effect, expiry, tells }: KeyChange): Uint8Array {
   const compared = 'value' in condition ? condition.value : undefined;
@@ -96,7 +95,7 @@ export function encodeKeyChange({ condition, effect, expiry, tells }: KeyChange)
   return bytes;
 }
 
-/** Reads what `encodeKeyChange` wrote; its values stand in `bytes`. Throws ProtocolError. */
+/** Values in the result are views of `bytes`. Throws ProtocolError. */
 export function decodeKeyChange(bytes: Uint8Array): KeyChange {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const body = new BodyReader('change', bytes, view, 0, bytes.length);
@@ -149,11 +148,11 @@ function nameOf<Name>(names: readonly Name[], body: BodyReader, field: string): 
 export interface ChangeReply {
   /** Whether the condition held, and the change had its effect. */
   readonly applied: boolean;
-  /** Of the version that the key has now. */
+  /** Stamp of the key's current version. */
   readonly stamp: WireStamp;
-  /** When the value is over that is told, or that the key has now; 0: it stays. */
+  /** Deadline (Unix ms) of the value in this reply, or else of the key's current value; 0 if it never expires. */
   readonly expiresAtMs: number;
-  /** Undefined where nothing is told, and where there was no value. */
+  /** Undefined if the change asked for no value, or the key had none. */
   readonly value: Uint8Array | undefined;
 }
 

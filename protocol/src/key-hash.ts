@@ -1,6 +1,6 @@
 /**
  * MurmurHash3 x86 32-bit (Austin Appleby, public domain description) of `bytes[start, start + length)`, seeded per
- * cluster so that nobody outside can aim keys at one partition. `view` covers the same memory as `bytes`.
+ * cluster so that an outsider cannot aim keys at one partition. `view` covers the same memory as `bytes`.
  * Hot: about 7 ns for 16 bytes; words are read through the DataView.
  */
 export function keyHash(bytes: Uint8Array, view: DataView, start: number, length: number, seed: number): number {
@@ -36,12 +36,12 @@ export function keyHash(bytes: Uint8Array, view: DataView, start: number, length
 /** Counters are a namespace of their own: "cntr". */
 const COUNTER_SEED = 0x636e7472;
 
-/** Hash of a counter's name: that of a key, with another seed, so that the two have nothing to do with each other. */
+/** Hash of a counter's name. Its seed differs from that of keys, so a key and a counter of one name are unrelated. */
 export function counterHash(bytes: Uint8Array, view: DataView, start: number, length: number, seed: number): number {
   return keyHash(bytes, view, start, length, counterSeed(seed));
 }
 
-/** The seed of `keyHash` that makes it hash names of counters; `seed` is that of keys. */
+/** The `keyHash` seed for counter names, derived from the seed for keys. */
 export function counterSeed(seed: number): number {
   return seed ^ COUNTER_SEED;
 }
@@ -51,6 +51,6 @@ export function counterSeed(seed: number): number {
  * `partitions` is a power of two from 1 to 65,536.
  */
 export function partitionOfHash(hash: number, partitions: number): number {
-  // hash < 2^32, so the product stays below 2^48: exact. Cutting the fraction off as `| 0` does takes half as long as `floor`.
+  // The product is below 2^48, so it is exact. `| 0` takes half as long as `Math.floor`.
   return ((hash * partitions) / 4294967296) | 0;
 }

@@ -16,7 +16,7 @@ import { appendWireBytes, type WireBytes } from './wire-bytes.js';
  * Requests about one key share a layout (PROTOCOL.md, "Requests about one key"); offsets are from the frame's start:
  *
  *    28 u8  consistency (quorumGet: replies)
- *    29 u8  options; 1, of a set: it expires; 64, of a get or quorumGet: the reply tells when the value does
+ *    29 u8  options: 1 (set) a ttlMs follows the key; 64 (get, quorumGet) the reply includes the value's deadline
  *    30 u16 key bytes
  *    32     key, then for set u64 ttlMs with option 1, and the value
  *
@@ -36,8 +36,8 @@ export interface EncodedKey {
 }
 
 /**
- * Writes a get, delete, contains or quorumGet (there `consistency` is the number of replies). Throws MemDbError
- * `key-too-large`, not-applied, for a key that no node accepts, and leaves `out` as it was then.
+ * Writes a get, delete, contains or quorumGet (for which `consistency` is the number of replies). Throws MemDbError
+ * `key-too-large` for a key that no node accepts, and leaves `out` unchanged.
  */
 export function writeKeyRequest(
   out: OutgoingBuffer,
@@ -52,8 +52,8 @@ export function writeKeyRequest(
 }
 
 /**
- * Writes a set; with `ttlMs` above 0 its value expires so many milliseconds after a node took it. Throws MemDbError
- * `key-too-large` or `value-too-large`, not-applied, for what no node accepts, and leaves `out` as it was then.
+ * Writes a set. With `ttlMs` above 0 the value expires that long after a node receives it. Throws MemDbError
+ * `key-too-large` or `value-too-large` for sizes that no node accepts, and leaves `out` unchanged.
  */
 export function writeSetRequest(
   out: OutgoingBuffer,
@@ -73,7 +73,7 @@ export function writeSetRequest(
   finishFrame(out, at, header);
 }
 
-/** Writes what stands before the value, the header excepted; returns where the frame begins. */
+/** Reserves the header and writes the body up to the end of the key; returns the offset of the frame. */
 function beginKeyRequest(out: OutgoingBuffer, consistency: number, options: number, key: EncodedKey): number {
   const at = out.reserve(KEY_OFFSET);
   out.view.setUint32(at + FRAME_HEADER_BYTES, consistency | (options << 8) | (key.length << 16), true);
@@ -102,9 +102,9 @@ function checkKeyBytes(keyBytes: number, most: number): void {
 }
 
 /**
- * Checks that what the request `[frame, end)` says of its lengths is true, before anything of it is used: its key and, of a set,
- * its time to live lie in the frame, and nothing else does but the value of a set. Throws ProtocolError. What the consistency,
- * the options and the lengths may be is for the node to judge: it refuses such a request, and the connection goes on. Hot.
+ * Checks that the lengths in the request `[frame, end)` match the frame; call it before any accessor below. Throws
+ * ProtocolError. The node checks consistency, options and size limits itself, because it refuses such a request
+ * without closing the connection. Hot.
  */
 export function checkKeyRequest(view: DataView, frame: number, end: number): void {
   const bytes = end - frame;
@@ -134,7 +134,7 @@ export function setRequestValueStart(view: DataView, frame: number): number {
   const keyEnd = frame + KEY_OFFSET + view.getUint16(frame + 30, true);
   return view.getUint8(frame + 29) === RequestOption.ttl ? keyEnd + TTL_BYTES : keyEnd;
 }
-/** Milliseconds after which the value of the checked set at `frame` expires; 0: never. Any number may stand there. */
+/** The time to live (ms) of the checked set at `frame`; 0 for none. Its range is not checked. */
 export function setRequestTtlMs(view: DataView, frame: number): number {
   if (view.getUint8(frame + 29) !== RequestOption.ttl) return 0;
   return readCounter(view, frame + KEY_OFFSET + view.getUint16(frame + 30, true));

@@ -2,14 +2,14 @@ import { FRAME_HEADER_BYTES } from './frame.js';
 
 /** Every bound of the wire format, with its arithmetic. PROTOCOL.md, "Limits". */
 
-/** No key that is written is longer, whatever a node is configured to. */
+/** The longest key that can be written, whatever the configuration says. */
 export const KEY_BYTES_HARD_MAX = 16_384;
-/** What the 16 bits of its length can count: older nodes stored such keys, and they are listed, read and deleted. */
+/** The range of the 16-bit length field. Older nodes stored such keys; they can still be listed, read and deleted. */
 export const STORED_KEY_BYTES_MAX = 65_535;
 /** The longest key unless `limits.max_key` says otherwise. */
 export const KEY_BYTES_DEFAULT_MAX = 4096;
 
-/** No value is longer: a value travels in one frame and is appended in one turn, 64 MiB is about 60 ms of that. */
+/** The longest value. A value is sent in one frame and appended in one turn, which takes about 60 ms for 64 MiB. */
 export const VALUE_BYTES_HARD_MAX: number = 64 * 1024 * 1024;
 /** The longest value unless `limits.max_value` says otherwise. */
 export const VALUE_BYTES_DEFAULT_MAX: number = 8 * 1024 * 1024;
@@ -21,12 +21,12 @@ export const BATCH_ITEMS_MAX = 4096;
 export const REPLICAS_MAX = 7;
 
 /**
- * Entries of one counter: one for each node and generation that ever added to it, so three as a rule, and one more for
- * each time that its partition moved on. A list of them takes 4 + 2048 × 36 = 73,732 bytes.
+ * Entries of one counter: one for each node and generation that ever added to it. Usually three, plus one for each
+ * move of its partition. A full list takes 4 + 2048 × 36 = 73,732 bytes.
  */
 export const COUNTER_ENTRIES_MAX = 2048;
 
-/** Bytes of an error's sentence, UTF-8. */
+/** Bytes of an error message in UTF-8. */
 export const ERROR_MESSAGE_BYTES_MAX = 512;
 /** code 2 + outcome 1 + retryable 1 + node 2 + message length 2. */
 export const ERROR_BODY_FIXED_BYTES = 8;
@@ -46,7 +46,7 @@ export const HANDSHAKE_FRAME_BYTES_MAX = 576;
 export const NODES_MAX = 1024;
 /** Partitions in one topology: 16 bits of the key hash. */
 export const PARTITIONS_MAX = 65_536;
-/** Members in one message of gossip: those of the largest topology, as many that are gone, and the sender. */
+/** Members in one gossip message: the largest topology, as many departed nodes again, and the sender. */
 export const GOSSIP_MEMBERS_MAX: number = 2 * NODES_MAX + 1;
 /** Names of a zone or failure domain, UTF-8. */
 export const NAME_BYTES_MAX = 255;
@@ -58,10 +58,10 @@ export const TOPOLOGY_NODE_FIXED_BYTES = 30;
 /** epoch 4 + cluster 16 + seed 4 + partitions 4 + replicas 1 + state 1 + node count 2. */
 export const TOPOLOGY_FIXED_BYTES = 32;
 /**
- * Fixed 32 + 1024 nodes × (30 + 4 × 255) + owners, now and next, 2 × 65,536 × 7 × 2, then behind the owners fixed 20 +
- * 1024 changes × (8 + 2 × 255) + 64 settings × (4 + 2 × 64) + 65,535 removed nodes × 18 + former owners, those of two
- * changes, 2 × 65,536 × 7 × 6 = 10,135,970: 10 MB at the very most. A cluster of 1000 nodes and 4096 partitions takes
- * 200 KB, one of three nodes 3 KB.
+ * Fixed 32 + 1024 nodes × (30 + 4 × 255) + current and next owners 2 × 65,536 × 7 × 2 + fixed 20 +
+ * 1024 changes × (8 + 2 × 255) + 64 settings × (4 + 2 × 64) + 65,535 removed nodes × 18 + former owners of two
+ * changes 2 × 65,536 × 7 × 6: about 10 MB. A cluster of 1000 nodes and 4096 partitions takes 200 KB, one of three
+ * nodes 3 KB.
  */
 export const TOPOLOGY_BYTES_MAX: number =
   TOPOLOGY_FIXED_BYTES +
@@ -93,18 +93,17 @@ export const KEY_REQUEST_FIXED_BYTES = 4;
 /** A time to live in a request: u64 milliseconds. */
 export const TTL_BYTES = 8;
 /**
- * The longest time to live: 3650 days of 86,400,000 ms. What shall outlive that is no cache entry and no session, and
- * milliseconds taken for microseconds, or a point in time taken for a span, show up as an error instead of as a key
- * that never goes.
+ * The longest time to live: 3650 days. No cache entry or session needs more, and the limit turns microseconds or a
+ * timestamp passed by mistake into an error instead of a key that never expires.
  */
 export const TTL_MS_MAX = 315_360_000_000;
 
-/** A frame that every side must accept, so that pings, small batches and topologies of small clusters always fit. */
+/** Every side accepts frames of this length, so that pings, small batches and small topologies always fit. */
 export const FRAME_BYTES_FLOOR = 65_536;
 
 /**
- * The longest request, the length field included, where keys and values have these limits: a set of both that expires.
- * A batch must fit into the same length; the client cuts it.
+ * The longest request, including the length field: a set of the longest key and value with a time to live. The
+ * client splits batches to fit the same length.
  *
  * @example maxFrameBytes(4096, 8 MiB) = 28 + 4 + 4096 + 8 + 8,388,608 = 8,392,744
  */
@@ -125,7 +124,7 @@ export function maxReplyFrameBytes(maxValueBytes: number, replicas: number = REP
   return Math.max(FRAME_HEADER_BYTES + 20 + replicas * perReplica, FRAME_HEADER_BYTES + TOPOLOGY_BYTES_MAX);
 }
 
-/** Bytes of a segment in one answer of a backup: large enough to amortise, copied in about 30 µs. */
+/** Segment bytes in one backup reply: enough to amortise the round trip, and copied in about 30 µs. */
 export const BACKUP_CHUNK_BYTES_MAX: number = 256 * 1024;
 /** Segments in one snapshot: 2^32 words of 4 bytes in segments of at least 128 KiB make 131,072, so 4 MiB of list. */
 export const BACKUP_SEGMENTS_MAX = 131_072;

@@ -3,23 +3,23 @@ import { writeCounter } from './frame.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { Namespace } from './serial-messages.js';
 
-/** A node with watchers asks a member which keys its log has records of (PROTOCOL.md, "Names in a log"). */
+/** A node with watchers asks a member which keys appear in its log (PROTOCOL.md, "Names in a log"). */
 export interface LogNamesRequest {
   /** A `Namespace`. */
   readonly namespace: number;
   /** Only records above this LSN are looked at. */
   readonly afterLsn: number;
   readonly prefixes: readonly Uint8Array[];
-  /** The reply is empty, and comes once there is something to ask for. */
+  /** Long poll: the member sends an empty reply as soon as it has names to fetch. */
   readonly waits: boolean;
 }
 
 export interface LogNamesHead {
-  /** The page has the names of all records up to here. */
+  /** The page covers all records up to this LSN. */
   readonly reachLsn: number;
-  /** The log ends here, and is on disk. */
+  /** The last LSN of the log that is on disk. */
   readonly endLsn: number;
-  /** Records up to here may have been erased without a newer one of their key. */
+  /** Records up to this LSN may have been erased even though their key has no newer record. */
   readonly erasedLsn: number;
 }
 

@@ -1,19 +1,19 @@
 import type { WireTopology } from './topology.js';
 import type { WireSetting } from './topology-rest.js';
 
-/** The setting under which an epoch notes how many copies there were before nodes went. Older nodes pass it on. */
+/** The setting that records the number of replicas before nodes left. Older nodes pass it on unchanged. */
 const COPIES_BEFORE = 'copies.before';
 
 /**
- * How many copies of each key the cluster has lost with nodes that went, and still wants; 0 where there were never more, as in
- * a cluster that was founded with fewer nodes than its replication factor.
+ * How many wanted replicas of each key the cluster has lost because nodes left. It is 0 if the cluster never had
+ * more, as when it was founded with fewer nodes than its replication factor.
  */
 export function copiesLost({ settings, replicationFactor, replicas }: WireTopology): number {
   const before = Number(settings.find(({ name }) => name === COPIES_BEFORE)?.value ?? 0);
   return Math.max(0, Math.min(before, replicationFactor) - replicas);
 }
 
-/** The settings of an epoch that follows `before`, with the number of copies that were lost on the way. */
+/** The settings for the epoch `after`, with `copies.before` set if replicas were lost, and removed otherwise. */
 export function withCopiesNoted(before: WireTopology, after: WireTopology): readonly WireSetting[] {
   const most = before.replicas + copiesLost(before);
   const others = after.settings.filter(({ name }) => name !== COPIES_BEFORE);

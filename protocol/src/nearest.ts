@@ -1,6 +1,6 @@
 /**
- * The candidate that `name` was most likely meant to be, or undefined when nothing resembles it: at most a third
- * of the letters (and at least two) may differ.
+ * The candidate that `name` is most likely a typo of, or undefined if none is close. The edit distance may be two, or
+ * a third of the length if that is more.
  */
 export function nearest(name: string, candidates: Iterable<string>): string | undefined {
   let best: string | undefined;

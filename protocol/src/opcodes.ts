@@ -77,9 +77,9 @@ export const Flag = {
   error: 2,
   /** With `reply`: there is no value (never written, or deleted). */
   absent: 4,
-  /** Another node forwarded the request. A plain one is not forwarded again; a serial one may be, after a change of owners. */
+  /** Another node forwarded the request. Only serial requests are forwarded again, after a change of owners. */
   forwarded: 8,
-  /** With `reply`, where option `deadline` asked for it: the body ends with the deadline of the value, a u64. */
+  /** With `reply`, if option `deadline` asked for it: the body ends with the value's deadline, a u64. */
   expires: 16,
 } as const;
 
@@ -89,25 +89,25 @@ export type Consistency = (typeof Consistency)[keyof typeof Consistency];
 
 /** Bits of the options byte of a request about keys. */
 export const RequestOption = {
-  /** Of set and setMany, where feature `ttl` was agreed on: a time to live follows. */
+  /** set and setMany: a time to live follows. */
   ttl: 1,
-  /** Of serial operations, where feature `serial` was agreed on: an operation id follows. */
+  /** Serial operations: an operation id follows. */
   operation: 2,
-  /** An earlier copy of the operation may have arrived. */
+  /** An earlier attempt of the operation may have arrived. */
   repeated: 4,
-  /** Of cas: the key must exist, with the value that follows. */
+  /** cas: the key must exist, with the value that follows. */
   expected: 8,
-  /** Of cas: the key is deleted. */
+  /** cas: the key is deleted. */
   deletes: 16,
-  /** Of resolve: the operation was one on the register of a counter, whose name stands in the place of the key. */
+  /** resolve: the operation was a serial add, and the key field holds the counter's name. */
   counter: 32,
-  /** Of get and quorumGet, where feature `deadline` was agreed on: the reply tells when the value expires. */
+  /** get and quorumGet, with feature `deadline`: the reply says when the value expires. */
   deadline: 64,
 } as const;
 
 /**
- * What was added since the first release, one bit each: hello carries the features of the client, welcome those that both
- * sides have. A message of a feature is sent only where its bit was agreed on. Bits are never reused.
+ * Features added since the first release. The hello carries the dialer's bits, the welcome the bits that both sides
+ * have. A feature's messages are sent only if its bit was agreed on. Bits are never reused.
  */
 export const Feature = {
   /** Option `deadline` of get and quorumGet. */
@@ -121,19 +121,19 @@ export const Feature = {
   /** Nodes that share a server hold one copy and have one vote. */
   servers: 8192,
 } as const;
-/** Programs of the first release refuse requests of peers that do not announce these nine; everything newer has them. */
+/** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
 const FIRST_RELEASE = 511;
 /** What this version announces. */
 export const FEATURES_KNOWN: number =
   FIRST_RELEASE | Feature.deadline | Feature.change | Feature.counterScan | Feature.watch | Feature.servers;
 
-/** The feature that a request of this kind belongs to as a whole; 0 where the first release has the operation. Hot. */
+/** The feature that an operation requires; 0 if the first release has the operation. Hot. */
 export function featureOf(opcode: number): number {
   if (opcode === Opcode.change) return Feature.change;
   if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;
   return opcode === Opcode.counterScan ? Feature.counterScan : 0;
 }
 
-/** Who is at the other end of a connection; each role has keys of its own. */
+/** The role of the dialing side of a connection. Each role has its own keys. */
 export const Role = { client: 1, node: 2, admin: 3 } as const;
 export type Role = (typeof Role)[keyof typeof Role];

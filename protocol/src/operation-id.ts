@@ -5,12 +5,12 @@ import type { WireStamp } from './stamp.js';
 /** An operation id on the wire: u64 sequence, below 2^53 · u32 session low · u32 session high. */
 export const OPERATION_ID_BYTES = 16;
 
-/** Sessions of clients have the top bit; those without it name a node, and the id is a stamp. */
+/** Client sessions have the top bit set. Without it the session is a node number, and the id is a stamp. */
 const CLIENT_SESSION = 0x80000000;
 
 /**
- * Names one serial operation for good: every retry of it carries the same id (PROTOCOL.md, "Operation ids"). The sequence
- * is a Lamport counter, so that what a state has forgotten can be bounded by one number.
+ * Identifies one serial operation; every retry carries the same id (PROTOCOL.md, "Operation ids"). The sequence is a
+ * Lamport counter, so that one number can bound all the ids that a state has forgotten.
  */
 export interface OperationId {
   readonly sequence: number;
@@ -18,12 +18,12 @@ export interface OperationId {
   readonly sessionHigh: number;
 }
 
-/** The id of a plain write that goes on as a round: the stamp of its latest attempt. */
+/** The id of a plain write that continues as a serial round: the stamp of its latest attempt. */
 export function operationIdOfStamp({ counter, node }: WireStamp): OperationId {
   return { sequence: counter, sessionLow: node, sessionHigh: 0 };
 }
 
-/** The id of a client's operation; `sessionLow` and `sessionHigh` are random, and the client's own. */
+/** The id of a client's operation. Each client draws its `sessionLow` and `sessionHigh` at random. */
 export function clientOperationId(sequence: number, sessionLow: number, sessionHigh: number): OperationId {
   return { sequence, sessionLow: sessionLow >>> 0, sessionHigh: (sessionHigh | CLIENT_SESSION) >>> 0 };
 }
@@ -51,7 +51,7 @@ export function readOperationId(view: DataView, offset: number): OperationId {
   };
 }
 
-/** The next field of a body. None has the sequence 0, or one that is not exact. Throws ProtocolError. */
+/** Reads an id from a body. Throws ProtocolError if its sequence is 0, or 2^53 or more. */
 export function readSoundOperationId(body: BodyReader, view: DataView): OperationId {
   const id = readOperationId(view, body.skip(OPERATION_ID_BYTES, 'operation id'));
   if (id.sequence === 0 || id.sequence > Number.MAX_SAFE_INTEGER) body.fail(`operation id of sequence ${id.sequence}`);

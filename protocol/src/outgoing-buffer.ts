@@ -3,15 +3,15 @@ import { spareBuffers } from './spare-buffers.js';
 
 /** Enough for a handshake, so that ten thousand idle connections hold 10 MB. */
 export const OUTGOING_START_BYTES = 1024;
-/** Enough for a turn's replies at full depth, 64 × 1 KiB; a buffer that grew up to here stays as it is. */
+/** Enough for one turn's replies to a full pipeline, 64 × 1 KiB. Buffers up to this size never shrink. */
 const OUTGOING_STEADY_BYTES = 65_536;
-/** A buffer that grew beyond this for one large burst becomes a spare one at once. */
+/** A buffer above this size is handed to `spareBuffers` right after its flush. */
 const OUTGOING_KEEP_BYTES_MAX = 1_048_576;
-/** So many flushes in a row that used less than a quarter let a grown buffer go. */
+/** A grown buffer is released after this many consecutive flushes that used less than a quarter of it. */
 const QUIET_FLUSHES_MAX = 16;
-/** Up to here a loop over char codes beats the call into the runtime (about 50 ns). */
+/** Up to this length, a loop over char codes is faster than the call into the runtime (about 50 ns). */
 const SHORT_TEXT_LENGTH_MAX = 14;
-/** Beyond this the exact size is counted instead of reserving three bytes for each UTF-16 unit. */
+/** Above this length, the exact size is measured instead of reserving three bytes for each UTF-16 unit. */
 const MEASURED_TEXT_LENGTH = 1024;
 
 /** What `flushTo` needs of a connection; see the transport port's `Connection.write`. */
@@ -20,9 +20,8 @@ export interface ByteSink {
 }
 
 /**
- * Bytes on their way out: frames are written one behind the other and leave in one write. `bytes` and `view` change
- * whenever `reserve` or an append has to grow: read them again afterwards, and never as in
- * `writeStamp(out.view, out.reserve(12), …)`, which reads `view` first.
+ * Collects outgoing frames, so that they leave in one write. `reserve` and the append methods may replace `bytes` and
+ * `view`, so read those afterwards. `writeStamp(out.view, out.reserve(12), …)` is a bug, because it reads `view` first.
  *
  * @example
  * const at = out.reserve(FRAME_HEADER_BYTES);
@@ -32,7 +31,7 @@ export interface ByteSink {
 export class OutgoingBuffer {
   bytes: Uint8Array;
   view: DataView;
-  /** Bytes written so far. Lowering it takes back what was written last. */
+  /** Bytes written so far. Lowering it discards the last ones. */
   end = 0;
   #text: Buffer | undefined;
   #quietFlushes = 0;
@@ -42,7 +41,7 @@ export class OutgoingBuffer {
     this.view = new DataView(this.bytes.buffer);
   }
 
-  /** Makes room for `length` more bytes; returns where they begin. The room holds old bytes: write all of it. Hot. */
+  /** Adds `length` uninitialised bytes, which the caller must all write; returns their offset. Hot. */
   reserve(length: number): number {
     const at = this.end;
     const end = at + length;
@@ -87,12 +86,12 @@ export class OutgoingBuffer {
     return written;
   }
 
-  /** Forgets what was written; the buffer stays. */
+  /** Discards the content and keeps the buffer. */
   clear(): void {
     this.end = 0;
   }
 
-  /** Leaves the present buffer to whoever kept a reference to it, and begins a fresh one. */
+  /** Switches to a fresh buffer, for when the connection still refers to the current one. */
   replace(): void {
     this.bytes = spareBuffers.take(Math.min(this.bytes.length, OUTGOING_STEADY_BYTES), OUTGOING_STEADY_BYTES);
     this.view = new DataView(this.bytes.buffer);
@@ -101,7 +100,7 @@ export class OutgoingBuffer {
     this.end = 0;
   }
 
-  /** Forgets what was written, and lets a buffer that one burst made large go once it is not used any more. */
+  /** Discards the content, and releases a large buffer that is no longer needed. */
   clearAndShrink(): void {
     const capacity = this.bytes.length;
     if (capacity > OUTGOING_STEADY_BYTES) {
@@ -137,7 +136,7 @@ export function flushTo(out: OutgoingBuffer, connection: ByteSink): boolean {
   return taken;
 }
 
-/** Writes from a large buffer. If the connection keeps it, it becomes a spare one once its bytes have left. */
+/** Writes a large buffer. If the connection retains it, it goes to `spareBuffers` once its bytes are sent. */
 function lend(bytes: Uint8Array, end: number, connection: ByteSink): boolean {
   let isKept = false;
   isKept = !connection.write(bytes, 0, end, () => {

@@ -19,22 +19,21 @@ export const STREAM_ACK_HEADER_BYTES = 16;
 export const STREAM_REFUSAL_BYTES = 20;
 export const VERSION_HEADER_BYTES = 16;
 
-/** In a refusal of a streamAck: the record's key is serial at the replica, and takes no plain version. */
+/** In a refusal of a streamAck: the key is serial at the replica, which therefore accepts no plain version. */
 export const REFUSED_SERIAL = 1;
 
 /** Options of a streamRun: the sender is catching the receiver up, so it may hold some of the records already. */
 export const RUN_CATCH_UP = 1;
 
-/** In a readVersion: what the asker holds is a tombstone. */
+/** In a readVersion: the asking node holds a tombstone. */
 export const HELD_TOMBSTONE = 1;
 
-/** Options of a version that travels alone: its value has a deadline, u64 Unix milliseconds, in front of it. */
+/** Option of a readVersion reply or a repair: a deadline (u64 Unix milliseconds) precedes the value. */
 export const VERSION_EXPIRES = 1;
 
 /** What a readVersion reply says of the replica's version. */
 export const VersionKind = { same: 0, value: 1, tombstone: 2, never: 3 } as const;
 
-/** What stands in front of the records of a streamRun. */
 export interface StreamRunHeader {
   readonly streamId: number;
   /** Where the records lie in the log of the sender. */

@@ -8,20 +8,20 @@ import { DEADLINE_BYTES } from './reply.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 import { appendLengthAndBytes, appendStamp } from './wire-bytes.js';
 
-/** What one replica answered. `same` is the winner's version, value and all. */
+/** One replica's answer. `same` means that it holds the winning version. */
 export type QuorumGetResponse =
   | { readonly node: number; readonly kind: 'same' }
   | { readonly node: number; readonly kind: 'value'; readonly stamp: WireStamp; readonly bytes: Uint8Array }
   | { readonly node: number; readonly kind: 'absent'; readonly stamp: WireStamp }
   | { readonly node: number; readonly kind: 'error'; readonly error: MemDbError };
 
-/** The winner is the newest version among the answers: its stamp, and its value unless it is an absence. */
+/** `stamp` and `value` are the winner's: the newest version among the answers. */
 export interface QuorumGetReply {
   /** Every replica that was asked for holds the winner. */
   readonly agreed: boolean;
   readonly stamp: WireStamp;
   readonly value: Uint8Array | undefined;
-  /** Of the winner, Unix milliseconds; 0: it never expires, or nobody asked. */
+  /** The winner's deadline in Unix milliseconds; 0 if it never expires or the request did not ask. */
   readonly expiresAtMs: number;
   readonly responses: readonly QuorumGetResponse[];
 }
@@ -50,7 +50,7 @@ export function writeQuorumGetReply(
   if (reply.value !== undefined) out.append(reply.value);
   for (const response of reply.responses) writeResponse(out, response);
   if (reply.expiresAtMs !== 0) {
-    // The view may be another one once there is room.
+    // `reserve` may replace `out.view`, so it comes first.
     const deadlineAt = out.reserve(DEADLINE_BYTES);
     writeCounter(out.view, deadlineAt, reply.expiresAtMs);
   }

@@ -12,7 +12,6 @@ export const REPLY_VALUE_OFFSET: number = FRAME_HEADER_BYTES + STAMP_BYTES;
 /** A deadline at the end of a reply (`Flag.expires`): u64 Unix milliseconds. */
 export const DEADLINE_BYTES = 8;
 
-/** Writes the reply that the request failed. */
 export function writeErrorReply(
   out: OutgoingBuffer,
   opcode: number,
@@ -25,14 +24,14 @@ export function writeErrorReply(
   writeFrame(out, { opcode, flags, correlation, deadlineMs: 0, counter, epoch }, encodeErrorBody(error));
 }
 
-/** Writes a goodbye: the connection ends for the reason in `error`, and nothing that comes after it has an effect. */
+/** Writes a goodbye: the connection ends for the reason in `error`, and later requests on it have no effect. */
 export function writeGoodbye(out: OutgoingBuffer, counter: number, epoch: number, error: ErrorBody): void {
   writeErrorReply(out, Opcode.goodbye, 0, counter, epoch, error);
 }
 
 /**
- * Checks that the reply `[frame, end)`, not an error, carries a stamp before `replyStampCounter` and the value are
- * used; `exact` where nothing may follow it. Throws ProtocolError. Hot.
+ * Checks that the successful reply `[frame, end)` has a valid stamp; call it before the accessors below. With `exact`,
+ * nothing may follow the stamp. Throws ProtocolError. Hot.
  */
 export function checkStampReply(view: DataView, frame: number, end: number, exact: boolean): void {
   const bytes = end - frame;

@@ -6,14 +6,14 @@ import { Namespace } from './serial-messages.js';
 import { type WireStamp, writeStamp } from './stamp.js';
 
 /**
- * Where a scan stands (PROTOCOL.md, "Scans"): partitions one after the other, within a partition by position, keys of
- * the same position by their bytes. It names no node and no place in memory, so any replica can go on from it.
+ * The cursor of a scan (PROTOCOL.md, "Scans"). Keys are ordered by partition, then by position, then by their bytes.
+ * The cursor refers to no node and no memory address, so any replica can continue from it.
  */
 export interface ScanPlace {
   readonly partition: number;
-  /** u32; `scanPosition` of the key hash. Everything below it is done. */
+  /** A u32, the `scanPosition` of a key hash. All keys at lower positions have been listed. */
   readonly position: number;
-  /** Keys at exactly this position up to this one are done too; empty: none of them is. */
+  /** At exactly this position, the keys up to and including this one have been listed. Empty if none has. */
   readonly after: Uint8Array;
 }
 
@@ -38,7 +38,7 @@ export const ScanReach = {
 export interface ScanEntry {
   readonly key: Uint8Array;
   readonly absent: boolean;
-  /** Of a serial key: it beats all plain versions, and its stamp is that of the ballot in which it was accepted. */
+  /** The key is serial. This entry beats all plain versions, and `stamp` is that of the accepted ballot. */
   readonly serial: boolean;
   readonly stamp: WireStamp;
 }
@@ -47,7 +47,7 @@ export interface ScanEntry {
 export interface ReplicaPage {
   readonly reach: number;
   readonly position: number;
-  /** Deletions at or below it are purged here: a key that the page does not hold counts as deleted with this stamp. */
+  /** The replica's purge watermark. A key that is missing from the page counts as deleted with this stamp. */
   readonly floor: WireStamp;
   readonly entries: ScanEntry[];
 }
@@ -59,7 +59,7 @@ export const REPLICA_PAGE_FIXED_BYTES = 24;
 /** key length 2 + absent 1 + serial 1 + stamp 12. */
 export const SCAN_ENTRY_FIXED_BYTES = 16;
 
-/** Odd, so that mixing loses nothing: 2^32 divided by the golden ratio. */
+/** 2^32 divided by the golden ratio. It is odd, so multiplying by it is a bijection. */
 export const SCAN_MIX = 0x9e3779b1;
 
 /** The `Namespace` whose names a request of this kind lists. */
@@ -67,7 +67,7 @@ export function scannedNamespace(opcode: number): number {
   return opcode === Opcode.counterScan ? Namespace.counter : Namespace.key;
 }
 
-/** Where a key with this hash comes in its partition: the mixed hash that the nodes' indexes are ordered by. */
+/** A key's position in its partition: the mixed hash by which the nodes' indexes are ordered. */
 export function scanPosition(hash: number): number {
   return Math.imul(hash, SCAN_MIX) >>> 0;
 }
@@ -176,7 +176,7 @@ export function encodeReplicaPage(
   return body;
 }
 
-/** Reads the body of a replica's page; its keys lie in one copy of it. Throws ProtocolError. */
+/** Reads the body of a replica's page. The keys are views of one copy of the body. Throws ProtocolError. */
 export function decodeReplicaPage(bytes: Uint8Array, view: DataView, start: number, end: number): ReplicaPage {
   const body = new BodyReader('scan page', bytes, view, start, end);
   const reach = body.u8('reach');

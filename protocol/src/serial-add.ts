@@ -14,14 +14,14 @@ export interface SerialAdd {
   readonly name: Uint8Array;
   /** From −2^63 to 2^63; a negative one is subtracted. */
   readonly amount: bigint;
-  /** Undefined where the coordinator is to choose. */
+  /** Undefined to let the coordinator choose one. */
   readonly id: OperationId | undefined;
-  /** An earlier copy of this request may have arrived. */
+  /** An earlier attempt of this request may have arrived. */
   readonly isRepeated: boolean;
 }
 
 export interface SerialAddReply {
-  /** Of the state of the register that the add led to. */
+  /** Stamp of the register's state after the add. */
   readonly stamp: WireStamp;
   readonly value: bigint;
 }

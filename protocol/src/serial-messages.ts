@@ -10,10 +10,10 @@ import {
 } from './serial-state.js';
 import { STAMP_BYTES, writeStamp } from './stamp.js';
 
-/** What a register of CASPaxos belongs to: those of different namespaces never meet, whatever their names. */
+/** Keys and counters are separate namespaces: a key and a counter of the same name have different registers. */
 export const Namespace = { key: 0, counter: 1 } as const;
 
-/** Names a register: that of a key, or of the counter with this name. */
+/** Identifies the CASPaxos register of a key or a counter. */
 export interface SerialName {
   readonly namespace: number;
   readonly key: Uint8Array;
@@ -35,14 +35,14 @@ export interface SerialAccept extends SerialName {
   readonly proposal: SerialState;
 }
 
-/** What an acceptor answers: its state (nothing but that it has it now, for an Accept), or the ballot that is in the way. */
+/** An acceptor's answer: the higher ballot that it promised, its state (read, prepare), or a confirmation (accept). */
 export type SerialAnswer =
   | { readonly kind: 'refused'; readonly promised: Ballot }
   | { readonly kind: 'state'; readonly state: SerialState }
   | { readonly kind: 'accepted' };
 
 const ANSWER_HEADER_BYTES = 4;
-/** Nothing but a header of zeros: the same for every Accept that was taken. */
+/** The answer to every successful accept: a header of zeros. */
 const ACCEPTED: Uint8Array = new Uint8Array(ANSWER_HEADER_BYTES);
 
 export function encodeSerialRead({ namespace, key }: SerialName): Uint8Array {
@@ -90,7 +90,7 @@ export function encodeSerialAccept({ namespace, key, proposal }: SerialAccept): 
   return bytes;
 }
 
-/** The key and what the proposal holds stand in `bytes`: for use at once. Hot in rounds. */
+/** The key and the proposal are views of `bytes`, so use them at once. Hot in rounds. */
 export function decodeSerialAccept(bytes: Uint8Array, view: DataView, start: number, end: number): SerialAccept {
   const body = new BodyReader('serialAccept', bytes, view, start, end);
   const { keyBytes, namespace } = readHead(body);
@@ -102,7 +102,7 @@ export function decodeSerialAccept(bytes: Uint8Array, view: DataView, start: num
   return { namespace, key, proposal };
 }
 
-/** To be copied at once, not to be changed. */
+/** The result is shared memory: copy it at once and do not change it. */
 export function encodeSerialAnswer(answer: SerialAnswer): Uint8Array {
   switch (answer.kind) {
     case 'accepted':

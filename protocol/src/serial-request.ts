@@ -8,25 +8,25 @@ import { Namespace } from './serial-messages.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 
 /**
- * Bodies of serial operations (PROTOCOL.md, "Serial operations"): the layout of requests about one key, and behind the key
- * u64 ttlMs (option 1) · operation id (option 2, of what changes the key) · of cas u32 expected bytes and expected
- * (option 8: it must exist) · the value, or nothing.
+ * Bodies of serial operations (PROTOCOL.md, "Serial operations"). They begin like other requests about one key. After
+ * the key: u64 ttlMs (option 1) · operation id (option 2) · for cas, u32 length and the expected value (option 8) ·
+ * the value, if any.
  */
 export interface SerialRequest {
-  /** A `Namespace`: of resolve alone it may be that of counters. */
+  /** A `Namespace`. Only resolve may name a counter. */
   readonly namespace: number;
   readonly key: Uint8Array;
   /** 0: it does not expire. */
   readonly ttlMs: number;
-  /** Undefined for what only reads, and where the coordinator is to choose. */
+  /** Undefined for reads, and to let the coordinator choose one. */
   readonly id: OperationId | undefined;
-  /** An earlier copy of this request may have arrived. */
+  /** An earlier attempt of this request may have arrived. */
   readonly isRepeated: boolean;
-  /** Of cas: undefined when the key must not exist. */
+  /** For cas: undefined if the key must not exist. */
   readonly expected: Uint8Array | undefined;
-  /** Of set and cas; undefined: the key is deleted. */
+  /** For set and cas: undefined to delete the key. */
   readonly value: Uint8Array | undefined;
-  /** Of get: the reply tells when the value expires. */
+  /** For get: the reply says when the value expires. */
   readonly tellsDeadline?: boolean;
 }
 
@@ -114,7 +114,7 @@ export function decodeSerialRequest(
 export interface CasReply {
   readonly stamp: WireStamp;
   readonly applied: boolean;
-  /** What the key held instead of what was expected; undefined when it had no value, and when the cas was applied. */
+  /** The value that failed the comparison; undefined if the key had none or the cas was applied. */
   readonly actual: Uint8Array | undefined;
 }
 
@@ -138,12 +138,12 @@ export function decodeCasReply(bytes: Uint8Array, view: DataView, start: number,
   return { stamp, applied, actual };
 }
 
-/** What became of an operation, as `resolve` answers it: u8 · 3 zero · stamp. */
+/** The outcome of an operation. The reply to `resolve` is u8 resolution · 3 zero · stamp. */
 export const Resolution = { applied: 1, notApplied: 2, unknown: 3 } as const;
 
 export interface ResolveReply {
   readonly resolution: number;
-  /** Of the version that the operation made; 0/0 where it made none. */
+  /** Stamp of the version that the operation wrote; 0/0 if it wrote none. */
   readonly stamp: WireStamp;
 }
 

@@ -11,37 +11,37 @@ import { briefCopy } from './scratch-bytes.js';
 import { STAMP_BYTES, stampCounter, stampNode, type WireStamp, writeStamp } from './stamp.js';
 
 /**
- * What one acceptor knows of one key, as it stands in its log and travels between nodes (PROTOCOL.md, "Serial state").
- * Counter and node of the accepted ballot stand in front: in the header of the record, or as a stamp in the frame.
+ * One acceptor's state of one key, as logged and as sent between nodes (PROTOCOL.md, "Serial state"). The counter and
+ * node of the accepted ballot precede it: in the header of the record, or as a stamp in the frame.
  *
  *    0 u8 flags · 1 u8 content · 2 u16 operations · 4 u32 restart count of the accepted ballot
  *    8 promised ballot, flag 2 · stamp of the content, flag 4 · u64 forgotten, flag 8 · u64 deadline, flag 16
  *      operations of 28 bytes: id 16, stamp of the result 10, u8 verdict, u8 zero · value
  */
 export const SERIAL_FIXED_BYTES = 8;
-/** Operations that a state remembers at most: 1023 × 28 = 28 KiB, and 8 KiB of results in that of a register. */
+/** The most operations that a state remembers: 1023 × 28 = 28 KiB, plus 8 KiB of results for a counter. */
 export const SERIAL_OPERATIONS_MAX = 1023;
-/** A state that has forgotten the oldest remembers no fewer. */
+/** A state keeps at least this many operations when it drops old ones. */
 export const SERIAL_OPERATIONS_MIN = 8;
 
 const SerialFlag = { vote: 1, promise: 2, stamp: 4, forgotten: 8, expires: 16, forgottenToBallot: 32 } as const;
 const FLAGS_KNOWN = 63;
 
-/** What the key is, by what was accepted or, before anything was, by the plain version that the promise found. */
+/** What the key holds: the accepted content or, before any accept, the plain version that the promise found. */
 export const SerialContent = { never: 0, value: 1, tombstone: 2 } as const;
 
 export interface SerialState {
-  /** No lower ballot is answered any more; at or above `accepted`, except for what was streamed. */
+  /** The acceptor refuses lower ballots. At or above `accepted`, except in a state that was streamed here. */
   readonly promised: Ballot;
-  /** In which ballot the content was accepted; `NO_BALLOT` for a bare promise over a plain version. */
+  /** The ballot in which the content was accepted; `NO_BALLOT` for a bare promise over a plain version. */
   readonly accepted: Ballot;
-  /** False for what was streamed to a joining owner below its promise: it is reported, and is no vote. */
+  /** False if the state was streamed to a joining owner below its promise. It is reported, but counts as no vote. */
   readonly isVote: boolean;
   readonly content: number;
   readonly stamp: WireStamp;
   /** Unix milliseconds; 0: it never expires. */
   readonly expiresAtMs: number;
-  /** The highest sequence among the forgotten operations whose first copy may still come, 1 at least; 0: none was forgotten. */
+  /** 0 if no operation was dropped. Else at least 1: the top sequence of dropped ones whose first attempt may come. */
   readonly forgotten: number;
   /** The operations applied last. */
   readonly operations: AppliedOperations;
@@ -51,7 +51,7 @@ export interface SerialState {
 const NO_BYTES = new Uint8Array(0);
 const NO_STAMP: WireStamp = { counter: 0, node: 0 };
 
-/** Of a key that was never written, at an acceptor that nobody asked. */
+/** The state of a key that was never written and has no promise. */
 export const FRESH_SERIAL_STATE: SerialState = {
   promised: NO_BALLOT,
   accepted: NO_BALLOT,
@@ -64,7 +64,7 @@ export const FRESH_SERIAL_STATE: SerialState = {
   value: NO_BYTES,
 };
 
-/** Which fields stand in the body, and how. */
+/** The flags that say which optional fields the body has. */
 function flagsOf({ promised, accepted, stamp, forgotten, expiresAtMs, isVote }: SerialState): number {
   const hasStamp = stamp.counter !== accepted.counter || stamp.node !== accepted.node;
   let flags = isVote ? SerialFlag.vote : 0;
@@ -75,19 +75,19 @@ function flagsOf({ promised, accepted, stamp, forgotten, expiresAtMs, isVote }: 
   return flags;
 }
 
-/** Length of what `encodeSerialState` makes. */
+/** Length of the encoded state. */
 export function serialStateBytes(state: SerialState): number {
   return valueOffset(flagsOf(state), countOperations(state.operations)) + state.value.length;
 }
 
-/** Everything behind the accepted ballot's counter and node. */
+/** Encodes the state without the accepted ballot's counter and node. */
 export function encodeSerialState(state: SerialState): Uint8Array {
   const bytes = new Uint8Array(serialStateBytes(state));
   writeSerialState(bytes, new DataView(bytes.buffer), 0, state);
   return bytes;
 }
 
-/** As `encodeSerialState`, into `bytes` at `start`, where there is room for it; `view` covers the same memory. */
+/** Like `encodeSerialState`, but into `bytes` at `start`, which must have room. `view` covers the same memory. */
 export function writeSerialState(bytes: Uint8Array, view: DataView, start: number, state: SerialState): void {
   const { promised, accepted, stamp, expiresAtMs, forgotten, operations, value } = state;
   const flags = flagsOf(state);
@@ -115,8 +115,8 @@ export function writeSerialState(bytes: Uint8Array, view: DataView, start: numbe
 }
 
 /**
- * Reads the state whose body is `bytes[start, end)` and whose accepted ballot has this counter and node; what it
- * holds is a copy. Throws ProtocolError when it is malformed.
+ * Reads the state in `bytes[start, end)`; `counter` and `node` belong to its accepted ballot. The operations and the
+ * value are copies. Throws ProtocolError.
  */
 export function decodeSerialState(
   bytes: Uint8Array,
@@ -129,14 +129,14 @@ export function decodeSerialState(
   return ownSerialState(viewSerialState(bytes, view, start, end, counter, node));
 }
 
-/** The state with copies of what it holds. */
+/** The state with its operations and value copied. */
 export function ownSerialState(state: SerialState): SerialState {
   return { ...state, operations: copyOf(state.operations), value: copyOf(state.value) };
 }
 
 /**
- * As `decodeSerialState`, but operations and value stand in `bytes`: for use at once, or `ownSerialState`. A buffer for each
- * of them in each step of a round kept the garbage collector busier than all else did.
+ * Like `decodeSerialState`, but the operations and the value are views of `bytes`: use them at once, or call
+ * `ownSerialState`. Copying them in every step of a round was the largest load on the garbage collector.
  */
 export function viewSerialState(
   bytes: Uint8Array,
@@ -216,8 +216,8 @@ export function isSerialState(view: DataView, start: number, end: number, counte
 }
 
 /**
- * From the body's start to its value. Hot, as are the accessors below: every lookup of a serial key reads them. A flipped bit
- * may promise fields that are not there: then they say something that is wrong, and never read outside of `view`.
+ * Offset of the value from the start of the body. This and the accessors below are hot: every lookup of a serial key
+ * uses them. If a flipped bit announces a field that is missing, they return a wrong result but stay within `view`.
  */
 export function serialValueOffset(view: DataView, start: number): number {
   return valueOffset(view.getUint8(start), serialOperations(view, start));
@@ -225,7 +225,7 @@ export function serialValueOffset(view: DataView, start: number): number {
 export function serialContent(view: DataView, start: number): number {
   return view.getUint8(start + 1);
 }
-/** How many operations it remembers. */
+/** The number of remembered operations. */
 export function serialOperations(view: DataView, start: number): number {
   return view.getUint16(start + 2, true);
 }
@@ -253,12 +253,12 @@ export function serialIsVote(view: DataView, start: number): boolean {
   return (view.getUint8(start) & SerialFlag.vote) !== 0;
 }
 
-/** Bytes of a value of a register, and of each result that it remembers. */
+/** Bytes of a counter register's value, and of each remembered result. */
 export const REGISTER_NUMBER_BYTES = 8;
 
 /**
- * Whether a state that `isSerialState` understands may be that of the register of a counter: its value is an i64, and
- * behind it, of each operation that it remembers, the i64 that it led to (PROTOCOL.md, "Serial state").
+ * Whether a valid state has the shape of a counter's register: an i64 value, followed by the i64 result of each
+ * remembered operation (PROTOCOL.md, "Serial state").
  */
 export function isRegisterShape(view: DataView, start: number, end: number): boolean {
   const content = serialContent(view, start);
@@ -272,7 +272,7 @@ export function isRegisterShape(view: DataView, start: number, end: number): boo
   );
 }
 
-/** As `isRegisterShape`, of a state that was read. */
+/** `isRegisterShape` for a decoded state. */
 export function isRegisterState({ content, operations, value, expiresAtMs }: SerialState): boolean {
   if (content === SerialContent.never) return true;
   const bytes = REGISTER_NUMBER_BYTES * (1 + countOperations(operations));

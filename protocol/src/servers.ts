@@ -1,15 +1,15 @@
 import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 
 /**
- * A server is what one `memdb server` runs: one node, or several processes that are a node each. The UUID of a node says which
- * server it belongs to (PROTOCOL.md, "Servers"), so every message that names a node says so too.
+ * A server is one `memdb server`: a single node, or several processes that are each a node. A node's UUID encodes its
+ * server (PROTOCOL.md, "Servers"), so every message that names a node also names its server.
  */
 
-/** Where the eight bytes begin that the nodes of one server share, in bytes and in the text of a UUID. */
+/** Offset of the eight UUID bytes that the nodes of one server share: in the bytes, and in the text. */
 const SHARED_AT = 8;
 const SHARED_TEXT_AT = 19;
 
-/** Which process of which server a node is. */
+/** A node's place within its server. */
 export interface ServerPart {
   /** The UUID of any node of the server. */
   readonly sibling: string;
@@ -29,7 +29,7 @@ export function newNodeUuid(random: Uint8Array, part?: ServerPart): string {
   return formatUuid(bytes);
 }
 
-/** A name that the nodes of one server share, and no others. */
+/** An id of the node's server. */
 export function serverOf(uuid: string): string {
   return uuid.slice(SHARED_TEXT_AT);
 }
@@ -44,7 +44,7 @@ export function processesOf(uuid: string): number {
   return uuid[14] === '8' ? Number.parseInt(uuid.slice(11, 13), 16) : 1;
 }
 
-/** Nodes by server, in the order in which the servers are first named; those of one server in the order of their processes. */
+/** Groups nodes by server, in order of first appearance. Each group is sorted by process. */
 export function serversOf<Node extends { readonly uuid: string }>(nodes: readonly Node[]): Node[][] {
   const servers = new Map<string, Node[]>();
   for (const node of nodes) {

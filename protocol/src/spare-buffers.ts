@@ -1,20 +1,20 @@
 /** Smaller buffers come from the allocator's own free lists, and are not worth keeping. */
 const SPARE_BYTES_MIN = 32_768;
-/** What is kept at most: several connections that move values of a megabyte at the same time find their buffers. */
+/** Limit of the pool: enough for several connections that move megabyte values at the same time. */
 const KEPT_BYTES_MAX: number = 16 * 1024 * 1024;
-/** A spare buffer is at most so many times as large as what it is taken for, so that few bytes cannot hold much memory. */
+/** A reused buffer is at most this many times the size asked for, so that a few bytes cannot pin much memory. */
 const OVERSIZE_MAX = 8;
 
 /**
- * Large buffers between uses. A fresh one costs a fault and zeros for each of its pages, and a collection of the whole heap
- * for each few dozens of megabytes: several times what copying a long value into it takes.
+ * A pool of large buffers. A fresh buffer costs a page fault and zeroing for each page, and a full garbage collection
+ * every few dozen megabytes. That is several times the cost of copying a long value into it.
  */
 export class SpareBuffers {
-  /** The one that was given last stands last. */
+  /** Oldest first. */
   readonly #kept: Uint8Array[] = [];
   #keptBytes = 0;
 
-  /** A whole buffer of `least` bytes, or the largest one that is kept of up to `most`. It may hold old bytes. */
+  /** The largest pooled buffer of `least` to `most` bytes, which holds old data, or else a new one of `least` bytes. */
   take(least: number, most: number): Uint8Array {
     if (least < SPARE_BYTES_MIN) return new Uint8Array(least);
     const limit = Math.min(most, least * OVERSIZE_MAX);
@@ -27,7 +27,7 @@ export class SpareBuffers {
     return best;
   }
 
-  /** Takes a whole buffer that nobody reads or writes any more. Those that were unused for longest make room for it. */
+  /** Adds a whole buffer that is no longer in use, and drops the oldest ones if the pool is full. */
   give(buffer: Uint8Array): void {
     if (buffer.length < SPARE_BYTES_MIN || buffer.length > KEPT_BYTES_MAX) return;
     this.#kept.push(buffer);
@@ -36,5 +36,5 @@ export class SpareBuffers {
   }
 }
 
-/** Those of this process, shared by all its connections. */
+/** The pool that all connections of this process share. */
 export const spareBuffers: SpareBuffers = new SpareBuffers();

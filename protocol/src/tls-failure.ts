@@ -4,7 +4,7 @@ import { Flag, Opcode } from './opcodes.js';
 import { OutgoingBuffer } from './outgoing-buffer.js';
 import { writeFrame } from './plain-frame.js';
 
-/** The certificate is in order, but nobody vouches for it whom the dialing side trusts. */
+/** Error codes for a certificate that no trusted authority has signed. */
 const untrusted: ReadonlySet<string> = new Set([
   'CERT_SIGNATURE_FAILURE',
   'CERT_UNTRUSTED',
@@ -16,7 +16,7 @@ const untrusted: ReadonlySet<string> = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ]);
 
-/** What OpenSSL makes of bytes that are not TLS. */
+/** OpenSSL's error codes for received bytes that are not TLS. */
 const notTls: ReadonlySet<string> = new Set([
   'ERR_SSL_PACKET_LENGTH_TOO_LONG',
   'ERR_SSL_RECORD_LAYER_FAILURE',
@@ -25,8 +25,8 @@ const notTls: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Why no TLS connection to `address` came about, with what to do; undefined when `error` is about something else, such as
- * a network. `error` is that of the socket: its `code` decides, never its text.
+ * Turns a socket's TLS error into a message with advice; undefined for other errors, such as those of the network.
+ * Only the error's `code` decides, never its text.
  */
 export function tlsFailure(address: string, error: Error | undefined): MemDbError | undefined {
   const code = error !== undefined && 'code' in error ? String(error.code) : '';
@@ -60,12 +60,12 @@ export function beginsTls(view: DataView, start: number): boolean {
   return view.byteLength - start >= 2 && view.getUint8(start) === 0x16 && view.getUint8(start + 1) === 3;
 }
 
-/** What a node that speaks TLS answers, in the clear, to a hello in the clear. */
+/** The plain-text answer of a TLS node to a plain-text hello. */
 export function tlsWantedFrame(): Uint8Array {
   return refusalFrame('This node speaks TLS: add tls=true to the URL; for a node, set tls.cert and tls.key there too.');
 }
 
-/** What a node without TLS answers to who begins with TLS; that side sees that it is no TLS, and no more. */
+/** The answer of a node without TLS to a TLS handshake. The dialer only sees that the answer is not TLS. */
 export function tlsUnknownFrame(): Uint8Array {
   return refusalFrame('This node does not speak TLS.');
 }

@@ -3,8 +3,8 @@ import { NAME_BYTES_MAX, NODES_MAX, REPLICAS_MAX, SETTING_BYTES_MAX, SETTINGS_MA
 import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 
 /**
- * What a node is to its cluster. A `member` votes on epochs. One that is `joining` is named by the pending change that
- * admits it. One that is `departing` has left: it owns nothing and votes on nothing, and hands over what it still has.
+ * A node's role in its cluster. A `member` votes on epochs. A `joining` node is being admitted by the pending change.
+ * A `departing` node has left: it owns nothing, has no vote, and hands over the data that it still holds.
  */
 export type NodeStanding = 'member' | 'joining' | 'departing';
 
@@ -14,7 +14,7 @@ export interface WireNode {
   readonly number: number;
   readonly uuid: string;
   readonly standing: NodeStanding;
-  /** Share of the data relative to the others, in hundredths: 0 to 655.35. */
+  /** Share of the data relative to other nodes: 0 to 655.35, in steps of 0.01. */
   readonly weight: number;
   /** "host:port" that clients and nodes dial. */
   readonly address: string;
@@ -25,10 +25,10 @@ export interface WireNode {
   readonly host: string;
 }
 
-/** What an operator, or a node for itself, asked to be changed. A replacement is a `remove` and a `join`. */
+/** One part of a pending change. A replacement is a `remove` and a `join`. */
 export type WireChange =
   | { readonly kind: 'join'; readonly node: number }
-  /** The node hands over, and then ends. */
+  /** The node hands over its data and then exits. */
   | { readonly kind: 'leave'; readonly node: number }
   /** The node is gone for good. */
   | { readonly kind: 'remove'; readonly node: number }
@@ -36,14 +36,14 @@ export type WireChange =
   | { readonly kind: 'move'; readonly node: number; readonly zone: string; readonly host: string }
   | { readonly kind: 'replicate'; readonly replicationFactor: number };
 
-/** A change of owners that is under way: every quorum is one of the old owners and one of the new ones. */
+/** A change of owners that is under way. Every request needs a quorum of the old owners and one of the new. */
 export interface WirePending {
-  /** The epoch in which it began: pauses make further epochs of the same change. */
+  /** The epoch in which the change began. Pausing and resuming create further epochs of the same change. */
   readonly begun: number;
   /** Nothing is transferred until it is resumed. */
   readonly isPaused: boolean;
   readonly changes: readonly WireChange[];
-  /** As in the topology, once the change is committed. */
+  /** `replicas` and `owners` replace those of the topology when the change is committed. */
   readonly replicas: number;
   readonly owners: Uint16Array;
 }
@@ -73,9 +73,9 @@ export interface TopologyRest {
   readonly highestNumber: number;
   /** Settings of the whole cluster, by name, in the order of their names. */
   readonly settings: readonly WireSetting[];
-  /** Nodes that were removed, for good: neither their numbers nor their directories come back. */
+  /** Nodes that were removed for good. Neither their numbers nor their data directories can return. */
   readonly removed: readonly WireRemoved[];
-  /** Nodes that owned a partition once and may still have something that its owners lack. */
+  /** Earlier owners of partitions that may still hold data which the current owners lack. */
   readonly former: readonly WireFormerOwner[];
 }
 

@@ -21,7 +21,7 @@ import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 
 const STANDINGS: readonly NodeStanding[] = ['member', 'joining', 'departing'];
 
-/** One epoch: who owns what, and all else that its nodes agree on. As it travels and as it is logged. */
+/** One epoch: the owners of each partition, and everything else that the nodes agree on. */
 export interface WireTopology extends TopologyRest {
   /** From 1. */
   readonly epoch: number;
@@ -83,7 +83,7 @@ export function encodeTopology(topology: WireTopology): Uint8Array {
   return bytes;
 }
 
-/** A field that does not fit wraps in silence: only reading back shows it. */
+/** A number that does not fit its field wraps silently, so the encoded topology is decoded and compared. */
 function refuseBrokenTopology(topology: WireTopology, bytes: Uint8Array, view: DataView): void {
   try {
     const back = decodeTopology(bytes, view, 0, bytes.length);
@@ -104,8 +104,8 @@ function refuseBrokenTopology(topology: WireTopology, bytes: Uint8Array, view: D
 }
 
 /**
- * Reads the topology in `bytes[start, end)`; nothing of the result refers to `bytes`. Throws ProtocolError for one
- * that contradicts itself: nobody routes by a topology in which an owner is unknown or named twice.
+ * Reads the topology in `bytes[start, end)`; the result does not refer to `bytes`. Throws ProtocolError for an
+ * inconsistent topology, such as one with an unknown or duplicate owner, so that no request is routed by it.
  */
 export function decodeTopology(bytes: Uint8Array, view: DataView, start: number, end: number): WireTopology {
   const reader = new BodyReader('topology', bytes, view, start, end);

@@ -1,12 +1,12 @@
 import { BodyReader } from './body-reader.js';
 import { writeCounter } from './frame.js';
 
-/** What a trace speaks of. */
+/** The kind of message that a trace refers to. */
 export const TraceAbout = { forwarded: 1, readVersion: 2, record: 3, round: 4 } as const;
 
-/** Says which operation something belongs to that the same connection carries (PROTOCOL.md, "Traces"). */
+/** Links another message on the same connection to a sampled operation (PROTOCOL.md, "Traces"). */
 export interface WireTrace {
-  /** Node that began to follow the operation, u16, its restart count, low 16 bits, and a number of its own, u32. */
+  /** The operation's id: the node that sampled it, the low 16 bits of its restart count, and a u32 sequence. */
   readonly node: number;
   readonly start: number;
   readonly sequence: number;
@@ -15,7 +15,7 @@ export interface WireTrace {
   /** First byte of the request: its consistency, or the replies of a quorumGet. */
   readonly selector: number;
   readonly keyHash: number;
-  /** Of a forwarded request, its correlation id; of a record, its LSN in the sender's log; otherwise 0. */
+  /** The correlation id of a forwarded request, or the LSN of a record in the sender's log; otherwise 0. */
   readonly place: number;
 }
 

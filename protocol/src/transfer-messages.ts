@@ -5,7 +5,7 @@ import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
 
 /**
  * Bodies of the frames with which a partition moves to a new owner (PROTOCOL.md, "Transfers"). The new owner asks, so it
- * sets the pace. Not hot: objects.
+ * sets the pace. Not hot.
  *
  * transferList      0 u32 partition · 4 floor · 24 u32 position · 28 buckets as 64 bits, two u32
  *   reply           0 u32 partition · 4 floor · 24 u8 1 at the end · 25 3 zero · 28 u32 next position · 32 u32 count,
@@ -23,10 +23,10 @@ const LISTED_BYTES = 20;
 const PAGE_HEADER_BYTES: number = 4 + AUDIT_FLOOR_BYTES + 8;
 const PROGRESS_BYTES = 20;
 
-/** Asks for what the replier holds in these buckets, from a position on. */
+/** Asks for the versions that a node holds in some buckets, from a position on. */
 export interface TransferListRequest {
   readonly partition: number;
-  /** Of the asker. */
+  /** The asking node's purge watermark. */
   readonly floor: WireFloor;
   readonly position: number;
   /** Bit b of 64 asks for bucket b. */
@@ -34,7 +34,7 @@ export interface TransferListRequest {
   readonly bucketsHigh: number;
 }
 
-/** One version, by what identifies it, and how many bytes it is to fetch. */
+/** Identifies one version; `bytes` is the size of its record. */
 export interface TransferVersion {
   readonly hash: number;
   readonly counter: number;
@@ -46,12 +46,12 @@ export interface TransferVersion {
 export interface TransferList {
   readonly partition: number;
   readonly floor: WireFloor;
-  /** Where to go on; undefined when that was all. */
+  /** The position of the next list; undefined after the last. */
   readonly next: number | undefined;
   readonly versions: readonly TransferVersion[];
 }
 
-/** Where a page begins: behind the key `after`, which has that position, or at the position where there is none. */
+/** A page begins after the key `after`, which is at `position`; if `after` is empty, at `position` itself. */
 export interface TransferPlace {
   readonly partition: number;
   readonly position: number;
@@ -61,20 +61,20 @@ export interface TransferPlace {
 export interface TransferPage {
   readonly partition: number;
   readonly floor: WireFloor;
-  /** Undefined when that was all. */
+  /** Undefined on the last page. */
   readonly next: TransferPlace | undefined;
   /** Records: `bytes[recordsStart, end)` of the frame. */
   readonly recordsStart: number;
 }
 
-/** How far a node is with the pending change. */
+/** A node's progress with the pending change. */
 export interface TransferProgress {
   /** Partitions of which it becomes an owner, or stays one while others change. */
   readonly partitions: number;
   readonly filled: number;
-  /** Bytes of records, for that change. */
+  /** Bytes of records received for this change. */
   readonly bytesTaken: number;
-  /** It has handed over all that it had as a former owner. */
+  /** The node has handed over everything that it held as a former owner. */
   readonly isDrained: boolean;
 }
 
@@ -191,7 +191,7 @@ export function encodeTransferPage(
   return bytes;
 }
 
-/** What stands behind `recordsStart` is not looked at here: the log verifies it. */
+/** The records from `recordsStart` on are not checked here; the log verifies them. */
 export function decodeTransferPage(bytes: Uint8Array, view: DataView, start: number, end: number): TransferPage {
   const reader = new BodyReader('answer to transferPage', bytes, view, start, end);
   const partition = reader.u32('partition');

@@ -22,14 +22,11 @@ export interface ConnectionUrl {
   readonly timeoutMs?: number;
   readonly consistency?: keyof typeof Consistency;
   readonly tls?: boolean;
-  /** File of the authorities that sign the nodes' certificates, PEM; there only with `tls`. */
+  /** PEM file of the authorities that sign the nodes' certificates; set only together with `tls`. */
   readonly caFile?: string;
 }
 
-/**
- * Text as it was meant: without the blanks, line ends and quotes around it that shells, variable files and secret stores
- * leave there.
- */
+/** Strips the surrounding whitespace and quotes that shells, env files and secret stores leave on a value. */
 export function unwrapText(text: string): string {
   const trimmed = text.trim();
   const quoted = /^(["'])(.*)\1$/s.exec(trimmed);
@@ -37,8 +34,8 @@ export function unwrapText(text: string): string {
 }
 
 /**
- * Reads a connection URL, whose key id and secret may be percent-encoded. Throws MemDbError `bad-request`, not-applied, with a sentence that says what to change and
- * never contains the secret.
+ * Parses a connection URL; the key id and secret may be percent-encoded. Throws MemDbError `bad-request`, whose
+ * message says what to change and never contains the secret.
  *
  * @example parseUrl('memdb://app:0Jm…@10.0.0.1:10000,[::1]:10001/?timeout=2000').seeds.length === 2
  */
@@ -52,7 +49,7 @@ export function parseUrl(url: string): ConnectionUrl {
   const keyId = decode(user.slice(0, colon), 'key id');
   if (!isKeyId(keyId)) throw wrong('The key id in the URL must be 1 to 64 of A-Z a-z 0-9 . _ -.');
   const secret = parseSecret(decode(user.slice(colon + 1), 'secret'));
-  // In a URL the percent sign before a zone is encoded.
+  // In a URL the percent sign before an IPv6 zone is encoded.
   const seeds = hosts.split(',').map((host) => parseSeed(host.trim().replace('%25', '%')));
   return { keyId, secret, seeds, ...parseParameters(afterSlash ?? direct ?? '') };
 }
@@ -67,10 +64,7 @@ function decode(text: string, what: string): string {
   }
 }
 
-/**
- * 32 bytes from base64, of URLs or not, or from hexadecimal, as other tools make them. Throws MemDbError `bad-request` that
- * does not repeat what it was given.
- */
+/** Parses 32 bytes in base64, base64url or hex. Throws MemDbError `bad-request`, which never repeats the text. */
 export function parseSecret(text: string): Uint8Array {
   const given = unwrapText(text);
   if (/^[0-9A-Fa-f]{64}$/.test(given)) return new Uint8Array(Buffer.from(given, 'hex'));

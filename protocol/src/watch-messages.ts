@@ -9,30 +9,30 @@ export interface WatchRequest {
   /** A `Namespace`: keys, or counters. */
   readonly namespace: number;
   readonly prefix: Uint8Array;
-  /** That of the last reply; empty at the beginning. Only nodes understand it. */
+  /** The token of the last reply; empty in the first request. It is opaque to clients. */
   readonly token: Uint8Array;
-  /** Without a token: the watch begins now, and what is there already is not listed. */
+  /** Only without a token: start now, without listing the existing keys. */
   readonly isFromNow: boolean;
-  /** How long the node may hold the request while it has nothing to tell. */
+  /** How long the node may hold the request while there are no changes. */
   readonly waitMs: number;
-  /** Keys that are told as they are now, changed or not: those whose values should have expired. */
+  /** Keys whose values should have expired. The node reports their current state, changed or not. */
   readonly due: readonly Uint8Array[];
 }
 
 /** What a key held when it was read for a watch. */
 export interface WatchedVersion {
   readonly key: Uint8Array;
-  /** Undefined where the key has no value. Of a counter: its value in decimal digits. */
+  /** Undefined if the key has no value. For a counter, its value in decimal digits. */
   readonly value: Uint8Array | undefined;
   readonly stamp: WireStamp;
-  /** Unix milliseconds; 0: the value stays. */
+  /** Unix milliseconds; 0 if the value never expires. */
   readonly expiresAtMs: number;
 }
 
 export interface WatchReplyHead {
-  /** Changes may have been missed. All keys that exist are told from here on. */
+  /** Changes may have been missed. A listing of all existing keys starts with this reply. */
   readonly isGap: boolean;
-  /** Not all keys that exist have been told yet since the last gap. */
+  /** The listing that began with the last gap is not complete yet. */
   readonly isListing: boolean;
   /** The time by which the node judges deadlines, Unix milliseconds. */
   readonly nowMs: number;
@@ -43,7 +43,7 @@ export interface WatchReply extends WatchReplyHead {
   readonly versions: readonly WatchedVersion[];
 }
 
-/** Keys in `WatchRequest.due`, and their bytes together once reached: a request stays below the 64 KiB that every node takes. */
+/** Limits of `WatchRequest.due`, in keys and in bytes. They keep a request below the 64 KiB that all nodes accept. */
 export const WATCH_DUE_MAX = 1024;
 export const WATCH_DUE_BYTES: number = 16 * 1024;
 
@@ -91,12 +91,12 @@ export function decodeWatchRequest(bytes: Uint8Array, view: DataView, start: num
   return { namespace, prefix, token, isFromNow, waitMs, due };
 }
 
-/** Bytes of a reply in front of its versions. */
+/** Bytes of a reply before its versions. */
 export function watchReplyHeadBytes({ token }: WatchReplyHead): number {
   return REPLY_FIXED_BYTES + token.length;
 }
 
-/** Writes what stands in front of the versions, into room that was reserved at `at`. */
+/** Writes the head of a reply into the space reserved at `at`. */
 export function writeWatchReplyHead({ bytes, view }: OutgoingBuffer, at: number, head: WatchReplyHead): void {
   view.setUint8(at, Number(head.isGap));
   view.setUint8(at + 1, Number(head.isListing));

@@ -10,34 +10,34 @@ import {
   type WatchRequest,
 } from './watch-messages.js';
 
-/** One thing that a watch tells, and the token from which it goes on behind that. */
+/** One event of a watch, with the token that resumes the watch after it. */
 export type WatchNews =
-  /** Of a deletion `expiresAtMs` is the deadline at which the value expired; 0 where it was deleted. */
+  /** For a deletion, `expiresAtMs` is the deadline at which the value expired, or 0 if it was deleted. */
   | (WatchedVersion & { readonly kind: 'put' | 'delete'; readonly token: string })
   | { readonly kind: 'gap' | 'synced'; readonly token: string };
 
-/** The token of a watch that begins with a gap and lists what is there, and that of one that leaves both out. */
+/** `start` begins with a gap and a listing of all keys; `now` skips both. */
 const FROM_START = 'start';
 const FROM_NOW = 'now';
 /** The longest token of a cluster has 11,000 characters. */
 const TOKEN = /^[\w-]{1,12000}$/;
 
-/** A quiet watch asks so often, which keeps its token far younger than the minute for which nodes keep deletions. */
+/** An idle watch polls this often, which keeps its token far younger than the minute that nodes keep deletions. */
 const WAIT_MS = 10_000;
-/** The stamps of so many keys are remembered at least: all owners of a key name one change, and may do so in two replies. */
+/** Least number of keys whose stamps are kept to drop duplicates: owners may report a change in separate replies. */
 const TOLD_KEYS = 4096;
-/** Deadlines that are remembered, in bytes: each takes 64 and its key. */
+/** Memory limit for remembered deadlines. Each counts as 64 bytes plus its key. */
 const DEADLINES_BYTES_MAX: number = 4 * 1024 * 1024;
 const DEADLINE_BYTES = 64;
-/** Deadlines are looked through at most so often. */
+/** Shortest interval between two scans of the deadlines. */
 const DUE_EVERY_MS = 200;
 const NO_BYTES = new Uint8Array(0);
 
 type Told = WireStamp & { readonly hasValue: boolean };
 
 /**
- * The client's side of a watch, without any I/O: what to ask next, and what a reply tells. Nodes keep nothing of a watch between
- * two requests, so each may go to any of them, and may be repeated (docs/design/watch.md).
+ * The client's side of a watch, without I/O: it builds requests and turns replies into events. Nodes keep no state
+ * between requests, so each request may go to any node and may be repeated (docs/design/watch.md).
  */
 export class WatchState {
   readonly #namespace: number;
@@ -45,7 +45,7 @@ export class WatchState {
   #token: Uint8Array;
   #isFromNow: boolean;
   #isListing = false;
-  /** The last version of keys that were told lately, and of those that were told before them. */
+  /** The last reported version of recent keys, in two generations; the older one is dropped as a whole. */
   #told: Map<string, Told> = new Map();
   #toldBefore: Map<string, Told> = new Map();
   /** An expiry writes no record, so the watch asks for keys again whose deadlines have come. */
@@ -69,22 +69,22 @@ export class WatchState {
   }
 
   /**
-   * From where another watch goes on once all that `take` gave is dealt with. Between `gap` and `synced` it begins again: its
-   * program would not know which keys were named before.
+   * The token that resumes the watch after all events that `take` returned. Between `gap` and `synced` it is `start`,
+   * because a restarted program would not know which keys had been listed.
    */
   get token(): string {
     if (this.#isFromNow) return FROM_NOW;
     return this.#isListing || this.#token.length === 0 ? FROM_START : Buffer.from(this.#token).toString('base64url');
   }
 
-  /** What to ask next. The node may hold it for `waitMs`, which is `waitMsMax` at most. */
+  /** The next request. The node may hold it for up to `waitMsMax`. */
   request(waitMsMax: number = WAIT_MS): WatchRequest {
     const waitMs = Math.max(0, Math.floor(Math.min(waitMsMax, WAIT_MS, this.#nextDueMs - this.#nowMs)));
     const [namespace, prefix, token] = [this.#namespace, this.#prefix, this.#token];
     return { namespace, prefix, token, isFromNow: this.#isFromNow, waitMs, due: this.#due };
   }
 
-  /** What a reply tells that is new, in its order. */
+  /** The new events in a reply, in order. */
   take(reply: WatchReply): WatchNews[] {
     const isSynced = (this.#isListing || this.#isFromNow || reply.isGap) && !reply.isListing;
     const before = reply.isGap ? FROM_START : this.token;
@@ -103,14 +103,14 @@ export class WatchState {
       if (told !== undefined) news.push(told);
     }
     if (isSynced) news.push({ kind: 'synced', token: before });
-    // The new token speaks of the whole reply.
+    // The new token covers the whole reply, so only the last event gets it.
     const last = news.pop();
     if (last !== undefined) news.push({ ...last, token: this.token });
     this.#findDue();
     return news;
   }
 
-  /** Undefined for a version that was told before. */
+  /** Undefined if this version or a newer one was already reported. */
   #newsOf({ key, value, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
     const hasValue = value !== undefined;
     const kind = hasValue ? 'put' : 'delete';
@@ -119,7 +119,7 @@ export class WatchState {
     const name = byteText(key);
     const deadlineMs = this.#noteDeadline(name, expiresAtMs);
     const last = this.#told.get(name) ?? this.#toldBefore.get(name);
-    // At equal stamps a deletion is the newer one: an eviction, or the end of the value.
+    // At equal stamps the deletion is newer: it is an eviction or an expiry.
     const order =
       last && (compareStamps(stamp.counter, stamp.node, last.counter, last.node) || +last.hasValue - +hasValue);
     if (order !== undefined && order <= 0) return undefined;
@@ -156,7 +156,7 @@ export class WatchState {
     this.#nextDueMs = Math.max(soonestMs, this.#nowMs + DUE_EVERY_MS);
   }
 
-  /** All that exists is told again. */
+  /** After a gap all existing keys are reported again. */
   #forget(): void {
     this.#told.clear();
     this.#toldBefore.clear();

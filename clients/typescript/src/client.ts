@@ -63,14 +63,15 @@ import { inspectRequest, readNothing, scanRequest } from './request/prepared-req
 import type { QuorumGetResult, Version } from './request/quorum-result.js';
 import { readText } from './request/text.js';
 
-/** What `compareAndSet` found and did. */
+/** The result of `db.compareAndSet`. */
 export interface CompareAndSetResult {
+  /** True if the key had the expected value and was updated. */
   readonly applied: boolean;
-  /** What the key held instead of what was expected; undefined when it had no value, and when `next` was set. */
+  /** The value that failed the comparison. Undefined if the key was absent, and if `applied` is true. */
   readonly actual: string | undefined;
-  /** The same as bytes, for values that are no text. */
+  /** `actual` as bytes, for binary values. */
   readonly actualBytes: Uint8Array | undefined;
-  /** The stamp of the version that the key has now. */
+  /** The stamp of the key's current version. */
   readonly stamp: WireStamp;
 }
 
@@ -78,23 +79,23 @@ export interface CreateClientOptions extends ConnectOptions {
   readonly ports: ClientPorts;
 }
 
-/** A client whose clock, timers, random source and transport are given in `ports`. Programs use `connect`. */
+/** Creates a client on a custom clock, timers, random source and transport, for simulations. Programs use `connect`. */
 export function createClient(options: CreateClientOptions): Client {
   return new Client(options);
 }
 
 /**
- * A cluster, as a program sees it. Made by `connect`. All methods may be called at any time and any number of times
- * without waiting; what is called in one turn of the event loop leaves in one write per node.
+ * A client of one MemDB cluster; create it with `connect`. Methods may be called concurrently without awaiting them.
+ * The requests made in one turn of the event loop are sent together, in one write per node.
  *
- * Failures are `MemDbError`s whose `outcome` says what became of the operation. Retries happen inside the time limit
- * and only where they are safe: a plain write that was sent is sent again only if it was answered `not-applied`. A serial
- * operation may be sent several times under one id, and has its effect once.
+ * Operations fail with a `MemDbError`, whose `outcome` says whether a write may have been applied. The client retries
+ * within `timeoutMs` where that is safe: it resends a plain write only after a `not-applied` answer, and resends a
+ * serial operation under the same id, so that it takes effect once.
  */
 export class Client {
-  /** What this client has seen; `session.token` carries it to another process. */
+  /** The client's position in the cluster's logical time. Pass `session.token` to continue in another process. */
   readonly session: Session;
-  /** Requests of operators to nodes and to the cluster. */
+  /** Operator requests: status, metrics, stopping nodes and changing the cluster. */
   readonly admin: Admin = new Admin(
     (request, options) => this.#calls.prepared(request, options),
     () => this.topology,
@@ -161,28 +162,28 @@ export class Client {
     this.#ready = new Promise((resolve, reject) => {
       this.#whenOpened = (error): void => (error === undefined ? resolve() : reject(error));
     });
-    // A program need not wait for it.
+    // Avoids an unhandled rejection in programs that never call `ready()`.
     this.#ready.catch(noop);
     this.#connectTimer = ports.timers.start(settings.connectTimeoutMs, () => {
       const { lastError } = this.#connections;
-      // A refusal tells more than a seed that did not answer.
+      // A refusal is more informative than a seed that did not answer.
       this.#opened(isLasting(lastError) ? lastError : connectFailedError(settings.connectTimeoutMs, seeds, lastError));
     });
     this.#connections.start();
   }
 
   /**
-   * Resolves once a node answered and the topology is known. Rejects with `unavailable` if that takes longer than
-   * `connectTimeoutMs`, and with the reason, such as `authentication-failed`, if every seed that answers refuses the client.
-   * The client is closed then. Operations may be called before that: they wait.
+   * Resolves once a node has answered and the topology is known; `connect` awaits this for you. Rejects and closes the
+   * client with `unavailable` after `connectTimeoutMs`, or with the reason (such as `authentication-failed`) if every
+   * seed that answers refuses it. Operations that are called earlier wait for the connection.
    */
   ready(): Promise<void> {
     return this.#ready;
   }
 
   /**
-   * The value of `key` as text, or undefined when it is absent. Bytes that are not UTF-8 come as U+FFFD: use
-   * `getBytes` for those.
+   * Returns the value of `key` as text, or undefined if the key is absent. Invalid UTF-8 becomes U+FFFD, so use
+   * `getBytes` for binary values.
    *
    * @example const name = await db.get('user:1');
    */
@@ -190,13 +191,13 @@ export class Client {
     return this.#calls.onKey(Opcode.get, Form.text, key, '', options);
   }
 
-  /** The value of `key` in memory of the caller's own, or undefined when it is absent. */
+  /** Returns the value of `key` as bytes, or undefined if the key is absent. The array is yours to keep or change. */
   getBytes(key: Key, options?: ReadOptions): Promise<Uint8Array | undefined> {
     return this.#calls.onKey(Opcode.get, Form.bytes, key, '', options);
   }
 
   /**
-   * What `key` holds, with the stamp of that version and when it expires.
+   * Returns the value of `key` together with its stamp and expiry time.
    *
    * @example const { value, expiresAt } = await db.getVersion('session:9');
    */
@@ -205,8 +206,8 @@ export class Client {
   }
 
   /**
-   * Stores `value` under `key`. Bytes must not be changed before the promise settles. An error with outcome
-   * `unknown` means that the value may have been stored, or may yet be.
+   * Stores `value` under `key`. Do not modify a `Uint8Array` argument until the promise settles. After an error with
+   * outcome `unknown`, the value may have been stored or may still be.
    *
    * @example await db.set('user:1', 'Ada', { consistency: 'all' });
    * @example await db.set('session:9', token, { ttlMs: 30 * 60_000 });
@@ -218,7 +219,7 @@ export class Client {
     return this.#calls.onKey(Opcode.set, Form.nothing, key, value, options, options?.ttlMs);
   }
 
-  /** Deletes `key`; deleting what is absent is no error. */
+  /** Deletes `key`. Deleting an absent key is not an error. */
   delete(key: Key, options?: WriteOptions): Promise<void> {
     if (this.#calls.isSerial(options)) {
       return this.#calls.onSerialKey(Opcode.delete, key, { next: undefined }, options, readNothing).then(noop);
@@ -226,14 +227,14 @@ export class Client {
     return this.#calls.onKey(Opcode.delete, Form.nothing, key, '', options);
   }
 
-  /** Whether `key` has a value. */
+  /** Returns whether `key` has a value, without transferring it. */
   contains(key: Key, options?: ReadOptions): Promise<boolean> {
     return this.#calls.onKey(Opcode.contains, Form.presence, key, '', options);
   }
 
   /**
-   * Sets `key` to `next` if its value is `expected` now; `expected` undefined: if it has none. True when it did, false
-   * when the comparison failed, which is no error. Linearizable. The key is a serial key from then on.
+   * Compare-and-set: sets `key` to `next` if its value is `expected`, and returns whether it did. Undefined stands for
+   * an absent key, so `next` undefined deletes it. Linearizable. From then on the key is a serial key (`docs/serial.md`).
    *
    * @example while (!(await db.cas('lock', undefined, 'mine'))) await delay();
    */
@@ -242,8 +243,8 @@ export class Client {
   }
 
   /**
-   * As `cas`, and tells what the key held instead, and the stamp of the version that the key has now: stamps of one key
-   * only grow, so that of a lock's holder serves as a fencing token. `next` undefined deletes the key.
+   * Like `cas`, but also returns the value that failed the comparison, and the stamp of the key's current version. The
+   * stamps of a key only grow, so the holder of a lock can use its stamp as a fencing token.
    *
    * @example const { applied, actual, stamp } = await db.compareAndSet('lock', { expected: 'free', next: 'held' });
    */
@@ -262,9 +263,9 @@ export class Client {
   }
 
   /**
-   * Changes `key` in one step, if a condition holds, and tells what it held before. Linearizable, and made once however often it
-   * had to be sent. The key is a serial key from then on. When the answer is lost, and others have changed the key since, the
-   * error is `operation-forgotten`, and `resolve` says that the change was made.
+   * Changes `key` atomically if a condition holds, and returns its previous value. Linearizable, and applied at most once
+   * despite retries. From then on the key is a serial key. If the reply is lost and another client changes the key
+   * before the retry, the call fails with `operation-forgotten`, and `resolve` reports `applied`.
    *
    * @example const { applied } = await db.change('lock', { if: 'absent', then: { set: 'me' }, expiry: { ttlMs: 30_000 } });
    * @example const { sum } = await db.change('visits', { then: { add: 1 } });
@@ -275,8 +276,8 @@ export class Client {
   }
 
   /**
-   * As `change`, in the terms of the protocol: for servers that speak another one to their clients. `ttlMs` stands in place of
-   * the deadline that `change` names, and counts by the clocks of the nodes.
+   * `change` with the protocol's own types, for gateways such as the Redis endpoint. `ttlMs` replaces the deadline in
+   * `change` and is measured by the nodes' clocks.
    */
   async relayChange(key: Key, change: KeyChange, options?: CasOptions): Promise<ChangeReply> {
     const ttlMs = options?.ttlMs === undefined ? 0 : checkTtlMs(options.ttlMs);
@@ -284,10 +285,10 @@ export class Client {
   }
 
   /**
-   * What became of a serial operation whose outcome was unknown; `operationId` is that of the error. `not-applied` is
-   * final: no late copy of it has an effect any more. `unknown`: nobody knows any more. Of the last
-   * half minute a key remembers 63 writes, up to 1023 while many write it or a node was just lost; of older ones the last 8, and
-   * none once it was deleted or has expired: ask within 30 seconds.
+   * Finds out whether a serial operation that failed with outcome `unknown` was applied; pass `error.operationId`.
+   * `not-applied` is final: a delayed request can no longer take effect. `unknown` means that the key has forgotten the
+   * operation, so ask within 30 seconds. For that long a key remembers its last 63 writes (up to 1,023 under contention
+   * or after a node was lost); later only the last 8, and none if it has no value.
    *
    * @example if ((await db.resolve(error.operationId)) === 'not-applied') await again();
    */
@@ -297,8 +298,8 @@ export class Client {
   }
 
   /**
-   * Asks the replicas of `key` and tells what each of them answered, and which version is the newest. Fails with
-   * `unavailable` or `timeout` when fewer than `replies` answered.
+   * Reads `key` from several replicas, and returns the newest version along with each replica's answer. Fails with
+   * `unavailable` or `timeout` if fewer than `replies` answer.
    *
    * @example const { value, agreed, responses } = await db.quorumGet('user:1', { replies: 'all' });
    */
@@ -307,9 +308,9 @@ export class Client {
   }
 
   /**
-   * Where a key is, which version each of its owners holds, what they promised and accepted of a serial key, and why the
-   * newest version wins. Asks all owners, then a majority, then
-   * any one; `timeoutMs` is for each of these attempts. Replicas that were behind are repaired.
+   * For debugging: shows where `key` is stored, which version and consensus state each owner holds, and why the newest
+   * version wins. It tries all owners, then a majority, then any one, with `timeoutMs` for each attempt. As a side
+   * effect, stale replicas are repaired.
    *
    * @example console.log((await db.explain('user:1')).why);
    */
@@ -328,7 +329,7 @@ export class Client {
   }
 
   /**
-   * The values of many keys as text: a result or an error for each, in the order of `keys`. Never rejects.
+   * Reads many keys as text. Returns a value or an error for each, in the order of `keys`; it never rejects.
    *
    * @example for (const { key, value, error } of await db.getMany(['a', 'b'])) …
    */
@@ -336,14 +337,14 @@ export class Client {
     return this.#calls.many('text', [...keys], [], options);
   }
 
-  /** As `getMany`, with bytes. */
+  /** Like `getMany`, but returns the values as bytes. */
   getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]> {
     return this.#calls.many('bytes', [...keys], [], options);
   }
 
   /**
-   * Stores many values: a result or an error for each, in the order of `entries`. Never rejects. There is no
-   * atomicity, and no order among different keys. `ttlMs` holds for all of them.
+   * Stores many values. Returns a result for each, in the order of `entries`; it never rejects, so check each `error`.
+   * The writes are not atomic, and different keys are written in no particular order. `ttlMs` applies to all of them.
    *
    * @example const failed = (await db.setMany([['a', '1'], ['b', '2']])).filter(({ error }) => error);
    */
@@ -358,9 +359,9 @@ export class Client {
   }
 
   /**
-   * The keys that begin with `prefix`, in no particular order. A key that is there throughout comes at least once; one
-   * that is written or deleted meanwhile may come or not. Keys that are not UTF-8 come with U+FFFD in them: use
-   * `keysBytes`. `timeoutMs` is for each request, one for about 16 KiB of keys; `signal` ends the scan with `aborted`.
+   * Iterates over the keys that start with `prefix`, in no particular order. A key that exists during the whole scan is
+   * returned; one that is written or deleted meanwhile may or may not be. Invalid UTF-8 becomes U+FFFD, so use
+   * `keysBytes` for binary keys. `timeoutMs` applies to each page of about 16 KiB; `signal` ends the scan with `aborted`.
    *
    * @example for await (const key of db.keys({ prefix: 'user:' })) console.log(key);
    */
@@ -368,14 +369,14 @@ export class Client {
     return this.#scan(Opcode.scan, options, textOf);
   }
 
-  /** As `keys`, with bytes. */
+  /** Like `keys`, but yields the keys as bytes. */
   keysBytes(options?: KeysOptions): KeyScan<Uint8Array> {
     return this.#scan(Opcode.scan, options, (bytes) => bytes);
   }
 
   /**
-   * The names of the counters that begin with `prefix`, as `keys` gives those of keys. A counter comes whatever its value is,
-   * once a majority of its replicas knows it. Fails with `not-supported` while a node is of an earlier release.
+   * Iterates over the names of the counters that start with `prefix`, like `keys`. A counter is listed, even at 0, once
+   * a majority of its replicas knows it. Fails with `not-supported` while any node runs a release without this feature.
    *
    * @example for await (const name of db.counters({ prefix: 'hits:' })) console.log(name, await db.counter(name).get());
    */
@@ -383,14 +384,14 @@ export class Client {
     return this.#scan(Opcode.counterScan, options, textOf);
   }
 
-  /** As `counters`, with bytes. */
+  /** Like `counters`, but yields the names as bytes. */
   countersBytes(options?: KeysOptions): KeyScan<Uint8Array> {
     return this.#scan(Opcode.counterScan, options, (bytes) => bytes);
   }
 
   /**
-   * One page of what `keysBytes` lists, about 16 KiB, from `place` on: for servers whose clients come back for the next one.
-   * `next` is where that begins; undefined after the last.
+   * Returns one page (about 16 KiB) of `keysBytes`, for servers that hand a cursor to their own clients. Pass undefined
+   * for the first page, then the `next` of the previous one. `next` is undefined on the last page.
    *
    * @example const { keys, next } = await db.keysPage(undefined, { prefix: 'user:' });
    */
@@ -399,9 +400,9 @@ export class Client {
   }
 
   /**
-   * Tells of every key with `prefix` that changes, with what it holds at quorum then; several changes of a key may come as the
-   * last one. It begins with the first `next()`, and ends when its loop is left or the client is closed. Throws MemDbError for
-   * options that cannot be.
+   * Iterates over changes of the keys that start with `prefix`. Each event carries the key's state from a quorum read,
+   * so several quick changes may arrive as one. The watch starts with the first `next()`, and ends when the loop is left
+   * or the client is closed. Throws MemDbError for invalid options.
    *
    * @example for await (const { kind, key, value, token } of db.watch({ prefix: 'config/', from: saved })) …
    */
@@ -411,7 +412,7 @@ export class Client {
   }
 
   /**
-   * The counter of that name; asks nothing yet.
+   * Returns a handle for the counter `name`, without contacting the cluster.
    *
    * @example await db.counter('hits').add(1n);
    */
@@ -422,14 +423,14 @@ export class Client {
     });
   }
 
-  /** The value of a counter, merged from a majority of its replicas, whatever the client's default consistency is. */
+  /** Returns a counter's value from a majority of its replicas, regardless of the client's default consistency. */
   async getQuorumCounter(name: Key, options?: OperationOptions): Promise<bigint> {
     return this.counter(name).get({ ...options, consistency: 'quorum' });
   }
 
   /**
-   * The log of one node as it is durable now, to be read piece by piece: what backups are made of. `node` is a number
-   * of `topology.nodes`. `timeoutMs` is for each request.
+   * Opens a snapshot of one node's durable log, to be read in chunks; backups are made this way. `node` is a `number`
+   * from `topology.nodes`. `timeoutMs` applies to each request.
    *
    * @example const snapshot = await db.openSnapshot(1); … await snapshot.close();
    */
@@ -437,23 +438,24 @@ export class Client {
     return NodeSnapshot.open(node, (request) => this.#calls.prepared(request, options));
   }
 
-  /** The nodes and the owners of each partition, as last learned; undefined before `ready()`. */
+  /** The nodes and the owners of each partition, as the client last learned them; undefined before `ready()`. */
   get topology(): TopologyDescription | undefined {
     return this.#connections.topology;
   }
 
-  /** Calls `listener` for each event of that name. An `error` without a listener is ignored. */
+  /** Adds a listener for `topology`, `node` or `error` events. An `error` without a listener is ignored. */
   on<Name extends keyof ClientEvents>(name: Name, listener: (event: ClientEvents[Name]) => void): this {
     this.#events.on(name, listener);
     return this;
   }
 
+  /** Removes a listener that was added with `on`. */
   off<Name extends keyof ClientEvents>(name: Name, listener: (event: ClientEvents[Name]) => void): this {
     this.#events.off(name, listener);
     return this;
   }
 
-  /** Counts since the client was made, and how things stand now: a copy. */
+  /** A snapshot of the client's totals and its current load. */
   get stats(): ClientStatistics {
     return {
       ...this.#statistics,
@@ -464,8 +466,8 @@ export class Client {
   }
 
   /**
-   * Takes no more operations, waits for those under way (each ends by its time limit), then closes all connections.
-   * May be called again; resolves when everything is closed.
+   * Refuses new operations, ends watches, waits for running operations (at most their time limits), and closes all
+   * connections. It is safe to call more than once.
    */
   close(): Promise<void> {
     this.#closing ??= new Promise((resolve) => {

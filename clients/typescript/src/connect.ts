@@ -5,13 +5,14 @@ import type { ClientOptions, ConnectOptions } from './options.js';
 import { createNodePorts } from './platform/node-ports.js';
 
 /**
- * Connects to a cluster. Resolves once one node answered and the topology is known; the other nodes are connected
- * then too, or have failed once.
+ * Connects to a cluster. Resolves once one node has answered and the topology is known. The other nodes get another
+ * 300 ms to connect, and are dialled in the background after that.
  *
  * @param target `memdb://KEYID:SECRET@host:port,host:port/?timeout=2000&consistency=quorum&tls=true`, or the same as
- * an object. The hosts are contact points; the client learns the rest. Undefined, as of a variable that is not set, is refused.
- * @throws MemDbError `bad-request` for a URL or option that cannot be, `authentication-failed` for a key that no seed
- * accepts, `unavailable` when no node answered within `connectTimeoutMs`. Outcome is always `not-applied`.
+ * an object. One reachable host is enough. Undefined, as from an unset environment variable, is an error.
+ * @param options Override the settings in `target`.
+ * @throws MemDbError `bad-request` for an invalid URL or option, `authentication-failed` if no seed accepts the key,
+ * `unavailable` if no node answers within `connectTimeoutMs`.
  *
  * @example
  * await using db = await connect(process.env.MEMDB_URL);
@@ -29,14 +30,13 @@ export async function connect(
   return client;
 }
 
-/** What the URL says; options passed beside it win. */
+/** The settings in the URL, overridden by `options`. */
 function optionsOf(url: string, options: ClientOptions): ConnectOptions {
   const { keyId, secret, seeds, timeoutMs, consistency, tls, caFile } = parseUrl(url);
   return {
     seeds,
     key: { id: keyId, secret },
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
-    // 'serial' is for a later version; the settings refuse it with a sentence.
     ...(consistency === undefined ? {} : { consistency: consistency as ConnectOptions['consistency'] & string }),
     ...(tls === undefined ? {} : { tls: caFile === undefined ? tls : { caFile } }),
     ...options,

@@ -1,101 +1,103 @@
 import type { Address } from './ports.js';
 
-/** A key: up to 65,535 bytes on the wire, less by the server's `limits.max_key`. Strings are stored as UTF-8. */
+/** A key of 1 to 4,096 bytes (the node's `limits.max_key` allows up to 16,384). Strings are stored as UTF-8. */
 export type Key = string | Uint8Array;
-/** A value: any bytes, also none. Strings are stored as UTF-8. */
+/** A value, possibly empty, of up to 8 MiB by default (`limits.max_value`). Strings are stored as UTF-8. */
 export type Value = string | Uint8Array;
-/** How many replicas an operation waits for; `quorum` is the default. `serial`: linearizable, by consensus on the key. */
+/** How many replicas an operation waits for: one, a majority (the default) or all. `serial` is linearizable. */
 export type ConsistencyLevel = 'one' | 'quorum' | 'all' | 'serial';
 
-/** What `tls` of the connect options may say beyond true; other names are passed on to `node:tls`. */
+/** TLS settings for the `tls` option. Other properties are passed on to `node:tls`. */
 export interface TlsOptions {
-  /** Certificates of the authorities that sign the nodes' certificates, PEM. Default: those that Node.js knows. */
+  /** PEM certificates of the authorities that sign the nodes' certificates. Default: those that Node.js trusts. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
-  /** The same as the path of a file, which is read again for each new connection: it may be renewed. */
+  /** A file to use instead of `ca`. It is read again for each new connection, so it can be renewed. */
   readonly caFile?: string | undefined;
-  /** The name expected in the certificate when it differs from the host that is dialled. */
+  /** The name to expect in the certificate, if it differs from the host that is dialled. */
   readonly servername?: string | undefined;
-  /** false accepts any certificate: for experiments only. */
+  /** False accepts any certificate. Use that for experiments only. */
   readonly rejectUnauthorized?: boolean | undefined;
 }
 
-/** How a client behaves; every field has a default (`docs/client.md`). */
+/** The options of `connect`. Every one has a default; see `docs/client.md`. */
 export interface ClientOptions {
   /** Milliseconds an operation may take, retries included. Default 2,000. */
   readonly timeoutMs?: number;
-  /** The consistency of operations that do not name one. Default `quorum`. */
+  /** The default consistency of operations, except adds to counters. Default `quorum`. */
   readonly consistency?: ConsistencyLevel;
-  /** Milliseconds `connect` may take until a node answers. Default 5,000. */
+  /** Milliseconds that `connect` waits for a node to answer. Default 5,000. */
   readonly connectTimeoutMs?: number;
-  /** Pipelined connections to each node, 1 to 16. Default 1. Writes to one key always share one. */
+  /** Pipelined connections to each node, 1 to 16. Default 1. Writes to one key always use the same connection. */
   readonly connectionsPerNode?: number;
-  /** Requests that may wait for replies on one connection, 1 to 32,768. Default 4,096. More wait in the client. */
+  /** Unanswered requests on one connection, 1 to 32,768. Default 4,096. Further operations wait in the client. */
   readonly maxInFlight?: number;
-  /** Operations that may wait in the client; one more fails with `queue-full`. Default 262,144 (about 64 MiB). */
+  /** Operations that may wait in the client; further ones fail with `queue-full`. Default 262,144 (about 64 MiB). */
   readonly maxQueued?: number;
-  /** Bytes a connection may hold that the kernel has not taken, before operations wait. Default 1 MiB. */
+  /** Unsent bytes that a connection may buffer before further operations wait. Default 1 MiB. */
   readonly maxRetainedBytes?: number;
-  /** A `session.token` of another client: reads and writes here come after what it had seen. */
+  /** Another client's `session.token`. Writes of this client are then newer than everything that one had seen. */
   readonly token?: number | string;
-  /** true, or the certificates to trust. Default: the URL's `tls`, else plain TCP. */
+  /** True to use TLS, or TLS settings such as the certificates to trust. Default: as in the URL, else plain TCP. */
   readonly tls?: boolean | TlsOptions;
-  /** What the key is: a client's, which is the default, or an administrator's, which `db.admin` needs. */
+  /** The role of the access key. Default `client`; most of `db.admin` needs `admin`. */
   readonly role?: 'client' | 'admin';
 }
 
-/** Where the cluster is and how to prove who asks, without a URL. */
+/** The cluster's addresses and access key, as an alternative to a URL. */
 export interface ConnectOptions extends ClientOptions {
-  /** Contact points, `host:port`; one that answers is enough, the client learns the rest. */
+  /** Nodes to contact first, as `host:port`. One reachable node is enough; the client learns the others from it. */
   readonly seeds: readonly (string | Address)[];
-  /** The shared key: its id and 32 secret bytes (base64url as in the URL, or the bytes). */
+  /** The access key: its id, and its 32-byte secret as bytes or in base64url, as in the URL. */
   readonly key: { readonly id: string; readonly secret: string | Uint8Array };
 }
 
-/** What every operation takes. */
+/** Options that every operation accepts. */
 export interface OperationOptions {
-  /** Milliseconds this operation may take, retries included. */
+  /** Milliseconds this operation may take, retries included. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
-  /** Stops retries and frees what the operation held; see `MemDbError.outcome` for what became of it. */
+  /** Makes the operation fail with `aborted`. A write that was already sent may still be applied; see `outcome`. */
   readonly signal?: AbortSignal;
 }
 
 export interface ReadOptions extends OperationOptions {
+  /** How many replicas to read from. Default: the client's `consistency`. */
   readonly consistency?: ConsistencyLevel;
 }
 
 export interface WriteOptions extends OperationOptions {
+  /** How many replicas must have the write durably before it resolves. Default: the client's `consistency`. */
   readonly consistency?: ConsistencyLevel;
 }
 
 export interface AddOptions extends OperationOptions {
   /**
-   * How many replicas hold the add durably before it is acknowledged; `serial`: it goes to the counter's register, exactly
-   * once. Default `one`, whatever the client's default is.
+   * How many replicas must have the add durably before it resolves; a `serial` add counts exactly once. Default `one`,
+   * regardless of the client's `consistency`.
    */
   readonly consistency?: ConsistencyLevel;
 }
 
-/** Of an add that is made exactly once, and answers with the new value. */
+/** Options of a serial add, which counts exactly once and returns the new value. */
 export interface SerialAddOptions extends AddOptions {
   readonly consistency: 'serial';
 }
 
 export interface KeysOptions extends OperationOptions {
-  /** Only keys that begin so: a string stands for its UTF-8. Default: all keys. */
+  /** Lists only keys that start with this prefix. Default: all keys. */
   readonly prefix?: Key;
 }
 
 export interface WatchOptions {
-  /** Only keys that begin so: a string stands for its UTF-8. Default: all keys. */
+  /** Watches only keys that start with this prefix. Default: all keys. */
   readonly prefix?: Key | undefined;
   /**
-   * The `token` of an event: the watch goes on behind it. Default `start`: a `gap`, all that exists, and `synced` come first.
-   * `now` begins with `synced` alone.
+   * Where to begin. An event's `token` resumes after that event. `'start'`, the default, first delivers a `gap`, a `put`
+   * for every existing key, and `synced`. `'now'` delivers only `synced` before the new changes.
    */
   readonly from?: string | null | undefined;
-  /** Watches counters in the place of keys. Their values come in decimal digits. */
+  /** Watches counters instead of keys. Their values arrive as decimal strings. */
   readonly counters?: boolean | undefined;
-  /** The watch fails once no node has answered for so many milliseconds. Default: it tries on for ever. */
+  /** The watch fails when no node has answered for this many milliseconds. Default: it retries forever. */
   readonly timeoutMs?: number | undefined;
   /** Ends the watch with the error `aborted`. */
   readonly signal?: AbortSignal | undefined;
@@ -103,14 +105,14 @@ export interface WatchOptions {
 
 export interface SetOptions extends WriteOptions {
   /**
-   * Milliseconds after which the value is absent, 1 to 315,360,000,000 (10 years). The node that takes the write fixes
-   * the deadline by the time that most nodes show. Without it the value stays, also when it replaces one that would have expired.
+   * Milliseconds until the value expires, 1 to 315,360,000,000 (10 years), measured by the clocks of a majority of the
+   * nodes. Without it the value never expires, even if it replaces one that would have.
    */
   readonly ttlMs?: number;
 }
 
 export interface CasOptions extends OperationOptions {
-  /** As of `set`: milliseconds after which the value that is set is absent. */
+  /** Milliseconds until the new value expires, as for `set`. */
   readonly ttlMs?: number;
 }
 

@@ -1,7 +1,7 @@
 /**
- * What the client needs of the world around it. The shapes are those of the server's ports, so that one simulated
- * clock, network and random source can drive nodes and clients together; they are declared here once more because
- * the client depends on the protocol alone.
+ * The client's interfaces to the outside world. They match the server's ports, so that one simulated clock, network
+ * and random source can drive nodes and clients together. They are repeated here because the client depends only on
+ * the protocol package.
  */
 
 export interface Clock {
@@ -9,7 +9,7 @@ export interface Clock {
   monotonicMs(): number;
 }
 
-/** A running timer; opaque to everyone but the `Timers` that made it. */
+/** An opaque handle of a running timer. */
 export interface Timer {
   readonly timerBrand?: never;
 }
@@ -37,12 +37,12 @@ export interface Address {
 }
 
 export interface ConnectionHandler {
-  /** The other machine took the connection; TLS may have to be agreed on before `onOpen`. */
+  /** The TCP connection is established; a TLS handshake may follow before `onOpen`. */
   onReached?(): void;
   onOpen?(): void;
   /**
    * `bytes[start, end)` arrived and is valid during this call only. The handler may overwrite `bytes[0, start)`:
-   * the transport leaves room there so that a partial frame can be moved in front of what follows it.
+   * that space is left free so that a partial frame can be moved directly before its continuation.
    */
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void;
   /** All bytes that had been retained (see `Connection.write`) have left. */
@@ -53,14 +53,14 @@ export interface ConnectionHandler {
 
 export interface Connection {
   /**
-   * Sends `bytes[start, end)`. Returns true when the bytes were taken and the buffer may be used again at once;
-   * false when the connection keeps a reference to it: the caller must not write into that buffer again before
-   * `onLeft` is called. That happens once at most, also for bytes that were taken, and may never happen.
+   * Sends `bytes[start, end)`. Returns true if the buffer may be reused at once. Returns false if the connection retains
+   * it; then the caller must not write to it before `onLeft` is called. `onLeft` is called at most once, possibly also
+   * after a true result, and possibly never.
    */
   write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean;
   /** Bytes accepted by `write` that the kernel has not taken yet. */
   retainedBytes(): number;
-  /** Grows whenever the kernel takes some of what was written, also while the rest of one large write waits. */
+  /** Total bytes that the kernel has taken. It also grows while the rest of a large write is still waiting. */
   takenBytes(): number;
   /** Sends what is retained, then closes. */
   end(): void;

@@ -16,21 +16,21 @@ import { readText } from '../request/text.js';
 /** Sends a request and resolves with what it reads from the reply. */
 export type Ask = (request: PreparedRequest, options: OperationOptions | undefined) => Promise<unknown>;
 
-/** What is asked of a cluster: a change of its nodes, its settings, or of the change that is under way. */
+/** A request to add, remove or reweigh a node, to change a setting, or to pause, resume or abort a running change. */
 export type ClusterChange = WireRequest;
-/** Everything that the nodes of a cluster agree on, as it travels. */
+/** Everything that the nodes of a cluster agree on: members, owners, settings and the pending change. */
 export type ClusterTopology = WireTopology;
 
 /** One of the two versions of a conflict. */
 export interface ConflictVersion {
   readonly stamp: Stamp;
-  /** Undefined for a deletion; the first 256 bytes of a longer value. */
+  /** The value, cut to 256 bytes; undefined for a deletion. */
   readonly value: Uint8Array | undefined;
-  /** Of the whole value. */
+  /** Length of the whole value. */
   readonly valueBytes: number;
 }
 
-/** A version that was replaced by a write that had not seen it. */
+/** Two concurrent writes to one key: the `winner` replaced the `loser` without having seen it. */
 export interface Conflict {
   /** Unix milliseconds, by the clock of the node. */
   readonly atMs: number;
@@ -39,28 +39,28 @@ export interface Conflict {
   readonly loser: ConflictVersion;
 }
 
-/** The conflicts that one node remembers, and how far back that reaches. */
+/** The recent conflicts that one node remembers. */
 export interface RememberedConflicts {
-  /** Unix milliseconds, by the clock of the node: it remembers all that it noted since. Undefined: it does not tell. */
+  /** The list is complete from this time on (Unix ms, by the node's clock). Undefined if the node does not say. */
   readonly sinceMs: number | undefined;
   /** The newest first. */
   readonly conflicts: readonly Conflict[];
 }
 
 export interface KillOptions extends OperationOptions {
-  /** True: the node finishes what it accepted, syncs and exits with 0. Default: its process ends at once. */
+  /** If true, the node finishes accepted requests, syncs and exits with 0. By default its process ends at once. */
   readonly graceful?: boolean;
 }
 
 export interface ChangeOptions extends OperationOptions {
-  /** The node that is asked; any when none is named. */
+  /** The number of the node to ask. Default: any node. */
   readonly node?: number;
 }
 
 /**
- * What operators ask of single nodes and of the cluster. Everything but `status` and `topology` needs a client that was
- * made with a key of role `admin` and `role: 'admin'`; others are refused as `not-permitted`. Nodes are named by their
- * number in the topology.
+ * Operator requests to single nodes and to the cluster; available as `db.admin`. Nodes are named by their number in
+ * the topology. Except for `status`, `topology` and `preview`, methods need an admin key and `role: 'admin'`, and fail
+ * with `not-permitted` otherwise.
  */
 export class Admin {
   readonly #ask: Ask;
@@ -72,7 +72,7 @@ export class Admin {
   }
 
   /**
-   * What a node tells of itself: a JSON object, whose fields may grow.
+   * A node's status as a JSON object. Later releases may add fields.
    *
    * @example const { storage } = await db.admin.status(1, { timeoutMs: 500 });
    */
@@ -80,14 +80,14 @@ export class Admin {
     return (await this.#ask(nodeRequest(node, Opcode.status, NO_BYTES, readJson), options)) as Record<string, unknown>;
   }
 
-  /** All that a node measures: a JSON object of counters, gauges and histograms by name. */
+  /** A node's metrics: a JSON object of counters, gauges and histograms by name. */
   async metrics(node: number, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
     return (await this.#ask(nodeRequest(node, Opcode.metrics, NO_BYTES, readJson), options)) as Record<string, unknown>;
   }
 
   /**
-   * Versions that lost to a write that had not seen them, as a node that coordinated such writes remembers: the latest
-   * 256 of the last 24 hours.
+   * Versions that were overwritten by a write that had not seen them. A node remembers the latest 256 such conflicts of
+   * the last 24 hours, for the writes that it coordinated.
    *
    * @example const { sinceMs, conflicts } = await db.admin.conflicts(1);
    */
@@ -98,14 +98,14 @@ export class Admin {
     )) as RememberedConflicts;
   }
 
-  /** The topology that a node uses now; of any node when none is named. */
+  /** The topology that a node uses now. Without `node`, any node is asked. */
   async topology(node?: number, options?: OperationOptions): Promise<ClusterTopology> {
     return (await this.#ask(nodeRequest(node, Opcode.topology, NO_BYTES, decodeTopology), options)) as WireTopology;
   }
 
   /**
-   * Ends the process of a node. Resolves when the node said that it will; `connection-lost` may mean that it was quicker
-   * to end. It owns what it owned: it comes back when it is started again.
+   * Stops a node's process. Resolves when the node has confirmed the request; `connection-lost` may mean that it exited
+   * before it could answer. The node stays a member and keeps its partitions, so it can simply be started again.
    *
    * @example await db.admin.kill(3);                       // as SIGKILL
    * @example await db.admin.kill(3, { graceful: true });   // as SIGTERM
@@ -118,8 +118,8 @@ export class Admin {
   }
 
   /**
-   * Asks for a change of the cluster. Resolves when it was understood and is not refused; the epochs that follow show
-   * what becomes of it.
+   * Requests a change of the cluster. Resolves when the request is accepted, not when the change is done; follow its
+   * progress with `topology`.
    *
    * @example await db.admin.change({ kind: 'remove', node: 3 });
    */
@@ -130,7 +130,7 @@ export class Admin {
     );
   }
 
-  /** What a change would move: a JSON object. */
+  /** Describes what data a change would move, as a JSON object. Changes nothing. */
   async preview(change: ClusterChange, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
     const request = nodeRequest(undefined, Opcode.epochPreview, encodeRequest(change), readJson);
     return (await this.#ask(request, options)) as Record<string, unknown>;

@@ -22,7 +22,7 @@ import { badArgument, keyError, valueTooLarge } from '../request/failures.js';
 import { byteLength } from '../request/text.js';
 import type { KillOptions } from './admin.js';
 
-/** Checks of what callers pass. */
+/** The error for a key or value that is neither a string nor bytes. */
 
 export function problemOf(content: unknown): MemDbError | undefined {
   if (typeof content === 'string' || content instanceof Uint8Array) return undefined;
@@ -30,14 +30,14 @@ export function problemOf(content: unknown): MemDbError | undefined {
 }
 
 export function sizeProblem(value: Value): MemDbError | undefined {
-  // A character takes at most three bytes: counting them is for values that may come near the limit only.
+  // A character takes at most three bytes, so only values near the limit need to be measured.
   if (value.length * 3 <= VALUE_BYTES_HARD_MAX) return undefined;
   return byteLength(value) > VALUE_BYTES_HARD_MAX ? valueTooLarge() : undefined;
 }
 
 /**
- * Refuses what is no signal before the operation begins, since a later error could not be caught by the caller. Signals of other
- * libraries will do. Throws MemDbError.
+ * Throws MemDbError unless `signal` works like an AbortSignal; those of other libraries are accepted. It is checked
+ * before the operation begins, because the caller could not catch a later TypeError.
  */
 export function checkSignal(signal: AbortSignal): void {
   const { addEventListener, removeEventListener }: Partial<AbortSignal> = signal ?? {};
@@ -52,7 +52,7 @@ export function repliesOf(replies: 'quorum' | 'all' | number): number {
   throw badArgument(`replies must be 'quorum', 'all' or a number from 1 to ${REPLICAS_MAX}, not ${replies}.`);
 }
 
-/** The bytes of a scan's prefix, in memory of their own. Throws MemDbError. */
+/** A prefix or a counter's name as a fresh copy of its bytes. Throws MemDbError. */
 export function prefixOf(prefix: Key): Uint8Array {
   const problem = problemOf(prefix);
   if (problem !== undefined) throw problem;
@@ -69,7 +69,7 @@ type Name = keyof (ConnectOptions &
   QuorumGetOptions &
   KillOptions);
 
-/** Options of all methods: programs share one object among several. */
+/** The options of all methods together, because programs pass one options object to several methods. */
 const NAMES: Readonly<Record<Name | 'ports', true>> = {
   consistency: true,
   timeoutMs: true,
@@ -94,8 +94,8 @@ const NAMES: Readonly<Record<Name | 'ports', true>> = {
 };
 
 /**
- * Refuses an option that no method has, such as one of another database: what it asks for would silently not happen. One that
- * is undefined asks for nothing. Throws MemDbError `bad-request`. Hot.
+ * Throws MemDbError `bad-request` for an unknown option, which would otherwise be ignored silently. An unknown option
+ * whose value is undefined is allowed. Hot.
  */
 export function checkOptionNames(options: object): void {
   if (typeof options !== 'object') {

@@ -21,25 +21,25 @@ export interface CallsContext {
   readonly ports: ClientPorts;
 }
 
-/** What a serial set, delete or cas needs beside its key. Undefined values stand for an absent key. */
+/** The values of a serial set, delete or cas. Undefined stands for an absent key. */
 export interface SerialValues {
   readonly expected?: Value | undefined;
   readonly next: Value | undefined;
 }
 
-/** Turns calls of the client's methods into operations: checks what was passed, and starts them. Hot. */
+/** Turns calls of the client's methods into operations: checks the arguments and starts the operation. Hot. */
 export class Calls {
-  /** The consistency of calls that do not name one, as it travels. */
+  /** The client's default consistency, as its number on the wire. */
   readonly level: number;
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
   readonly #settings: Settings;
   readonly #serials: SerialOperations;
   #isClosed = false;
-  /** Serial operations that have not ended. Between two copies of one, the dispatcher has no operation for it. */
+  /** Unfinished serial operations. They are counted here because the dispatcher has none of them between attempts. */
   #serialsUnderWay = 0;
   #whenSerialsEnd: () => void = noop;
-  /** Ends each request that a node holds. */
+  /** One controller for each long poll in flight, so that `close` can end them. */
   readonly #held: Set<AbortController> = new Set();
   #resolve: (value: never) => void = noop;
   #reject: (error: MemDbError) => void = noop;
@@ -52,7 +52,7 @@ export class Calls {
     this.#serials = new SerialOperations(session, ports);
   }
 
-  /** Takes no more calls, and calls `callback` once all that were made before have ended. */
+  /** Refuses new calls, and calls `callback` once all earlier ones have ended. */
   close(callback: () => void): void {
     this.#isClosed = true;
     for (const stopper of this.#held) stopper.abort();
@@ -78,14 +78,14 @@ export class Calls {
     return this.#launch(operation, opcode, form, key, value);
   }
 
-  /** Reads `key` from at least so many replicas, or from the number that `repliesOf` names. */
+  /** `replies` is the result of `repliesOf`. */
   async quorumGet(key: Key, replies: number, options: OperationOptions): Promise<QuorumGetResult> {
     const operation = this.#prepare(options);
     operation.level = replies;
     return this.#launch(operation, Opcode.quorumGet, Form.quorum, key, '');
   }
 
-  /** `isUnderWay`: the request belongs to a call that was made before the client was closed. */
+  /** `isUnderWay`: the request continues an earlier call, so it is sent even if the client is closing. */
   async prepared(
     request: PreparedRequest,
     options: OperationOptions | undefined,
@@ -96,9 +96,9 @@ export class Calls {
     return this.#launch(operation, request.opcode, Form.prepared, '', '');
   }
 
-  /** A request that a node holds until it has something to tell. `stopper` ends it, and so does `close`. */
+  /** The long poll of a watch; `isNew` for its first one. `stopper` ends it, and so does `close`. */
   async held(request: PreparedRequest, timeoutMs: number, stopper: AbortController, isNew: boolean): Promise<unknown> {
-    // They must leave room for all other requests on a connection. A watch that has begun goes on.
+    // Long polls must leave room for other requests on a connection. A running watch is never refused.
     const most = Math.floor(this.#settings.maxInFlight / 2);
     if (isNew && this.#held.size >= most) throw tooManyWatchesError(most);
     this.#held.add(stopper);
@@ -111,7 +111,7 @@ export class Calls {
     }
   }
 
-  /** Whether a write with these options is to be a serial one. */
+  /** Whether a write with these options is serial. */
   isSerial(options: ReadOptions | undefined): boolean {
     return (options?.consistency ?? this.#settings.consistency) === 'serial';
   }
@@ -157,7 +157,7 @@ export class Calls {
     }
   }
 
-  /** Many keys, each of which gets a result or an error. Never rejects. */
+  /** A getMany or setMany. Each key gets a result or an error; the promise never rejects. */
   async many<Result>(
     kind: BatchKind,
     keys: readonly Key[],
@@ -191,7 +191,7 @@ export class Calls {
     });
   }
 
-  /** Takes an operation and sets its level, time limit, signal and time to live. Throws MemDbError before it takes one. */
+  /** Takes an operation from the pool and applies the options. Throws MemDbError before it takes one. */
   #prepare(options: ReadOptions | undefined, ttlMs?: number, isUnderWay = false): Operation {
     if (this.#isClosed && !isUnderWay) throw closedError();
     let { level } = this;
@@ -230,7 +230,7 @@ export class Calls {
     return promise;
   }
 
-  /** The executor of all promises, so that none needs a closure. `#launch` takes the two functions from the fields. */
+  /** One executor for all promises, to save a closure for each. `#launch` reads the two functions from the fields. */
   readonly #capture = (resolve: (value: never) => void, reject: (error: MemDbError) => void): void => {
     this.#resolve = resolve;
     this.#reject = reject;

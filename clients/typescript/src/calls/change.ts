@@ -18,9 +18,9 @@ import { problemOf, sizeProblem } from './arguments.js';
 import { bytesOf, type SerialAsk } from './serial-operation.js';
 import { checkTtlMs } from './settings.js';
 
-/** What `change` does to a key. */
+/** An atomic, conditional update of one key; see `db.change`. */
 export interface Change {
-  /** When it is done. Default: always. `stamp`: while the key has that version. */
+  /** The condition: the key is absent or present, has or lacks a value, or is at a version. Default: always true. */
   readonly if?:
     | 'absent'
     | 'present'
@@ -28,8 +28,8 @@ export interface Change {
     | { readonly not: Value }
     | { readonly stamp: WireStamp };
   /**
-   * What becomes of the value. Default: it stays. `add` takes the value for a whole number of 64 bits in decimal digits, an
-   * absent one for 0, and does nothing where the sum would leave `min` to `max`.
+   * What happens to the value. Default: it is kept. `add` reads the value as a signed 64-bit decimal integer (0 if the
+   * key is absent), and is not applied if the sum would be outside `min` to `max`.
    */
   readonly then?:
     | 'delete'
@@ -37,8 +37,8 @@ export interface Change {
     | { readonly append: Value }
     | { readonly add: bigint | number; readonly min?: bigint | number; readonly max?: bigint | number };
   /**
-   * When the value is over. Default: `never` for what is set, `keep` for all else. `unlessSet`: a value that has a deadline
-   * keeps it.
+   * When the value expires. Default: `never` with `set`, otherwise `keep`. With `unlessSet`, a value that already has
+   * a deadline keeps it.
    */
   readonly expiry?:
     | 'keep'
@@ -47,19 +47,19 @@ export interface Change {
     | { readonly at: Date; readonly unlessSet?: boolean };
 }
 
-/** What `change` found and did. */
+/** The result of `db.change`. */
 export interface ChangeResult {
   /** Whether the condition held, and the change was made. */
   readonly applied: boolean;
-  /** What the key held before; undefined where it had no value, and of an `add` that was made. */
+  /** The previous value. Undefined if the key was absent, and after an applied `add` (see `sum`). */
   readonly before: string | undefined;
-  /** The same as bytes, for values that are no text. */
+  /** `before` as bytes, for binary values. */
   readonly beforeBytes: Uint8Array | undefined;
-  /** What an `add` led to. */
+  /** The new value after an applied `add`. */
   readonly sum: bigint | undefined;
-  /** When the value is over that this result tells; undefined when it stays. */
+  /** When the value in `before` or `sum` expires; undefined if it never does. */
   readonly expiresAt: Date | undefined;
-  /** The stamp of the version that the key has now. */
+  /** The stamp of the key's current version. */
   readonly stamp: WireStamp;
 }
 
@@ -67,7 +67,7 @@ const LEAST: bigint = -(2n ** 63n);
 const MOST: bigint = 2n ** 63n - 1n;
 const PARTS: readonly string[] = ['if', 'then', 'expiry'];
 
-/** The operation that makes a change. Throws MemDbError `bad-request`, or one that says what is wrong with the key. */
+/** Checks a change and builds its operation. Throws MemDbError for a bad change or key. */
 export function changeAsk(name: Key, change: Change): SerialAsk {
   const isObject = typeof change === 'object' && change !== null;
   const unknown = isObject ? Object.keys(change).find((part) => !PARTS.includes(part)) : 'nothing';
@@ -88,7 +88,7 @@ export function changeAsk(name: Key, change: Change): SerialAsk {
   return wireChangeAsk(name, wire, ttlMs);
 }
 
-/** The same for a change in the terms of the protocol. `ttlMs`, unless it is 0, stands in place of its deadline. */
+/** The operation for a change in protocol terms. A `ttlMs` above 0 replaces its deadline. */
 export function wireChangeAsk(name: Key, change: KeyChange, ttlMs: number): SerialAsk {
   const key = bytesOf(sound(name));
   if (key.length === 0 || key.length > KEY_BYTES_HARD_MAX) throw keyError(key.length);
@@ -152,7 +152,7 @@ function expiryOf(expiry: NonNullable<Change['expiry']>): ChangeExpiry {
   if (expiry === 'keep' || expiry === 'never') return { kind: expiry };
   if (typeof expiry === 'object' && expiry !== null) {
     const unlessSet = expiry.unlessSet === true;
-    // The node that takes the change turns the time to live into a deadline.
+    // The node that receives the change turns the time to live into a deadline.
     if ('ttlMs' in expiry) return { kind: 'at', ms: 0, unlessSet };
     const ms = expiry.at instanceof Date ? expiry.at.getTime() : Number.NaN;
     if (ms > 0) return { kind: 'at', ms, unlessSet };

@@ -22,12 +22,11 @@ export interface CounterPort {
 }
 
 /**
- * One counter, by its name; a key of the same name has nothing to do with it. A counter that nobody added to is 0, and
- * none is ever deleted: subtract. Values and amounts are bigints of 64 bits; what would leave that range is refused as
- * `counter-overflow`.
+ * A signed 64-bit counter; get one with `db.counter(name)`. It starts at 0, cannot be deleted, and is unrelated to a
+ * key of the same name. An add that would leave the 64-bit range fails with `counter-overflow`.
  *
- * Plain adds are not repeated once they were sent: an error with outcome `unknown` means that the add may count. Adds with
- * consistency `serial` are made exactly once.
+ * The client never resends a plain add, so after an error with outcome `unknown` the add may or may not count. Adds
+ * with consistency `serial` count exactly once.
  */
 export class Counter {
   readonly #name: Uint8Array;
@@ -35,7 +34,7 @@ export class Counter {
   readonly #level: number;
   readonly #problem: MemDbError | undefined;
 
-  /** `level`: the consistency of reads that do not name one. */
+  /** `level`: the default consistency of reads. */
   constructor(name: Key, level: number, port: CounterPort) {
     this.#name = prefixOf(name);
     this.#problem = isSoundKeyLength(this.#name.length) ? undefined : keyError(this.#name.length);
@@ -44,12 +43,11 @@ export class Counter {
   }
 
   /**
-   * Adds `amount`. At consistency `one`, the default, the add is durable at one replica when the promise resolves, works as
-   * long as one is alive, and reaches the others by itself; `quorum` and `all` wait for more of them.
+   * Adds `amount`. At consistency `one`, the default, the promise resolves once one replica has the add durably; the
+   * others get it in the background. `quorum` and `all` wait for more replicas. All three resolve with undefined.
    *
-   * With `serial` it goes to the counter's register, in one order with all other serial adds: it counts exactly once,
-   * however often it had to be sent, and the promise resolves with what the register held right after it. That is the
-   * counter's value as long as nobody adds plainly; at other levels it resolves with undefined.
+   * At `serial` the add is linearizable and counts exactly once, however often it had to be sent. The promise resolves
+   * with the sum of all serial adds up to this one, which is the counter's value unless it also gets plain adds.
    *
    * @example await db.counter('hits').add(1n);
    * @example await db.counter('stock').add(12n, { consistency: 'quorum' });
@@ -66,7 +64,7 @@ export class Counter {
     return undefined;
   }
 
-  /** Subtracts `amount`; otherwise as `add`. */
+  /** Subtracts `amount`. Options and result are the same as for `add`. */
   subtract(amount: bigint, options: SerialAddOptions): Promise<bigint>;
   subtract(amount: bigint, options?: AddOptions): Promise<bigint | undefined>;
   async subtract(amount: bigint, options?: AddOptions): Promise<bigint | undefined> {
@@ -75,9 +73,9 @@ export class Counter {
   }
 
   /**
-   * The value. At `quorum`, the default of clients, it has all adds that were acknowledged at quorum before, all that any
-   * read at quorum has seen, and those of the replicas that answered; at `one` what one replica knows. Serial adds count
-   * along; of them a read at quorum misses none that was answered before.
+   * The counter's value, including serial adds. At `quorum`, the usual default, it includes every add that was
+   * acknowledged at `quorum` or `serial`, or seen by an earlier quorum read. At `one` it is the view of a single replica,
+   * which may miss adds.
    *
    * @example const hits = await db.counter('hits').get();
    */

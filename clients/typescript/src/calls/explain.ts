@@ -10,33 +10,33 @@ import {
 import type { KeyPlace } from '../dispatch/routes.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 
-/** What an owner knows of a key as an acceptor (PROTOCOL.md, "Serial state"). */
+/** One owner's consensus state for a serial key (PROTOCOL.md, "Serial state"). */
 export interface OwnerConsensus {
-  /** The highest ballot that it promised. It refuses lower ones. */
+  /** The highest ballot that the owner promised. It refuses lower ones. */
   readonly promised: Ballot;
-  /** The ballot in which it accepted its value; undefined if it accepted none. */
+  /** The ballot in which the owner accepted its value; undefined if it accepted none. */
   readonly accepted: Ballot | undefined;
-  /** False if it got the value by a transfer while it joined, which counts for no majority. */
+  /** False if the owner got the value by transfer while joining. Such a value does not count towards a majority. */
   readonly isVote: boolean;
 }
 
 /** What one owner of a key holds. */
 export interface OwnerVersion {
   readonly node: number;
-  /** Its place in the preference list, from 1. */
+  /** The owner's position in the preference list, starting at 1. */
   readonly place: number;
-  /** The newest version, an older one, none at all; or it did not answer. */
+  /** How the owner's version compares with those of the other owners. */
   readonly holds: 'newest' | 'older' | 'nothing' | 'no-answer';
-  /** Undefined when it did not answer. */
+  /** Undefined if the owner did not answer. */
   readonly stamp: WireStamp | undefined;
-  /** Undefined when it holds no value. */
+  /** Undefined if the owner holds no value. */
   readonly bytes: Uint8Array | undefined;
   readonly error: MemDbError | undefined;
-  /** Undefined for a plain key, and when it did not answer. */
+  /** Undefined for a plain key, and if the owner did not answer. */
   readonly consensus: OwnerConsensus | undefined;
 }
 
-/** Where a key is, and why the newest of its versions wins. */
+/** The result of `db.explain`: where a key is stored, and why its newest version wins. */
 export interface KeyExplanation {
   readonly hash: number;
   readonly partition: number;
@@ -44,14 +44,14 @@ export interface KeyExplanation {
   /** Undefined when the key is absent. */
   readonly bytes: Uint8Array | undefined;
   readonly stamp: WireStamp;
-  /** When the value expires; undefined for one that stays. */
+  /** When the value expires; undefined if it never does. */
   readonly expiresAt?: Date;
   /** Whether every owner that answered holds the newest version. */
   readonly agreed: boolean;
-  /** Whether the key takes serial operations. It does as soon as one owner promised a ballot for it. */
+  /** Whether this is a serial key, which it is as soon as one owner has promised a ballot for it. */
   readonly isSerial: boolean;
   readonly owners: readonly OwnerVersion[];
-  /** A sentence or two for a person. */
+  /** The explanation in a sentence or two, for people. */
   readonly why: string;
 }
 
@@ -146,7 +146,7 @@ function isSerialState(state: SerialState | MemDbError): state is SerialState {
   return !(state instanceof MemDbError) && state.promised.counter !== 0;
 }
 
-/** What each owner promised and accepted, and whether a value is decided. `read`: the answer to the plain read. */
+/** Explains a serial key by what its owners promised and accepted. `read` is the result of the plain read. */
 function explainSerial(
   owners: readonly number[],
   states: readonly (SerialState | MemDbError)[],
@@ -164,7 +164,7 @@ function explainSerial(
   return { bytes, stamp, ...expiry, agreed, owners: versions, why: serialWhy(top, votes, isDecided, versions) };
 }
 
-/** By the accepted ballots, or by the stamps where no ballot was accepted. */
+/** Orders by accepted ballot, then by stamp. */
 function compareStates(a: SerialState, b: SerialState): number {
   return (
     compareBallots(a.accepted, b.accepted) ||

@@ -9,18 +9,17 @@ export const SCAN_START: ScanPlace = { partition: 0, position: 0, after: NO_BYTE
 const DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
 
 /**
- * The keys, or the names of the counters, of a cluster, one page at a time; made by `db.keys` and `db.counters`. It holds one
- * page (about 16 KiB) and the place behind it, and no node holds anything for it between two pages: leaving the loop early
- * costs nothing.
+ * An async iterator over keys or counter names, returned by `db.keys` and `db.counters`. It fetches one page (about
+ * 16 KiB) at a time. Nodes keep no state between pages, so leaving the loop early costs nothing.
  *
- * After an error `next()` may be called again, and goes on where the scan stood.
+ * After an error, calling `next()` again continues where the scan stopped.
  */
 export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
   readonly #ask: AskPage;
   readonly #read: (bytes: Uint8Array) => Key;
   #keys: readonly Uint8Array[] = [];
   #index = 0;
-  /** Undefined once the last page was asked for. */
+  /** Undefined once the last page has arrived. */
   #place: ScanPlace | undefined = SCAN_START;
   /** Calls to `next` are served one after the other. */
   #last: Promise<unknown> = Promise.resolve();
@@ -72,7 +71,7 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
   }
 }
 
-/** A scan only moves on: a faulty node cannot keep it going for ever. */
+/** The cursor must advance, so that a faulty node cannot keep a scan going forever. */
 function isBehind(next: ScanPlace, place: ScanPlace): boolean {
   const order = next.partition - place.partition || next.position - place.position;
   return order > 0 || (order === 0 && Buffer.compare(next.after, place.after) > 0);

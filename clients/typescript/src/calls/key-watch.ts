@@ -28,7 +28,7 @@ export interface WatchPort extends Pick<ClientPorts, 'clock' | 'timers' | 'rando
   ) => Promise<unknown>;
 }
 
-/** How long a node may take beyond the time that it is to wait. */
+/** How long a node may take to answer, beyond the `waitMs` of the request. */
 const ANSWER_MS = 5000;
 /** Pauses after a failure: the first, and the longest. */
 const PAUSE_FIRST_MS = 20;
@@ -36,25 +36,25 @@ const PAUSE_MAX_MS = 1000;
 const DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
 
 /**
- * The changes of the keys with a prefix; made by `db.watch`. It holds one reply, and asks for the next when the program has taken
- * all of that: a slow program costs no memory, here or on a node. It goes on at another node by itself.
+ * An async iterator over changes of keys, returned by `db.watch`. It fetches more events only when the program has
+ * consumed the previous ones, so a slow consumer costs no memory, here or on a node. If a node fails, it uses another.
  *
- * After an error `next()` may be called again, and goes on where the watch stood.
+ * After an error, calling `next()` again continues where the watch stopped.
  */
 export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   readonly #port: WatchPort;
   readonly #state: WatchState;
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMs: number;
-  /** Chooses the node. Watches of one prefix go to the same one, which reads each key once for all of them. */
+  /** Selects the node. Watches of one prefix go to the same node, which reads each key once for all of them. */
   #partition: number;
   #news: readonly WatchNews[] = [];
   #index = 0;
   #token: string;
   #isEnded = false;
-  /** The first request is not held, so a program soon knows whether its token is taken. */
+  /** The first request is answered at once, so that a program learns quickly whether its token is valid. */
   #isAnswered = false;
-  /** Ends the request, or the pause, under way. */
+  /** Ends the current request or pause. */
   readonly #stopper: AbortController = new AbortController();
   /** Calls to `next` are served one after the other. */
   #last: Promise<unknown> = Promise.resolve();
@@ -74,7 +74,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     this.#partition = keyHash(prefix, new DataView(prefix.buffer, prefix.byteOffset), 0, prefix.length, 0);
   }
 
-  /** The token of the last event that the program was given, or a newer one where nothing has changed since. */
+  /** Pass this as `from` to resume after the last delivered event. It also advances while nothing changes. */
   get token(): string {
     return this.#token;
   }
@@ -90,8 +90,8 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   }
 
   /**
-   * The same events, those of each reply together: for programs that store them in one transaction with `token`. A list is empty
-   * where nothing has changed for ten seconds, and the first one may be.
+   * Yields the same events in batches, one for each reply, for programs that store a batch and `token` in one
+   * transaction. The first batch may be empty, and an empty one follows every ten seconds without a change.
    */
   async *batches(): AsyncGenerator<WatchEvent[], void, undefined> {
     const take = async (): Promise<WatchEvent[] | undefined> => {
@@ -104,7 +104,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     for (let events = await this.#inTurn(take); events !== undefined; events = await this.#inTurn(take)) yield events;
   }
 
-  /** Ends the watch, and a `next` that waits; called by a `for await` that is left early. */
+  /** Ends the watch and any pending `next()`; called by a `for await` that is left early. */
   async return(): Promise<IteratorResult<WatchEvent, undefined>> {
     this.#isEnded = true;
     this.#stopper.abort();
@@ -121,13 +121,13 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     return result;
   }
 
-  /** Throws once the signal has fired. */
+  /** False once the watch has ended. Throws if the signal has fired. */
   #goesOn(): boolean {
     if (!this.#isEnded && this.#signal?.aborted === true) throw abortedBeforeError(this.#signal);
     return !this.#isEnded;
   }
 
-  /** The program has been given all of the last reply. */
+  /** Drops the last reply, all of whose events have been delivered, and advances the token. */
   #drop(): void {
     this.#token = this.#state.token;
     this.#news = [];

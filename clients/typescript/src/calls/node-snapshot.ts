@@ -15,20 +15,21 @@ import { ownCopy } from '../request/text.js';
 /** Sends a request to the node that the snapshot is of. */
 export type AskNode = (request: PreparedRequest) => Promise<unknown>;
 
-/** A piece of a node's log as it was at one moment. */
+/** One segment of the log in a `NodeSnapshot`. */
 export type SnapshotSegment = WireSegment;
 
 /**
- * The log of one node as it was durable when `db.openSnapshot` was called: segments, each read in chunks. The node
- * keeps each until `letGo`, and all of it until `close`, or until nothing was read for 30 s.
+ * The durable part of one node's log at the time of `db.openSnapshot`: a list of segments, each read in chunks. The
+ * node keeps a segment until `letGo` or `close` is called, or until nothing has been read for 30 seconds.
  */
 export class NodeSnapshot {
-  /** Number of the node in the topology, and its UUID. */
+  /** The node's number in the topology. */
   readonly number: number;
+  /** The node's UUID. */
   readonly node: string;
-  /** That the node was in when it took the snapshot. */
+  /** The node's epoch when it took the snapshot. */
   readonly epoch: number;
-  /** Every record up to here is in the snapshot. */
+  /** The snapshot holds every record up to this log sequence number. */
   readonly lastLsn: number;
   readonly segments: readonly SnapshotSegment[];
   readonly #session: number;
@@ -52,7 +53,7 @@ export class NodeSnapshot {
     return (await ask(request)) as NodeSnapshot;
   }
 
-  /** The next bytes of a segment from `offset` on, at most 256 KiB; fails with `bad-request` when the node let it go. */
+  /** Reads up to 256 KiB of a segment from `offset`. Fails with `bad-request` if the node has released the segment. */
   async read(segment: SnapshotSegment, offset: number): Promise<Uint8Array> {
     const length = Math.min(BACKUP_CHUNK_BYTES_MAX, segment.bytes - offset);
     const { id, generation } = segment;
@@ -60,13 +61,13 @@ export class NodeSnapshot {
     return (await this.#ask(nodeRequest(this.number, Opcode.backupRead, body, readChunk))) as Uint8Array;
   }
 
-  /** Says that a segment is not needed any more, so that the node can use its memory again. */
+  /** Releases a segment that is no longer needed, so that the node can reuse its memory. */
   async letGo({ id, generation }: SnapshotSegment): Promise<void> {
     const body = encodeChunkRequest({ session: this.#session, id, generation, offset: 0, length: 0 });
     await this.#ask(nodeRequest(this.number, Opcode.backupRead, body, readNothing));
   }
 
-  /** Lets the node forget it. */
+  /** Releases the whole snapshot. */
   async close(): Promise<void> {
     await this.#ask(nodeRequest(this.number, Opcode.backupClose, encodeSessionRequest(this.#session), readNothing));
   }

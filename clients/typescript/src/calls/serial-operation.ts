@@ -23,13 +23,13 @@ import { badArgument } from '../request/failures.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 
-/** What became of an operation whose outcome was unknown. */
+/** The result of `db.resolve`: whether a serial operation was applied. */
 export type Settlement = 'applied' | 'not-applied' | 'unknown';
 
-/** A serial operation without its id, which each new copy may need again. */
+/** A serial operation without its id. It is encoded again for each attempt. */
 export interface SerialAsk extends SerialName {
   readonly opcode: Opcode;
-  /** The body of the request for one copy. `isRepeated`: an earlier copy may have been applied. */
+  /** The request body of one attempt. `isRepeated`: an earlier attempt may have been applied. */
   readonly encode: (id: OperationId, isRepeated: boolean) => Uint8Array;
 }
 
@@ -56,20 +56,20 @@ export function addAsk(name: Uint8Array, amount: bigint): SerialAsk {
   return { opcode: Opcode.counterAdd, namespace: Namespace.counter, key: name, encode };
 }
 
-/** Sends one copy, which may take `timeoutMs`. */
+/** Sends one attempt, which may take `timeoutMs`. */
 export type SendCopy = (request: PreparedRequest, timeoutMs: number) => Promise<unknown>;
 
 /** Bytes before the key in the text that names an operation. */
 const NAME_BYTES: number = OPERATION_ID_BYTES + 1;
-/** The next copy is sent when this part of the remaining time has passed without an answer, but not earlier than this. */
+/** An attempt may take this fraction of the remaining time, but at least ATTEMPT_MS_MIN, before the next is sent. */
 const COPY_PART = 0.4;
 const COPY_MS_MIN = 100;
-/** How often an operation gets a new id because the key has forgotten all ids of that age. Each costs a round trip. */
+/** How often an operation gets a new id because its id is older than the key's memory. Each costs a round trip. */
 const FRESH_IDS_MAX = 3;
 
 /**
- * Gives serial operations their ids, and sends copies of each one until it is answered. Nodes recognize the copies by the
- * id, so that the operation has its effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once).
+ * Gives each serial operation an id and resends it until it is answered. Nodes recognize retries by the id, so the
+ * operation takes effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once).
  */
 export class SerialOperations {
   readonly #session: Session;
@@ -85,7 +85,7 @@ export class SerialOperations {
     this.#high = ports.random.uint32();
   }
 
-  /** Resolves with the result of `read`. Errors carry the operation's id. `signal` is the one that `send` uses, too. */
+  /** Resolves with the result of `read`. Errors carry the operation's id. `send` must use the same `signal`. */
   async run<Result>(
     ask: SerialAsk,
     timeoutMs: number,
@@ -105,7 +105,7 @@ export class SerialOperations {
         return (await send(requestOf(ask, id, isRepeated, copy, read), Math.ceil(copyMs))) as Result;
       } catch (error) {
         if (!(error instanceof MemDbError)) throw error;
-        // The second copy leaves at once. Without a majority each further one is refused at once, too.
+        // The first retry is immediate. Later ones back off, because a node without a majority refuses at once.
         const pauseMs = copy === 0 ? 0 : backoffMs(copy - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random);
         const isOver = endMs - clock.monotonicMs() < Math.max(1, pauseMs);
         if (error.code === 'operation-forgotten' && error.outcome === 'not-applied' && !isRepeated) {
@@ -138,7 +138,7 @@ export class SerialOperations {
   }
 
   #nextId(): OperationId {
-    // Higher than all counters seen, so that the key has not forgotten ids of this age; and never the same twice.
+    // Above every counter seen, so that it is newer than the ids that the key has forgotten, and never repeats.
     this.#sequence = Math.max(this.#sequence, this.#session.counter) + 1;
     this.#session.observe(this.#sequence);
     return clientOperationId(this.#sequence, this.#low, this.#high);
@@ -163,7 +163,7 @@ function requestOf(
   };
 }
 
-/** Asks what became of an operation. Does not change the value of the key, so that it may be sent again. */
+/** Asks whether an operation was applied. It does not change the key's value, so it may be retried. */
 export function resolveRequest({ id, namespace, key }: NamedOperation): PreparedRequest {
   const request: SerialRequest = {
     namespace,
@@ -187,17 +187,17 @@ export function settlementOf({ resolution }: ResolveReply): Settlement {
   return resolution === Resolution.notApplied ? 'not-applied' : 'unknown';
 }
 
-/** The value of the register that a serial add led to. */
+/** Reads the register's value from the reply to a serial add. */
 export function readAdded(bytes: Uint8Array, view: DataView, start: number, end: number): bigint {
   return decodeSerialAddReply(bytes, view, start, end).value;
 }
 
-/** An operation, and what it was asked of. */
+/** An operation's id with its key or counter. */
 interface NamedOperation extends SerialName {
   readonly id: OperationId;
 }
 
-/** The name of an operation as text: its id, its namespace in a byte and its key, base64url. */
+/** The `operationId` of errors: id, one byte of namespace and the key, in base64url. */
 function operationText(id: OperationId, { namespace, key }: SerialName): string {
   const bytes = Buffer.alloc(NAME_BYTES + key.length);
   writeOperationId(new DataView(bytes.buffer, bytes.byteOffset), 0, id);
@@ -222,9 +222,9 @@ export function bytesOf(text: Key | Value): Uint8Array {
   return typeof text === 'string' ? Buffer.from(text, 'utf8') : text;
 }
 
-/** If an earlier copy may have been applied, the outcome is unknown, whatever the answer to the last copy was. */
+/** Adds the id to an error. If an earlier attempt may have been applied, the outcome becomes `unknown`. */
 function withId(error: MemDbError, isRepeated: boolean, id: OperationId, name: SerialName): MemDbError {
-  // Every copy of an add that overflows is refused, so that none can have been applied.
+  // Every attempt of an add that overflows is refused, so none can have been applied.
   const outcome = isRepeated && error.code !== 'counter-overflow' ? 'unknown' : error.outcome;
   const message =
     outcome === error.outcome

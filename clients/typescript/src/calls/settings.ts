@@ -11,16 +11,16 @@ const TIMEOUT_MS = 2000;
 const CONNECT_TIMEOUT_MS = 5000;
 const CONNECTIONS_PER_NODE_MAX = 16;
 const IN_FLIGHT = 4096;
-/** About 250 bytes each, without keys and values: 64 MiB. */
+/** At about 250 bytes for each operation, without keys and values, this is 64 MiB. */
 const QUEUED = 262_144;
 const RETAINED_BYTES = 1_048_576;
-/** Less than a socket's own high-water mark would never drain. */
+/** Below a socket's own high-water mark, `drain` would never fire. */
 const RETAINED_BYTES_MIN = 65_536;
-/** What a timer can wait for. */
+/** The longest delay that a timer supports. */
 const MS_MAX = 2 ** 31 - 1;
 const COUNT_MAX = 2 ** 31 - 1;
 
-/** Fills in defaults. Throws MemDbError `bad-request` or `not-supported` for what cannot be. */
+/** Checks the options and fills in defaults. Throws MemDbError `bad-request`. */
 export function settingsOf(options: ClientOptions): Settings {
   checkOptionNames(options);
   const token = options.token === undefined ? 0 : parseToken(options.token);
@@ -47,7 +47,7 @@ export function settingsOf(options: ClientOptions): Settings {
   };
 }
 
-/** A consistency level as it travels. Throws MemDbError for one that there is not. */
+/** A consistency level as its number on the wire. Throws MemDbError for an unknown one. */
 export function levelOf(consistency: ConsistencyLevel): number {
   switch (consistency as string) {
     case 'one':
@@ -63,7 +63,7 @@ export function levelOf(consistency: ConsistencyLevel): number {
   }
 }
 
-/** Refuses what names no cluster, such as a variable that is not set. Throws MemDbError `bad-request`. */
+/** Throws MemDbError `bad-request` for a target that names no cluster, such as an unset environment variable. */
 export function checkTarget(target: ConnectOptions | undefined): ConnectOptions {
   if (target === undefined || target === null) {
     throw badArgument(
@@ -94,12 +94,12 @@ export function secretOf(options: ConnectOptions): Uint8Array {
   return secret;
 }
 
-/** An operation's own time limit. Throws MemDbError `bad-request`. */
+/** Checks an operation's time limit. Throws MemDbError `bad-request`. */
 export function checkTimeoutMs(timeoutMs: number): number {
   return within('timeoutMs', timeoutMs, TIMEOUT_MS, 1, MS_MAX);
 }
 
-/** A time to live. Throws MemDbError `bad-request`. */
+/** Checks a time to live. Throws MemDbError `bad-request`. */
 export function checkTtlMs(ttlMs: number): number {
   return within('ttlMs', ttlMs, 0, 1, TTL_MS_MAX);
 }

@@ -3,7 +3,7 @@ import type { WatchNews } from '@memdb/protocol';
 import type { Stamp } from '../request/quorum-result.js';
 import { readText } from '../request/text.js';
 
-/** A key holds this value now. `key` and `value` are `keyBytes` and `bytes` read as UTF-8. */
+/** A key has a new value. `key` and `value` are `keyBytes` and `bytes` decoded as UTF-8. */
 export interface PutEvent {
   readonly kind: 'put';
   readonly key: string;
@@ -11,13 +11,13 @@ export interface PutEvent {
   readonly value: string;
   readonly bytes: Uint8Array;
   readonly stamp: Stamp;
-  /** When the value is over; undefined when it stays. */
+  /** When the value expires; undefined if it never does. */
   readonly expiresAt: Date | undefined;
-  /** `watch({ from: token })` goes on behind this event. */
+  /** Pass this as `from` to `db.watch` to resume after this event. */
   readonly token: string;
 }
 
-/** A key has no value now. `expiresAt` is the deadline of its last value, where the watch saw that expire. */
+/** A key was deleted or has expired. `expiresAt` is the deadline of its last value if the watch saw it expire. */
 export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> {
   readonly kind: 'delete';
   readonly value: undefined;
@@ -25,8 +25,8 @@ export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> 
 }
 
 /**
- * `gap`: changes may have been missed, and a `put` of every key that exists follows. `synced`: those have all come, so a key that
- * was not named since the gap does not exist.
+ * `gap`: changes may have been missed, and a `put` for every existing key follows. `synced`: that listing is complete,
+ * so a key that has had no event since the gap does not exist.
  */
 export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind' | 'token'>, undefined>> {
   readonly kind: 'gap' | 'synced';
@@ -44,7 +44,7 @@ export function eventOf(news: WatchNews): WatchEvent {
   return { kind: 'put', key, keyBytes, value: readText(bytes, 0, bytes.length), bytes, stamp, expiresAt, token };
 }
 
-/** An event as `memdb watch --json` and `/v1/watch` have it. Keys and values that are no text are `keyBase64` and `valueBase64`. */
+/** An event in the JSON of `memdb watch --json` and `/v1/watch`. Binary data goes in `keyBase64` and `valueBase64`. */
 export function jsonOfEvent(event: WatchEvent): Record<string, string | null | { counter: number; node: number }> {
   const { kind, key, keyBytes, value, bytes, stamp, expiresAt, token } = event;
   if (key === undefined) return { kind, token };

@@ -13,18 +13,18 @@ import { SeedSearch, type SeedSearchEvents } from './seed-search.js';
 import { describeTopology, type TopologyDescription } from './topology.js';
 import { TopologyRequest } from './topology-request.js';
 
-/** How long `connect` waits for the other nodes after the first one answered, so that requests are routed directly at once. */
+/** After the first node answers, `connect` waits this long for the others, so that requests go straight to owners. */
 const SETTLE_MS = 300;
-/** A node that cannot be dialled may have moved. Pause between two requests for the newest topology because of that. */
+/** A failed dial triggers a topology request, since the node may have moved. This is the pause between two such. */
 const REFRESH_PAUSE_MS = 1000;
 
-/** What `db.on` can listen to. */
+/** The events of `db.on`, and what their listeners receive. */
 export interface ClientEvents {
-  /** The client routes by this topology from now on. */
+  /** The client has learned a new topology and routes by it from now on. */
   topology: TopologyDescription;
-  /** A connection to a node came up, or the last one to it went down. */
+  /** The first connection to a node came up, or the last one went down. */
   node: NodeEvent;
-  /** A problem that a person has to solve, such as a key that is not accepted any more. */
+  /** A problem that retries cannot fix, such as a key that the cluster no longer accepts. */
   error: MemDbError;
 }
 
@@ -32,7 +32,7 @@ export interface NodeEvent {
   readonly node: number;
   readonly address: string;
   readonly state: 'up' | 'down';
-  /** Why it went down. */
+  /** Why the node went down; undefined for `up`. */
   readonly error: MemDbError | undefined;
 }
 
@@ -56,7 +56,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   #nodes: Map<number, NodeEntry> = new Map();
   readonly #dialers: Map<NodeEntry, readonly Dialer[]> = new Map();
   #topology: TopologyDescription | undefined = undefined;
-  /** Connections to seeds, until the topology tells which nodes they are. */
+  /** Connections to seeds that no dialer owns yet, because the topology has not identified their nodes. */
   readonly #guests: Set<Link> = new Set();
   #opening: Opening = { kind: 'searching' };
   #whenOpen: ((error?: MemDbError) => void) | undefined;
@@ -91,12 +91,12 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#heartbeat.start();
   }
 
-  /** As last learned; undefined until a node told it. */
+  /** The latest topology; undefined until a node has sent one. */
   get topology(): TopologyDescription | undefined {
     return this.#topology;
   }
 
-  /** Connections that take requests. */
+  /** The number of connections that accept requests. */
   get up(): number {
     let count = 0;
     for (const node of this.#nodes.values()) count += node.ready.length;
@@ -140,7 +140,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#guests.add(link);
     if (this.#isClosed) link.drain();
     else {
-      // The node may be known, and then it can serve at once; it may also know that others have moved.
+      // A known node can serve requests at once. It may also know the new addresses of other nodes.
       this.#adopt(link);
       this.#request.send(link);
     }
@@ -151,7 +151,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     else this.#events.emit('error', error);
   }
 
-  /** Called for guests only, which are ready already. */
+  /** Never called: a guest is ready before this class owns it. */
   onReady(): void {}
 
   onDraining(): void {}
@@ -255,7 +255,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     for (const link of [...this.#guests]) if (!this.#adopt(link)) link.drain();
   }
 
-  /** Gives a guest to a dialer of its node that has no connection. False if there is none. */
+  /** Gives a guest to an unconnected dialer of its node. Returns false if there is none. */
   #adopt(link: Link): boolean {
     const node = this.#nodes.get(link.peer?.nodeNumber ?? 0);
     const dialer = node && this.#dialersOf(node).find(({ isUp }) => !isUp);

@@ -8,13 +8,13 @@ const ANSWER_MS = 300;
 
 /** The cluster that most contacts belong to, or why there is none. */
 export type Verdict =
-  /** Connections to nodes of the cluster that most contacts belong to; none if only the first contact was asked. */
+  /** `links`: new connections to nodes of that cluster, other than the first contact. */
   { readonly clusterId: Uint8Array; readonly links: readonly Link[] } | { readonly error: MemDbError };
 
 /**
- * Checks that the first contact that answered belongs to the right cluster. A node of another cluster may have taken over the
- * address of a node that is gone, and may even accept the same key. So the contacts that its topology does not list are asked,
- * too. The right cluster is the one that most contacts belong to.
+ * Checks that the first contact that answered belongs to the right cluster. A node of another cluster may have taken
+ * over the address of a departed node, and may even accept the same key. So the contacts that its topology does not
+ * list are asked too, and the cluster that most contacts belong to wins.
  */
 export class ContactCheck implements LinkOwner {
   readonly #first: Link;
@@ -45,7 +45,7 @@ export class ContactCheck implements LinkOwner {
     else this.#end();
   }
 
-  /** Gives up: nothing is decided. */
+  /** Ends the check without a verdict. */
   stop(): void {
     if (this.#timer !== undefined) this.#context.ports.timers.stop(this.#timer);
     this.#timer = undefined;
@@ -100,7 +100,7 @@ function mixedError(clusters: readonly (readonly [string, { readonly at: readonl
   );
 }
 
-/** For an address at which a node of another cluster answers now. */
+/** The error for an address at which a node of another cluster now answers. */
 export function takenOverError(address: Address, refusal: MemDbError): MemDbError {
   const where = formatAddress(address);
   const message = `The node at ${where} is of another cluster, and is left alone: nothing is read or written there. ${refusal.message}`;

@@ -7,7 +7,7 @@ import { takenOverError } from './contact-check.js';
 
 const REDIAL_FIRST_MS = 20;
 const REDIAL_MAX_MS = 2000;
-/** After a connection that lasted this long, the pauses between dials start again from the shortest. */
+/** A connection that lasted this long resets the back-off. */
 const GOOD_AFTER_MS = 1000;
 
 export interface DialerEvents {
@@ -21,9 +21,9 @@ export class Dialer implements LinkOwner {
   readonly #node: NodeEntry;
   readonly #events: DialerEvents;
   #link: Link | undefined = undefined;
-  /** The link, once it takes requests. */
+  /** Set while the link accepts requests. */
   #upLink: Link | undefined = undefined;
-  /** The link that took requests, until it is closed. */
+  /** Set from the time the link is ready until it is closed, so also while it drains. */
   #servedLink: Link | undefined = undefined;
   #timer: Timer | undefined = undefined;
   #failures = 0;
@@ -55,14 +55,14 @@ export class Dialer implements LinkOwner {
     this.#up(link);
   }
 
-  /** Dials at once, unless a connection is there or on its way. */
+  /** Dials at once, unless a connection exists or is being made. */
   dial(): void {
     if (this.#isStopped || this.#link !== undefined) return;
     this.#stopTimer();
     this.#link = new Link(this.#context, this.#node.address, this);
   }
 
-  /** Dials no more; the connection closes once the replies that are due have come. */
+  /** Stops dialling. The connection closes once its outstanding replies have arrived. */
   stop(): void {
     this.#isStopped = true;
     this.#stopTimer();
@@ -72,7 +72,7 @@ export class Dialer implements LinkOwner {
   onReady(link: Link): void {
     const number = link.peer?.nodeNumber ?? 0;
     if (number !== 0 && number !== this.#node.number) {
-      // Another node listens at this address now. The newest topology tells where this one went.
+      // Another node listens at this address now. The newest topology has the new address of the expected one.
       this.#context.onStaleTopology(link);
       link.drain();
       return;

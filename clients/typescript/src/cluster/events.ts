@@ -1,4 +1,4 @@
-/** Listeners by event name. A missing listener means nothing happens; for `error` too. */
+/** Listeners by event name. Unlike Node's EventEmitter, it ignores an `error` that has no listener. */
 export class Events<Map extends object> {
   readonly #listeners: { [Name in keyof Map]?: Set<(payload: Map[Name]) => void> } = {};
 
@@ -12,8 +12,8 @@ export class Events<Map extends object> {
   }
 
   /**
-   * Calls the listeners in microtasks of their own: one that throws is reported as an uncaught exception of the
-   * program that wrote it, and cannot leave the client half-way through a change of state.
+   * Calls each listener in its own microtask. A listener that throws causes an uncaught exception in the program, and
+   * cannot leave the client half-way through a change of state.
    */
   emit<Name extends keyof Map>(name: Name, payload: Map[Name]): void {
     const listeners = this.#listeners[name];

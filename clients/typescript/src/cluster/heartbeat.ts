@@ -10,7 +10,6 @@ const BEAT_MS = 1000;
 /** After so many beats without an answer to a ping the connection is closed. */
 const SILENT_BEATS_MAX = 5;
 
-/** What was heard of a connection up to the last beat. */
 const PING: PreparedRequest = {
   opcode: Opcode.ping,
   body: new Uint8Array(0),
@@ -18,6 +17,7 @@ const PING: PreparedRequest = {
   read: readNothing,
 };
 
+/** What a connection had received and sent at the last beat. */
 interface Pulse {
   chunks: number;
   /** `Link.pushedBytes`. */
@@ -26,8 +26,8 @@ interface Pulse {
 }
 
 /**
- * Closes connections whose other end is gone without a word, as when a machine loses power or a cable is cut: a node that
- * says nothing is sent a ping, and has to answer it, or at least to take what is sent.
+ * Closes connections whose peer vanished without closing them, as after a power loss or a cut cable. A silent node
+ * gets a ping, and must answer it or at least keep receiving bytes.
  */
 export class Heartbeat {
   readonly #context: LinkContext;
@@ -58,7 +58,7 @@ export class Heartbeat {
     const pulse = this.#pulses.get(link) ?? { chunks: -1, pushedBytes: 0, silentBeats: 0 };
     this.#pulses.set(link, pulse);
     const { pushedBytes } = link;
-    // A node that receives a long value over a slow line cannot answer what was sent after it yet.
+    // While a node receives a long value over a slow line, it cannot answer the ping that is queued after it.
     const isTaking = pulse.pushedBytes !== 0 && pushedBytes > pulse.pushedBytes;
     pulse.pushedBytes = pushedBytes;
     if (link.chunks !== pulse.chunks || isTaking) {

@@ -9,33 +9,33 @@ import { takenOverError } from './contact-check.js';
 const NEXT_SEED_MS = 200;
 const ROUND_FIRST_MS = 50;
 const ROUND_MAX_MS = 1000;
-/** After so many rounds in which all seeds that answered refused this client, the others are not waited for: half a second. */
+/** After this many rounds (half a second) in which every answering seed refused, silent seeds are not awaited. */
 const REFUSED_ROUNDS = 3;
 
 export interface SeedSearchEvents {
   /** Whether a dialer tries this address already. The search skips it then. */
   isDialled(seed: Address): boolean;
-  /** A seed answered; the search is over. The connection has no owner but the listener. */
+  /** A seed answered and the search is over. The listener must take ownership of the link. */
   onFound(link: Link): void;
   /** Every seed that answers refuses this client for a lasting reason. Others may be unreachable. */
   onHopeless(error: MemDbError): void;
 }
 
 /**
- * Looks for a node that answers among the seeds: dials them one after the other, starts the next when one takes
- * long, and goes round again after a jittered pause until one answers.
+ * Finds a seed that answers. It dials the seeds in turn, starts the next when one is slow, and begins another round
+ * after a jittered pause.
  */
 export class SeedSearch implements LinkOwner {
   /** Why the last seed failed. */
   #lastFailure: MemDbError | undefined = undefined;
-  /** Why a seed refused this client for good. It says more than the failure of an unreachable seed. */
+  /** The last lasting refusal by a seed. It is more informative than the failure of an unreachable seed. */
   #refusal: MemDbError | undefined = undefined;
   readonly #context: LinkContext;
   readonly #seeds: readonly Address[];
   readonly #events: SeedSearchEvents;
   readonly #dialling: Set<Link> = new Set();
   #isRunning = false;
-  /** Where rounds begin; moves on with every search, so that a seed that answers but cannot help is not the only one asked. */
+  /** Index of the first seed of a round. Each search advances it, so one unhelpful seed cannot block the others. */
   #first = 0;
   /** Seeds dialled in this round. */
   #tried = 0;

@@ -60,7 +60,7 @@ export class TopologyRequest {
   }
 
   /**
-   * Sends no more requests, and ignores the answer to the last one. A newer topology would have its new nodes dialled, and
+   * Sends no more requests and ignores a pending answer. Otherwise the nodes of a newer topology would be dialled, and
    * those connections would never be closed.
    */
   stop(): void {
@@ -75,7 +75,7 @@ export class TopologyRequest {
     if (this.#isStopped) return;
     this.#pause = this.#timers.start(PAUSE_MS, () => {
       this.#pause = undefined;
-      // Without a topology nothing can be routed, and this node could not tell it: the search goes on.
+      // Nothing can be routed without a topology. Closing the link makes the search try another seed.
       if (error !== undefined && this.#dispatcher.routes === undefined) link.destroy(error);
       const wanted = this.#wanted;
       this.#wanted = undefined;

@@ -1,6 +1,6 @@
 import { formatUuid, type WireTopology } from '@memdb/protocol';
 
-/** A node as the `topology` event shows it. */
+/** One node of the cluster. `number` names it in errors and in `db.admin`; `id` is its UUID. */
 export interface NodeDescription {
   readonly number: number;
   readonly id: string;
@@ -15,10 +15,10 @@ export interface TopologyDescription {
   readonly epoch: number;
   readonly clusterId: string;
   readonly partitions: number;
-  /** Owners of each partition. */
+  /** The number of owners of each partition. */
   readonly replicas: number;
   readonly nodes: readonly NodeDescription[];
-  /** By partition: the numbers of its owners, who is asked first in front. */
+  /** For each partition, the numbers of its owners in the order in which they are asked. */
   readonly owners: readonly (readonly number[])[];
 }
 

@@ -45,12 +45,12 @@ import type { Turn } from './turn.js';
 const DIAL_MS = 3000;
 /** How long the node may take to close its side after this side was closed. */
 const CLOSE_MS = 1000;
-/** Requests of one turn are sent before its end once they fill this much, so that the buffer stays small. */
+/** The buffer is flushed before the end of the turn once it holds this much, so that it stays small. */
 const FLUSH_BYTES = 262144;
 
 /** How this client proves its identity, and the cluster that it expects. */
 export interface Credentials {
-  /** The role that the key is of. */
+  /** The role that the key belongs to. */
   readonly role: Role;
   readonly keyId: string;
   readonly secret: Uint8Array;
@@ -60,17 +60,17 @@ export interface Credentials {
   clusterId: Uint8Array | undefined;
 }
 
-/** Decides what becomes of the operations on a connection. */
+/** Decides what happens to the operations on a connection; implemented by the dispatcher. */
 export interface OperationHandler {
   readonly turn: Turn;
   /** `link` has room again. */
   pump(link: Link): void;
   /**
-   * The reply frame `bytes[frame, end)` to `operation` came. Throws ProtocolError when its body makes no sense, before
-   * anything of it was used; `link` is closed then.
+   * `bytes[frame, end)` is the reply to `operation`. For a malformed body it throws ProtocolError before using any of
+   * it, and the link closes.
    */
   reply(operation: Operation, link: Link, bytes: Uint8Array, view: DataView, frame: number, end: number): void;
-  /** `link` is closed. `sent` waited for replies on it; what waits in `link.queue` was not sent. */
+  /** `link` is closed. `sent` were waiting for replies; the operations in `link.queue` were never sent. */
   connectionLost(link: Link, sent: readonly Operation[], error: MemDbError): void;
 }
 
@@ -90,10 +90,10 @@ export interface LinkContext {
   onStaleTopology(link: Link): void;
 }
 
-/** What made a connection, and is told when its state changes. */
+/** The creator of a connection, which is notified when the connection changes state. */
 export interface LinkOwner {
   onReady(link: Link): void;
-  /** It takes no more requests, since the node is going away. */
+  /** The link accepts no more requests, because it is draining or closed. */
   onDraining(link: Link): void;
   onClosed(link: Link, error: MemDbError): void;
 }
@@ -101,24 +101,24 @@ export interface LinkOwner {
 type LinkState = 'dialling' | 'handshake' | 'ready' | 'draining' | 'closed';
 
 /**
- * One connection to one node, from its dial to its end: handshake, requests out, replies in. What becomes of operations
- * is decided by the dispatcher. Hot: `bench -- client` watches it.
+ * One connection to one node, from dial to close: the handshake, writing requests and matching replies. The dispatcher
+ * decides about retries and failures. Hot: `bench -- client` watches it.
  */
 export class Link implements ConnectionHandler, Carrier {
   readonly address: Address;
   readonly queue: OperationList = new OperationList();
   readonly pending: PendingReplies = new PendingReplies();
   readonly window: SendWindow = new SendWindow();
-  /** Of the request that is written. */
+  /** Reused for every request. */
   readonly #header: FrameHeader = { opcode: 0, flags: 0, correlation: 0, deadlineMs: 0, counter: 0, epoch: 0 };
   owner: LinkOwner;
   /** The node that answered; known once the connection is ready. */
   peer: ClientHandshakeResult | undefined = undefined;
   /** Chunks received. While the number stays the same, the node is silent. */
   chunks = 0;
-  /** The node said nothing while an answer was due. Cleared by the next chunk. */
+  /** The node sent nothing while a reply was due. Cleared by the next chunk. */
   isSilent = false;
-  /** When it became ready. */
+  /** Monotonic time at which the handshake ended. */
   readyAtMs = 0;
   readonly #context: LinkContext;
   readonly #session: Session;
@@ -181,14 +181,14 @@ export class Link implements ConnectionHandler, Carrier {
   }
 
   /**
-   * Bytes that the kernel has taken, or 0 while none wait for it. While others wait, a growing number shows that the node
-   * receives; into an empty buffer the kernel would also take bytes for a machine that is gone.
+   * Total bytes that the kernel has taken, or 0 while no bytes wait for it. Growth shows that the node is receiving only
+   * while bytes wait, because the kernel fills its free buffer space even for a dead machine.
    */
   get pushedBytes(): number {
     return this.#connection.retainedBytes() === 0 ? 0 : this.#connection.takenBytes();
   }
 
-  /** Sends a request; the key of an operation on one key is in the scratch. `hasRoom` must hold. */
+  /** Sends a request. `hasRoom` must hold, and the key of a single-key operation must be in the scratch. */
   request(operation: Operation, nowMs: number): void {
     const correlation = this.pending.take(operation);
     operation.correlation = correlation;
@@ -196,7 +196,7 @@ export class Link implements ConnectionHandler, Carrier {
     const header = this.#header;
     header.opcode = operation.opcode;
     header.correlation = correlation;
-    // At least 1: 0 would mean that it may take forever.
+    // At least 1, because 0 means no deadline.
     header.deadlineMs = Math.max(1, Math.round(operation.deadlineAt - nowMs));
     header.counter = this.#session.counter;
     header.epoch = this.#session.epoch;
@@ -221,7 +221,7 @@ export class Link implements ConnectionHandler, Carrier {
     this.#onWritten(operation, out.end - start);
   }
 
-  /** An older node answers without the deadline. Hot. */
+  /** The `RequestOption` bits of a single-key request. Older nodes do not know option `deadline`. Hot. */
   #optionsOf({ form }: Operation): number {
     const tells = form === Form.version || form === Form.quorum;
     return tells && this.hasFeature(Feature.deadline) ? RequestOption.deadline : 0;
@@ -235,7 +235,7 @@ export class Link implements ConnectionHandler, Carrier {
     if (this.#connection.retainedBytes() > this.#context.settings.maxRetainedBytes) this.#isCongested = true;
   }
 
-  /** The node refused a request as `overloaded`. It is sent less; if it refused its only request, nothing for a while. */
+  /** The node answered `overloaded`. Shrinks the window and, if nothing else is in flight, pauses sending. */
   onOverloaded(): void {
     const { inFlight } = this.pending;
     this.window.onOverloaded(inFlight);
@@ -256,7 +256,7 @@ export class Link implements ConnectionHandler, Carrier {
     if (this.#state === 'draining') this.#endWhenIdle();
   }
 
-  /** Takes no more requests, waits for the replies that are due, then closes. Closes at once if it is not ready yet. */
+  /** Accepts no more requests and closes after the outstanding replies, or at once if the link is not ready yet. */
   drain(): void {
     if (this.#state === 'dialling' || this.#state === 'handshake') {
       this.destroy(connectionLostError(this.address, undefined));
@@ -328,7 +328,7 @@ export class Link implements ConnectionHandler, Carrier {
       this.#onHandshakeFrame(this.#handshake, bytes, view, frame, end);
       return;
     }
-    // Only now, after the handshake: a stranger's counter could make every node refuse this client as too far ahead.
+    // Only after the handshake: an unauthenticated peer's counter could make nodes refuse this client as too far ahead.
     const session = this.#session;
     session.observe(frameCounter(view, frame));
     const flags = frameFlags(view, frame);
@@ -383,7 +383,7 @@ export class Link implements ConnectionHandler, Carrier {
     else this.#planFlush();
   }
 
-  /** The node did what it was asked to. */
+  /** Accounts for a successful reply of `bytes`. */
   #onDone(operation: Operation, bytes: number): void {
     this.#refusals = 0;
     if (!operation.isWrite && operation.prepared?.isHeld !== true) this.window.onRead(bytes);

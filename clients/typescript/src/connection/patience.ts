@@ -5,12 +5,11 @@ const FIRST_MS = 3000;
 const MOST_MS = 30_000;
 
 /**
- * How long a node that accepted a connection may take for its handshake. When a node comes back, all its clients dial it at
- * once and wait for each other. A client that gives up has to start again behind all others, so its next try may take twice as
- * long.
+ * The handshake timeout for each address. When a node restarts, all its clients dial at once and queue up. A client
+ * that times out goes to the back of that queue, so its next attempt gets twice the time.
  */
 export class Patience {
-  /** By address: the time for the next try, after one that failed. */
+  /** The timeout for the next attempt, for addresses whose last handshake timed out. */
   readonly #grown: Map<string, number> = new Map();
 
   with(address: Address): number {

@@ -1,28 +1,27 @@
 import type { Operation } from '../request/operation.js';
 
 const SLOTS_FIRST = 64;
-/** Slots are 16 bits of the correlation id. In flight (at most half) and abandoned (at most half) fit by construction. */
+/** The slot is 16 bits of the correlation id. In-flight and abandoned requests may each take half of the slots. */
 const SLOTS_MAX = 65536;
-/** More requests than this without an answer, after their callers gave up, and the connection is closed. */
+/** A connection is closed when this many abandoned requests are still unanswered. */
 export const ABANDONED_MAX: number = SLOTS_MAX / 2;
 /** The most requests one connection may have waiting for replies. */
 export const IN_FLIGHT_MAX: number = SLOTS_MAX / 2;
 
-/** What a correlation id stands for: nothing that this connection sent, or a request whose caller gave up. */
+/** Why a reply has no operation: the request was never sent on this connection, or its caller gave up. */
 export const Unmatched = { unknown: 0, abandoned: 1 } as const;
 
 /**
- * The requests of one connection that wait for replies. A correlation id is slot | generation << 16. A slot is
- * taken again only after its reply came, so that a late reply can never be handed to another request; the generation
- * makes a reply that comes twice visible as what it is, a broken server.
- * Hot: `bench -- client` watches it. Slots are reused last in, first out, so that few cache lines are touched.
+ * The requests of one connection that wait for replies. A correlation id is `slot | generation << 16`. A slot is reused
+ * only after its reply, so a late reply never reaches another request, and the generation exposes a duplicate reply.
+ * Slots are reused last in, first out, to touch few cache lines. Hot: `bench -- client` watches it.
  */
 export class PendingReplies {
   #operations: (Operation | undefined)[] = [];
   #generations: Uint16Array = new Uint16Array(SLOTS_FIRST);
   /** 1 while a reply is due, also after the caller gave up. */
   #owed: Uint8Array = new Uint8Array(SLOTS_FIRST);
-  /** What `SendWindow` counts for each request that is owed a reply. */
+  /** The `SendWindow` cost of each unanswered request. */
   #costs: Float64Array = new Float64Array(SLOTS_FIRST);
   #free: Uint16Array = new Uint16Array(SLOTS_FIRST);
   #freeCount = 0;
@@ -31,9 +30,9 @@ export class PendingReplies {
   inFlight = 0;
   /** Requests whose callers gave up (deadline, abort, fail-over) and whose replies are still owed. */
   abandoned = 0;
-  /** Cost of the request that the last `match` found, also if its caller had given up. */
+  /** Cost of the request that the last `match` found, even if it was abandoned. */
   cost = 0;
-  /** Of the last `match` that returned undefined. */
+  /** Why the last `match` returned undefined. */
   unmatched: number = Unmatched.unknown;
 
   /** Takes a slot for `operation`; returns its correlation id, which is never 0 (the handshake's). */
@@ -57,7 +56,7 @@ export class PendingReplies {
     this.#costs[correlation & 0xffff] = cost;
   }
 
-  /** The operation a reply belongs to, whose slot is free from now on; undefined says why in `unmatched`. */
+  /** Frees the slot of a reply and returns its operation; if there is none, `unmatched` says why. */
   match(correlation: number): Operation | undefined {
     const slot = correlation & 0xffff;
     if (slot >= this.#used || this.#generations[slot] !== correlation >>> 16 || this.#owed[slot] === 0) {

@@ -1,17 +1,17 @@
 /** Size of the window of a new connection: 3,000 short values. */
 const FIRST_BYTES: number = 1024 * 1024;
-/** The largest window: more than is on its way at 100 MB/s to a node that is 40 ms away. */
+/** The largest window: more than the bytes in flight at 100 MB/s and a 40 ms round trip. */
 const MOST_BYTES: number = 4 * 1024 * 1024;
 /** The smallest window. It has room for one request at a time. */
 const LEAST_BYTES = 1;
-/** Counted for each request beside its bytes and those of its answer. */
+/** Overhead counted for each request, in addition to its bytes and those of its answer. */
 const REQUEST_BYTES = 256;
-/** How long an answer to a read is taken to be before there was one, and the part by which each answer corrects that. */
+/** The answer size of reads is a moving average: its initial value, and the weight of each new answer. */
 const FIRST_ANSWER_BYTES = 512;
 const ANSWER_PART = 0.1;
 /** The part of the window that is left after a node refused a request as overloaded. */
 const KEPT_PART = 0.7;
-/** How much the window grows with each round trip: by this part of it, and by so many bytes. */
+/** Growth of the window for each round trip: this fraction of it, plus this many bytes. */
 const STEP_PART = 0.04;
 const STEP_BYTES = 1024;
 /** How long operations are counted to measure their pace, and the weight of each new measurement. */
@@ -19,10 +19,10 @@ const PACE_MS = 50;
 const PACE_PART = 0.25;
 
 /**
- * Limits the unanswered bytes on one connection, and measures how fast waiting operations are sent. The window grows while
- * operations wait, and shrinks when the node refuses one as `overloaded`. Operations that are too many for the node wait in the
- * client then, where they cost little. The time that answers take is no measure, since a program that calls many operations at
- * once delays the reading of answers itself. Hot: `bench -- client` watches it.
+ * Limits the unanswered bytes on one connection, and measures how fast queued operations are sent. The window grows
+ * while operations are queued and shrinks when the node answers `overloaded`, so excess operations wait in the client,
+ * where they cost little. Latency is not used as a signal, because a program that starts many operations at once
+ * delays its own reading of the answers. Hot: `bench -- client` watches it.
  */
 export class SendWindow {
   #bytes = FIRST_BYTES;
@@ -40,14 +40,14 @@ export class SendWindow {
     return this.#unanswered < this.#bytes;
   }
 
-  /** A request of so many bytes is sent; returns what `onAnswer` is to be told. */
+  /** Accounts for a request that is sent; returns its cost, to be passed to `onAnswer`. */
   onRequest(bytes: number, isRead: boolean): number {
     const cost = bytes + REQUEST_BYTES + (isRead ? this.#answerBytes : 0);
     this.#unanswered += cost;
     return cost;
   }
 
-  /** A request of this cost was answered. `isWaited`: operations wait for room. */
+  /** Accounts for an answer. `hasQueue`: operations are waiting for room. */
   onAnswer(cost: number, isWaited: boolean): void {
     this.#unanswered -= cost;
     if (this.#outdated > 0) this.#outdated--;
@@ -55,7 +55,7 @@ export class SendWindow {
     this.#bytes += cost * (STEP_PART + STEP_BYTES / this.#bytes);
   }
 
-  /** The answer to a read had so many bytes. */
+  /** Updates the average answer size of reads. */
   onRead(bytes: number): void {
     this.#answerBytes += (bytes - this.#answerBytes) * ANSWER_PART;
   }
@@ -67,7 +67,7 @@ export class SendWindow {
     this.#bytes = Math.max(LEAST_BYTES, this.#bytes * KEPT_PART);
   }
 
-  /** The first operation begins to wait. */
+  /** An operation enters the empty queue, so the pace is measured anew. */
   onQueue(): void {
     this.#sinceMs = -1;
     this.#begun = 0;
@@ -76,7 +76,7 @@ export class SendWindow {
 
   /** An operation that waited is sent. */
   onBegun(nowMs: number): void {
-    // The first one marks the beginning: the round trip before it is no part of the pace.
+    // The measurement starts with the first send, so that the round trip before it does not count.
     if (this.#sinceMs < 0) {
       this.#sinceMs = nowMs;
       return;
@@ -90,7 +90,7 @@ export class SendWindow {
     this.#begun = 0;
   }
 
-  /** How long an operation will wait behind `count` others; 0 while the pace is not known. */
+  /** Estimated wait behind `count` queued operations; 0 while the pace is unknown. */
   waitMs(count: number): number {
     return count * this.#msEach;
   }

@@ -2,8 +2,8 @@
 const COUNTER_MAX: number = Number.MAX_SAFE_INTEGER;
 
 /**
- * What this client has seen of the cluster's logical time: the highest Lamport counter of any frame. It travels in
- * every request, and whatever the request writes is newer than all the client had seen.
+ * The highest Lamport counter that this client has seen. Every request carries it, so each write is stamped newer than
+ * everything that the client has read or written before.
  */
 export class Session {
   /** The highest counter seen. Only `observe` raises it. */
@@ -15,21 +15,21 @@ export class Session {
     this.counter = token;
   }
 
-  /** Hot: one comparison a frame. */
+  /** Raises `counter`; the client calls it for every frame. Hot. */
   observe(counter: number): void {
     if (counter > this.counter) this.counter = counter;
   }
 
   /**
-   * A number that carries causality to another process: `connect(url, { token })` there makes its writes newer than
-   * everything seen here. It only grows. Safe to send as text or JSON.
+   * Carries the session to another process: a client made with `connect(url, { token })` stamps its writes newer than
+   * everything that this one has seen. The token only grows, and is safe to send as text or JSON.
    */
   get token(): number {
     return this.counter;
   }
 }
 
-/** A token as `connect` takes it; undefined when it is not one. */
+/** Parses the `token` option; undefined if it is invalid. */
 export function parseToken(token: number | string): number | undefined {
   if (typeof token === 'string' && !/^[0-9]{1,16}$/.test(token)) return undefined;
   const counter = Number(token);

@@ -1,8 +1,8 @@
 import type { Clock, Timers } from '../ports.js';
 
 /**
- * The present turn of the event loop: its time, and the connections that have something to send when it ends. Requests
- * that are called in one turn leave in one write per connection. Hot.
+ * The current turn of the event loop: its time, and the connections to flush when it ends. The requests of one turn
+ * leave in one write per connection. Hot.
  */
 export class Turn {
   readonly #clock: Clock;

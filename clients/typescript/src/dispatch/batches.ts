@@ -19,9 +19,9 @@ import type { Operations } from './operations.js';
 import type { Routes } from './routes.js';
 import type { WriteOrder } from './write-order.js';
 
-/** Body bytes of a batch frame: every node accepts a frame of FRAME_BYTES_FLOOR. 4 for consistency and count, 8 for a ttlMs. */
+/** Most item bytes in a batch frame: what every node accepts, less the header, consistency and count, and a ttlMs. */
 const BODY_BYTES_MAX: number = FRAME_BYTES_FLOOR - FRAME_HEADER_BYTES - 4 - TTL_BYTES;
-/** Lengths of key and value before a setMany entry; a getMany key needs less. */
+/** The key and value lengths of a setMany entry; a getMany key needs fewer bytes. */
 const ITEM_FIXED_BYTES = 8;
 
 /** Keys gathered for one frame on one connection. */
@@ -30,17 +30,14 @@ interface Group {
   bytes: number;
 }
 
-/**
- * Scatters a batch, each key to the connection of its replica and as many together as one frame may carry, and gathers
- * the answers.
- */
+/** Splits a getMany or setMany into frames, by the connection of each key and by size, and collects the answers. */
 export class Batches {
   readonly #operations: Operations;
   readonly #scratch: KeyScratch;
   readonly #order: WriteOrder;
   readonly #dispatch: (operation: Operation) => void;
 
-  /** `dispatch` takes operations whose connection has to be found anew. */
+  /** `dispatch` routes an operation again. */
   constructor(operations: Operations, scratch: KeyScratch, dispatch: (operation: Operation) => void) {
     this.#operations = operations;
     this.#scratch = scratch;
@@ -70,8 +67,8 @@ export class Batches {
   }
 
   /**
-   * Takes the reply frame `bytes[frame, end)` to `operation`. Keys that were refused and may be tried again stay in it;
-   * returns why, or undefined when none do. Throws ProtocolError before anything of a broken reply was used.
+   * Consumes the reply `bytes[frame, end)`. Refused keys that may be retried stay in `operation`, and their error is
+   * returned. Throws ProtocolError before using any part of a malformed reply.
    */
   gather(
     operation: Operation,
@@ -104,7 +101,7 @@ export class Batches {
     return refusal;
   }
 
-  /** Hashes a key; returns why it cannot be sent, or undefined. */
+  /** Loads and hashes a key, and orders a write. Returns the error if the key cannot be sent. */
   #loadKey(operation: Operation, batch: Batch, index: number, routes: Routes): MemDbError | undefined {
     const length = this.#scratch.load(batch.keys[index] as string | Uint8Array);
     if (!isSoundKeyLength(length, operation.isWrite)) return keyError(length);
@@ -143,7 +140,7 @@ export class Batches {
   }
 
   #send(operation: Operation, batch: Batch, group: Group, isAlone: boolean, link: Link): void {
-    // A value that fills a frame by itself travels as a plain set, whose frame every node accepts up to its limits.
+    // A value too large for a batch frame is sent as a plain set, which may be as long as the node's limits allow.
     const alone = isAlone || (group.indexes.length === 1 && group.bytes > BODY_BYTES_MAX);
     const sent = this.#operations.fork(operation, new BatchPart(batch, group.indexes, alone));
     sent.opcode = batch.kind === 'set' ? Opcode.setMany : Opcode.getMany;

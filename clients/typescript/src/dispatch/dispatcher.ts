@@ -41,9 +41,9 @@ export interface DispatcherContext extends OperationsContext {
 }
 
 /**
- * Decides what happens to an operation between its call and its end: which connection it takes, whether it is tried again
- * after a failure, and when it is given up. The rule that nothing here may break: **a plain write that was sent is never
- * sent again, unless it was answered `not-applied`**. A late first copy could replace a newer write of another client.
+ * Decides which connection an operation takes, whether it is retried after a failure, and when it is given up.
+ * Invariant: **a plain write that was sent is never sent again, unless it was answered `not-applied`**. Otherwise a
+ * delayed first attempt could overwrite a newer write of another client.
  */
 export class Dispatcher implements OperationHandler {
   /** Undefined until the first topology came. */
@@ -76,7 +76,7 @@ export class Dispatcher implements OperationHandler {
     this.dispatch(operation);
   }
 
-  /** Sends a request of the client's own on this very connection. It is not retried. */
+  /** Sends an internal request (topology, ping) on the given connection. It is not retried. */
   ask(
     link: Link,
     request: PreparedRequest,
@@ -117,7 +117,7 @@ export class Dispatcher implements OperationHandler {
     else this.operations.sendOrQueue(operation, link);
   }
 
-  /** A connection takes requests now: dispatches what had waited for one. */
+  /** Dispatches the operations that waited for a connection, now that one is ready. */
   unpark(): void {
     for (const operation of this.operations.takeParked()) this.dispatch(operation);
   }
@@ -142,7 +142,7 @@ export class Dispatcher implements OperationHandler {
 
   connectionLost(link: Link, sent: readonly Operation[], error: MemDbError): void {
     const unsent = this.operations.takeQueued(link);
-    // All are unbound first: a write that is routed again must not follow one that is still bound to this connection.
+    // Unbind all of them first, so that a rerouted write does not follow one that is still bound to this connection.
     for (const operation of unsent) this.operations.unbind(operation);
     for (const operation of sent) this.operations.unbind(operation);
     for (const operation of sent) {
@@ -153,7 +153,7 @@ export class Dispatcher implements OperationHandler {
     for (const operation of unsent) this.dispatch(operation);
   }
 
-  /** As `dispatch`, for an operation on the key that is in the scratch. */
+  /** `dispatch` for a single-key operation whose key is in the scratch. */
   #dispatchKey(operation: Operation): void {
     const { operations, routes } = this;
     if (routes === undefined) {
@@ -236,7 +236,7 @@ export class Dispatcher implements OperationHandler {
     this.operations.dueTimes.follow(operation);
     if (link === undefined) return;
     const isQueued = state === State.queued;
-    // Pings show whether a node is there that is to hold a request.
+    // Queued operations and long polls expect no reply now, so they rely on other requests to detect a silent node.
     const goesByOthers = isQueued || (state === State.sent && operation.prepared?.isHeld === true);
     if (goesByOthers ? !link.isSilent : state !== State.sent || link.chunks !== operation.heardAt) return;
     link.isSilent = true;

@@ -13,7 +13,7 @@ import { SignalWatch } from './signal-watch.js';
 import type { Statistics } from './statistics.js';
 import { WriteOrder } from './write-order.js';
 
-/** How long an operation waits before it is told that too many wait before it. */
+/** Delay before an operation that met a crowded queue is tried once more, and refused if the queue is still crowded. */
 const TURNED_AWAY_MS = 4;
 
 export interface OperationsContext {
@@ -24,8 +24,8 @@ export interface OperationsContext {
 }
 
 /**
- * All operations that were called and have not ended: where each one waits, when it has to be looked at again, and what is
- * released when it ends. Where an operation goes, and whether it is tried again, is up to the dispatcher.
+ * Bookkeeping for all unfinished operations: their queues, their timers, and what to release when they end. The
+ * dispatcher decides where an operation goes and whether it is retried.
  */
 export class Operations {
   readonly turn: Turn;
@@ -39,7 +39,7 @@ export class Operations {
   /** Operations that wait until a node is connected. */
   readonly #parked: OperationList = new OperationList();
   #queued = 0;
-  /** Operations that the client started for itself. */
+  /** The number of internal operations (topology, ping). */
   #own = 0;
   #whenIdle: (() => void) | undefined = undefined;
 
@@ -62,7 +62,7 @@ export class Operations {
     return this.#queued;
   }
 
-  /** Operations of callers that have not ended. */
+  /** The number of unfinished operations, without internal ones. */
   get live(): number {
     return this.#pool.live - this.#own;
   }
@@ -72,7 +72,7 @@ export class Operations {
     return this.#pool.take();
   }
 
-  /** The time of an operation begins. */
+  /** Starts an operation's time limit and listens to its signal. */
   begin(operation: Operation): void {
     if (operation.form === Form.own) this.#own++;
     operation.deadlineAt = this.turn.nowMs() + operation.timeoutMs;
@@ -80,7 +80,7 @@ export class Operations {
     if (operation.signal !== undefined) this.#signals.add(operation, operation.signal);
   }
 
-  /** An operation like `operation`, with its deadline and signal, for some keys of its batch. */
+  /** A copy of `operation`, with the same deadline and signal, for some keys of its batch. */
   fork(operation: Operation, part: BatchPart): Operation {
     const fork = this.#pool.take();
     fork.opcode = operation.opcode;
@@ -116,7 +116,7 @@ export class Operations {
       this.#queued--;
       const nowMs = this.turn.nowMs();
       link.window.onBegun(nowMs);
-      // Also for a key of a batch that travels alone: it is an operation on that key.
+      // This also covers a batch key that is sent alone, which has `key` set.
       this.#scratch.load(operation.key);
       operation.state = State.sent;
       link.request(operation, nowMs);
@@ -132,12 +132,12 @@ export class Operations {
     return operation.list === this.#parked;
   }
 
-  /** Takes all operations out that wait for a node. */
+  /** Removes and returns all operations that wait for a node. */
   takeParked(): Operation[] {
     return this.#takeAll(this.#parked);
   }
 
-  /** Takes all operations out that wait for room on `link`. */
+  /** Removes and returns all operations that wait for room on `link`. */
   takeQueued(link: Link): Operation[] {
     return this.#takeAll(link.queue);
   }
@@ -173,19 +173,17 @@ export class Operations {
     else for (const index of part.indexes) this.failKey(part.batch, index, error);
   }
 
-  /** One key of a batch succeeded. */
   succeedKey(batch: Batch, index: number, value: unknown): void {
     this.#statistics.succeeded++;
     batch.succeed(index, value);
   }
 
-  /** One key of a batch failed. */
   failKey(batch: Batch, index: number, error: MemDbError): void {
     this.#count(error);
     batch.fail(index, error);
   }
 
-  /** The end of an operation: it was answered, or other operations took its work over. */
+  /** Releases an operation that has ended, or whose keys were handed to other operations. */
   retire(operation: Operation): void {
     this.leaveQueue(operation);
     this.unbind(operation);
@@ -205,14 +203,14 @@ export class Operations {
     else this.#whenIdle = callback;
   }
 
-  /** No operation will come any more. */
+  /** Stops the timer, once the client is closed. */
   stop(): void {
     this.dueTimes.stop();
   }
 
   /**
-   * Queues an operation if room will come within half of its time, and turns it away otherwise. The caller hears of that a
-   * little later: one that tries again at once would leave the event loop no turn. There may be room by then.
+   * Queues an operation if it is expected to be sent within half its time limit, and refuses it otherwise. The refusal is
+   * delayed, because a caller that retries at once would starve the event loop. By then there may be room.
    */
   #awaitRoom(operation: Operation, link: Link): void {
     const { queue, window } = link;

@@ -31,7 +31,7 @@ export class NodeEntry {
   }
 }
 
-/** Where a key is. */
+/** The partition and owners of a key. */
 export interface KeyPlace {
   readonly hash: number;
   readonly partition: number;
@@ -41,14 +41,14 @@ export interface KeyPlace {
 }
 
 /**
- * Finds the connection for a request, by one topology. The preference lists are one array of positions in `nodes`, so
- * that a route costs a multiplication and a few array reads. Hot: `bench -- client` watches it.
+ * Routes requests by one topology. The preference lists are one flat array of indexes into `nodes`, so a route costs a
+ * multiplication and a few array reads. Hot: `bench -- client` watches it.
  */
 export class Routes {
   readonly epoch: number;
   readonly hashSeed: number;
   readonly nodes: readonly NodeEntry[];
-  /** Owners of each partition. */
+  /** The number of owners of each partition. */
   readonly replicas: number;
   readonly #partitions: number;
   readonly #owners: Uint16Array;
@@ -85,8 +85,8 @@ export class Routes {
   }
 
   /**
-   * A connection to an owner of `hash`, the first one that answers from place `skip` of the preference list on. If all
-   * connected owners are silent, one of those; if no owner is connected, any node, which forwards the request.
+   * A connection to the first responsive owner of `hash`, starting at index `skip` of the preference list. It falls back
+   * to a silent owner, and then to any node, which forwards the request.
    */
   pick(hash: number, skip: number): Link | undefined {
     return this.#pickOwner(partitionOfHash(hash, this.#partitions), hash, skip);

@@ -6,14 +6,14 @@ interface Listened {
 }
 
 /**
- * The operations that each signal ends. A signal has one listener, however many operations it was passed to, since Node.js
+ * Aborts operations when their signal fires. Each signal gets one listener for all its operations, because Node.js
  * warns of a leak above ten.
  */
 export class SignalWatch {
   readonly #signals: Map<AbortSignal, Listened> = new Map();
   readonly #abort: (operation: Operation) => void;
 
-  /** `abort` ends an operation, which must `drop` it. */
+  /** `abort` must end the operation and `drop` it. */
   constructor(abort: (operation: Operation) => void) {
     this.#abort = abort;
   }

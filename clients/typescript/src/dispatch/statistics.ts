@@ -1,11 +1,11 @@
-/** Counts since the client was made. Numbers only grow; `db.stats` hands out copies. */
+/** Totals since the client was created. */
 export interface Statistics {
   /** Operations called; a key of `getMany` or `setMany` counts as one. */
   operations: number;
   succeeded: number;
-  /** Failed without any effect. */
+  /** Operations that failed without any effect. */
   notApplied: number;
-  /** Failed, and may have been applied. */
+  /** Operations that failed but may have been applied. */
   unknown: number;
   /** Attempts after the first one of an operation. */
   retries: number;
@@ -19,11 +19,11 @@ export function createStatistics(): Statistics {
   return { operations: 0, succeeded: 0, notApplied: 0, unknown: 0, retries: 0, connectionsLost: 0, reconnects: 0 };
 }
 
-/** `db.stats`: the counts, and how things stand now. */
+/** `db.stats`: the totals, and the current load. */
 export interface ClientStatistics extends Readonly<Statistics> {
   /** Operations that were called and have not ended. */
   readonly inProgress: number;
-  /** Of those: waiting in the client for a connection, or for room on one. */
+  /** The part of `inProgress` that waits in the client for a connection, or for room on one. */
   readonly queued: number;
   /** Connections that take requests. */
   readonly connections: number;

@@ -1,15 +1,14 @@
 import type { Link } from '../connection/link.js';
 
-/** Buckets of key hashes. A shared bucket costs a detour or a closer look, never order. 192 KiB in all. */
+/** Buckets of key hashes, 192 KiB in all. A collision costs a detour or a search of the log, but never order. */
 const BUCKETS = 16384;
-/** Writes that a closer look goes back. 256 KiB, and 50 µs for a look at all of them. */
+/** How many recent writes `isLast` can search: 256 KiB, and 50 µs for a full search. */
 const LOG_LENGTH = 65536;
 
 /**
- * Keeps writes to one key in the order in which they were called, also when the program did not wait in between:
- * a write follows the connection of those to its key that are still under way, and one that was refused is not
- * sent again once a later one to its key was called (it would overwrite what came after it).
- * Hot: `bench -- client` watches it.
+ * Keeps writes to one key in call order, even if the program does not await them. A write uses the same connection as
+ * unfinished earlier writes to its key. A refused write is not resent once a later write to its key was called, because
+ * it would overwrite that one. Hot: `bench -- client` watches it.
  */
 export class WriteOrder {
   readonly #underWay: Uint32Array = new Uint32Array(BUCKETS);
@@ -19,16 +18,16 @@ export class WriteOrder {
   readonly #log: Uint32Array = new Uint32Array(LOG_LENGTH);
   #next = 0;
 
-  /** A write to a key with this hash was called; returns its sequence number. */
+  /** Registers a write to a key with this hash; returns its sequence number. */
   begin(hash: number): number {
-    // 0 means that a write has not begun; the numbers go round after 2^32 writes.
+    // The numbers wrap after 2^32 writes, skipping 0, which means that a write has not begun.
     this.#next = this.#next === 0xffffffff ? 1 : this.#next + 1;
     this.#last[hash & (BUCKETS - 1)] = this.#next;
     this.#log[this.#next & (LOG_LENGTH - 1)] = hash;
     return this.#next;
   }
 
-  /** Whether no later write to this key was called; false when that is too long ago to tell. */
+  /** Whether no later write to this key was called. False if the write is too old to tell. */
   isLast(hash: number, sequence: number): boolean {
     if (this.#last[hash & (BUCKETS - 1)] === sequence) return true;
     const later = (this.#next - sequence) >>> 0;

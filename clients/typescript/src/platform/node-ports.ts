@@ -22,8 +22,7 @@ function createTimers(): Timers {
   return {
     start: (delayMs: number, callback: () => void): Timer => setTimeout(callback, delayMs) as unknown as Timer,
     stop: (timer: Timer): void => clearTimeout(timer as unknown as NodeJS.Timeout),
-    // Runs once the current callback and the promise reactions queued so far are done: everything that was called in
-    // one turn leaves in one write.
+    // Runs after the current callback and the promise reactions queued so far, so one turn's requests leave together.
     endOfTurn: (callback: () => void): void => process.nextTick(callback),
   };
 }

@@ -4,16 +4,15 @@ import type { TlsOptions } from '../options.js';
 import type { Address, Connection, ConnectionHandler, Transport } from '../ports.js';
 import { TlsTrust } from './tls-trust.js';
 
-/** Bytes read at once: a full turn of 64 replies of 100 bytes on each of several nodes fits many times over. */
+/** The most bytes of one read: many times a full pipeline of 64 replies of 100 bytes. */
 const RECEIVE_BYTES = 256 * 1024;
-/** Room in front of what is read, into which a partial frame is moved. */
+/** Space before the received bytes, into which the frame reader moves a partial frame. */
 const HEADROOM_BYTES = 64 * 1024;
 
 /**
- * TCP and TLS sockets. All TCP sockets of one transport share one receive buffer (`onread`): the kernel's bytes are
- * handed on inside the same call that read them, so no socket ever sees another's, and nothing is allocated per read.
- * TLS sockets deliver buffers of their own, which are copied behind the same headroom.
- * Throws MemDbError `bad-request` for certificates that cannot be used.
+ * TCP and TLS sockets. All TCP sockets of a transport share one receive buffer (`onread`), so a read allocates nothing.
+ * That is safe because the bytes are consumed within the call that read them. TLS sockets deliver their own buffers,
+ * which are copied into the shared one. Throws MemDbError `bad-request` for unusable certificates.
  */
 export function createTransport(tls: TlsOptions | undefined): Transport {
   const receive = createReceiveBuffer();
@@ -58,7 +57,7 @@ function dialTls(
   tls: TlsOptions,
   trust: TlsTrust,
 ): Connection {
-  // The name is asked for as well as checked, so that one address may serve several; an IP address is only checked.
+  // A host name is sent as SNI, so that one address can serve several names. An IP address is only verified.
   const named = isIP(host) === 0 ? { servername: host } : {};
   const options: ConnectionOptions = { ...named, ...(tls as ConnectionOptions), host, port };
   options.secureContext = trust.context();
@@ -76,15 +75,15 @@ function dialTls(
   return wrap(socket, handler);
 }
 
-/** What the handle of a socket counts, as `Socket.setTimeout` looks at it too; the types of Node.js do not name it. */
+/** Counters of a socket's internal handle. `Socket.setTimeout` reads them too, but Node's types omit them. */
 interface WriteCounts {
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
-  /** Below TLS, which hands on a whole write at once: the handle that counts what leaves. */
+  /** For TLS, which passes each write on at once: the TCP handle, which counts what really leaves. */
   readonly _parent?: WriteCounts;
 }
 
-/** The stream itself counts a write when all of it has left. */
+/** Uses the handle, because the stream counts a write only when all of it has left. */
 function takenBytes(socket: Socket): number {
   const { _handle: own } = socket as unknown as { readonly _handle?: WriteCounts | null };
   const handle = own?._parent ?? own;

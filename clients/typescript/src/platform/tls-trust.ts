@@ -22,7 +22,7 @@ export class TlsTrust {
     }
   }
 
-  /** For one connection. A file that cannot be used any more leaves those trusted that it named before. */
+  /** The context for a new connection. If `caFile` has become unusable, its last good content stays trusted. */
   context(): SecureContext {
     const { caFile } = this.#options;
     if (caFile === undefined) return this.#context;
@@ -44,7 +44,7 @@ export class TlsTrust {
 function readAuthorities(path: string): string {
   try {
     const text = readFileSync(path, 'utf8');
-    // Throws without a certificate: an empty list would trust no node at all.
+    // Throws if there is no certificate, since an empty list would trust no node at all.
     new X509Certificate(text);
     return text;
   } catch (error) {

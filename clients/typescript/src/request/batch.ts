@@ -1,7 +1,7 @@
 import type { MemDbError } from '@memdb/protocol';
 import type { Key, Value } from '../options.js';
 
-/** What became of one key of `getMany` or `setMany`: a value (undefined for an absent key), or why there is none. */
+/** The result for one key of `getMany` or `setMany`: a value (undefined if the key is absent), or an error. */
 export type ManyResult<Result> =
   | { readonly key: Key; readonly value: Result; readonly error: undefined }
   | { readonly key: Key; readonly value: undefined; readonly error: MemDbError };
@@ -12,10 +12,10 @@ export type BatchKind = 'text' | 'bytes' | 'set';
 export class Batch {
   readonly kind: BatchKind;
   readonly keys: readonly Key[];
-  /** Of a setMany. */
+  /** Empty for a getMany. */
   readonly values: readonly Value[];
   readonly hashes: Uint32Array;
-  /** Of a setMany: see `Operation.sequence`. */
+  /** For a setMany: the `Operation.sequence` of each key. */
   readonly sequences: Uint32Array;
   readonly #results: (ManyResult<unknown> | undefined)[];
   #missing: number;
@@ -53,12 +53,12 @@ export class Batch {
   }
 }
 
-/** Keys of a batch that travel together. */
+/** The keys of a batch that one operation handles. */
 export class BatchPart {
   readonly batch: Batch;
   /** Positions of the keys that have no result yet. */
   indexes: readonly number[];
-  /** The node asked for these keys one at a time: their values do not fit into one reply. */
+  /** The keys are sent one at a time as plain gets or sets, because their values do not fit into one batch frame. */
   readonly isAlone: boolean;
 
   constructor(batch: Batch, indexes: readonly number[], isAlone: boolean) {

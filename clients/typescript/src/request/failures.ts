@@ -9,9 +9,9 @@ import {
 import type { Address } from '../ports.js';
 import type { Operation } from './operation.js';
 
-/** Every failure that the client itself reports: its code, its outcome, and what a person can do. */
+// The errors that the client itself raises, each with its code, its outcome and advice.
 
-/** A request that can have no effect any more: a read never has one, a write only once it was sent. */
+/** The outcome of a request that was sent and never answered: a read had no effect, a write may have had one. */
 function outcomeOfSent(operation: Operation): Outcome {
   return operation.acts ? 'unknown' : 'not-applied';
 }
@@ -53,7 +53,7 @@ export function timeoutError(operation: Operation, isSent: boolean): MemDbError 
   });
 }
 
-/** Refused, again and again, until the time was over. Nothing was applied: every attempt was answered so. */
+/** The time ran out between retries. No attempt was applied, or the operation would not have been retried. */
 export function gaveUpError(last: MemDbError, attempts: number, timeoutMs: number): MemDbError {
   const tries = attempts === 1 ? 'once' : `${attempts} times`;
   return new MemDbError(last.code, `${last.message} (tried ${tries} within ${timeoutMs} ms)`, {
@@ -68,7 +68,7 @@ export function unreachableError(timeoutMs: number, reason: string): MemDbError 
   return new MemDbError('unavailable', `No node of the cluster answered within ${timeoutMs} ms: ${reason}`);
 }
 
-/** A request that one node alone can answer; `address` undefined: there is none of that number. */
+/** The one node that can answer is unreachable or, if `address` is undefined, does not exist. */
 export function nodeAwayError(node: number, address: Address | undefined, timeoutMs: number): MemDbError {
   const message =
     address === undefined
@@ -77,13 +77,13 @@ export function nodeAwayError(node: number, address: Address | undefined, timeou
   return new MemDbError('unavailable', message, { node });
 }
 
-/** The operation came with a later release than that of the node. */
+/** The node's release does not have the operation. */
 export function olderNodeError(node: number | string, refusal: MemDbError): MemDbError {
   const message = `Node ${node} is of an earlier release, which does not know this operation: upgrade all nodes first.`;
   return new MemDbError('not-supported', message, { node, cause: refusal });
 }
 
-/** As `connectionLostError`, for a connection that never was: what TLS refuses stays refused. */
+/** The error of a failed dial. A TLS failure becomes `tls-failed`, which is not retryable. */
 export function dialFailedError(address: Address, cause: Error | undefined): MemDbError {
   return tlsFailure(formatAddress(address), cause) ?? connectionLostError(address, cause);
 }
@@ -96,7 +96,7 @@ export function connectionLostError(address: Address, cause: Error | undefined):
   });
 }
 
-/** `lost` as it concerns one operation: only a write can have had an effect. */
+/** The error for one operation that was in flight on a lost connection. */
 export function lostRequestError(operation: Operation, lost: MemDbError): MemDbError {
   const outcome = outcomeOfSent(operation);
   return new MemDbError(lost.code, `${lost.message} ${consequenceOf(operation, outcome)}`, {
@@ -139,7 +139,7 @@ export function connectFailedError(
   last: MemDbError | undefined,
 ): MemDbError {
   const where = seeds.map(formatAddress).join(', ');
-  // What nodes say has no full stop.
+  // Messages from nodes may lack a full stop.
   const why = (last?.message ?? 'nothing answered').replace(/\.?$/, '.');
   const advice = 'Check the addresses in the URL, and that the cluster is running.';
   return new MemDbError('unavailable', `No connection to ${where} within ${timeoutMs} ms: ${why} ${advice}`, {
@@ -161,13 +161,13 @@ export function queueFullError(maxQueued: number): MemDbError {
   );
 }
 
-/** The node does not keep up with what it is asked: this would have waited too long for its turn. */
+/** The node is so far behind that the operation would wait too long in the queue. */
 export function crowdedError(node: number | string, waiting: number): MemDbError {
   const message = `Node ${node} does not keep up: ${waiting} operations wait for it already. ${NO_EFFECT} Have fewer under way at once, or try again later.`;
   return new MemDbError('overloaded', message, { node });
 }
 
-/** Codes that stay the same however often the client tries again: a person has to correct a key, a URL or a version. */
+/** Errors that no retry can fix, because a key, a URL or a version has to be corrected. */
 const lasting: ReadonlySet<ErrorCodeName> = new Set<ErrorCodeName>([
   'authentication-failed',
   'not-permitted',

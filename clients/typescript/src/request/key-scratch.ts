@@ -4,18 +4,18 @@ import type { Key } from '../options.js';
 /** Each character of a string takes at most three bytes. */
 const SCRATCH_BYTES: number = STORED_KEY_BYTES_MAX * 3;
 
-/** Up to here a loop over characters beats `TextEncoder.encodeInto`, by 20 ns for 16 of them. */
+/** Up to this length, a loop over characters is faster than `TextEncoder.encodeInto` (by 20 ns for 16). */
 const SHORT_LENGTH = 24;
 
 /**
- * The bytes of the key at hand: hashed for routing, then copied into a request. One for all operations, so that a
- * key costs no allocation. Hot: `bench -- client` watches it.
+ * Holds the bytes of the current key, which are hashed for routing and then copied into a request. All operations
+ * share one, so that a key costs no allocation. Hot: `bench -- client` watches it.
  */
 export class KeyScratch {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   readonly #encoder = new TextEncoder();
-  /** Bytes of the key at hand. */
+  /** Length of the current key in bytes. */
   length = 0;
 
   constructor() {
@@ -24,7 +24,7 @@ export class KeyScratch {
     this.view = new DataView(memory);
   }
 
-  /** Takes `key` in hand; returns its length, above `STORED_KEY_BYTES_MAX` when it is too long (then it is not held). */
+  /** Makes `key` the current key and returns its length. A key above `STORED_KEY_BYTES_MAX` may not be copied. */
   load(key: Key): number {
     if (key.length > STORED_KEY_BYTES_MAX) this.length = key.length;
     else if (typeof key === 'string') {
@@ -48,13 +48,13 @@ export class KeyScratch {
     return length;
   }
 
-  /** The hash of the key at hand, by which it is placed. */
+  /** The hash of the current key, which selects its partition. */
   hash(seed: number): number {
     return keyHash(this.bytes, this.view, 0, this.length, seed);
   }
 }
 
-/** Whether a cluster takes a key of this length, or may have one that older nodes took. */
+/** Whether a key of this length is valid. Reads and deletes allow longer keys, which older nodes may have stored. */
 export function isSoundKeyLength(length: number, isStored = true): boolean {
   return length > 0 && length <= (isStored ? KEY_BYTES_HARD_MAX : STORED_KEY_BYTES_MAX);
 }

@@ -4,7 +4,7 @@ import type { Address } from '../ports.js';
 import type { BatchPart } from './batch.js';
 import type { PreparedRequest } from './prepared-request.js';
 
-/** What a caller gets out of the reply. */
+/** How the reply is turned into the caller's result. */
 export const Form = {
   text: 0,
   bytes: 1,
@@ -12,10 +12,10 @@ export const Form = {
   presence: 3,
   quorum: 4,
   batch: 5,
-  /** What the `read` of a `PreparedRequest` returns. */
+  /** By the `read` function of a `PreparedRequest`. */
   prepared: 6,
   version: 7,
-  /** The client asks for itself (topology, ping): no caller waits, and it is not retried. */
+  /** An internal request (topology, ping). No caller waits for it, and it is not retried. */
   own: 8,
 } as const;
 export type Form = (typeof Form)[keyof typeof Form];
@@ -24,25 +24,25 @@ export type Form = (typeof Form)[keyof typeof Form];
 export const State = { idle: 0, queued: 1, sent: 2, backingOff: 3 } as const;
 export type State = (typeof State)[keyof typeof State];
 
-/** The connection that an operation was sent on, or waits for: a `Link`, as far as operations are concerned. */
+/** The part of `Link` that operations use: the connection that an operation was sent on, or waits for. */
 export interface Carrier {
   /** The node's number, or its address before it is known. */
   readonly node: number | string;
   readonly address: Address;
   /** Chunks received so far. */
   readonly chunks: number;
-  /** The node owes an answer and says nothing. */
+  /** The node sent nothing while a reply was due. */
   isSilent: boolean;
   /** The caller does not wait for the reply any more. */
   abandon(operation: Operation): void;
 }
 
 /**
- * One operation under way. Objects are pooled: a caller's operation costs its promise and nothing else.
- * `key` and `value` are what the caller passed, kept for a retry.
+ * One unfinished operation. The objects are pooled, so a call allocates only its promise. `key` and `value` are the
+ * caller's arguments, kept for retries.
  */
 export class Operation {
-  /** Place in the pool and in its table of deadlines. */
+  /** Index in the pool and in its table of due times. */
   readonly index: number;
   state: State = State.idle;
   opcode = 0;
@@ -69,7 +69,7 @@ export class Operation {
   link: Carrier | undefined = undefined;
   /** The correlation id of the request that was sent. */
   correlation = 0;
-  /** `link.chunks` when it was sent. Unchanged later, it means that the node is silent, not just slow. */
+  /** `link.chunks` at the time of sending. If that has not changed since, the node is silent and not just slow. */
   heardAt = 0;
   /** Failed attempts so far; also which replica of the preference list comes next. */
   attempts = 0;
@@ -83,12 +83,12 @@ export class Operation {
     this.index = index;
   }
 
-  /** Whether it changes something. A request that does is never sent again once it was sent. Not hot. */
+  /** Whether the operation changes anything. Such a request is resent only after a `not-applied` answer. Not hot. */
   get acts(): boolean {
     return this.isWrite || this.prepared?.acts === true;
   }
 
-  /** Drops all references to what belongs to a caller, before the object is reused. */
+  /** Drops all references to the caller's data before the object is reused. */
   clear(): void {
     this.state = State.idle;
     this.key = '';
@@ -109,8 +109,8 @@ export class Operation {
 function ignore(): void {}
 
 /**
- * A queue that is linked through the operations themselves. Nothing is allocated, and an operation that is aborted or
- * runs out of time leaves from the middle at once.
+ * An intrusive doubly linked queue. It allocates nothing, and an operation that is aborted or times out is removed
+ * from the middle in constant time.
  */
 export class OperationList {
   #first: Operation | undefined = undefined;
@@ -127,7 +127,6 @@ export class OperationList {
     this.length++;
   }
 
-  /** In front of all others. */
   unshift(operation: Operation): void {
     operation.list = this;
     operation.previous = undefined;

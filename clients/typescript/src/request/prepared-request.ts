@@ -21,19 +21,19 @@ export type Target =
   | { readonly kind: 'node'; readonly node: number }
   /** The owners of a partition. */
   | { readonly kind: 'partition'; readonly partition: number }
-  /** The owners of a key or counter. `skip`: how many of them to pass over, since they were asked before. */
+  /** The owners of a key or counter. The first `skip` of them were already asked. */
   | { readonly kind: 'owners'; readonly name: SerialName; readonly skip: number };
 
-/** A request whose body is encoded already: everything but the plain operations on keys, which have to be fast. */
+/** A request with an encoded body. All requests use this except plain operations on keys, which have a faster path. */
 export interface PreparedRequest {
   readonly opcode: Opcode;
   readonly body: Uint8Array;
   readonly target: Target;
   /** True if it changes something. Once sent, such a request is sent again only if it was answered `not-applied`. */
   readonly acts?: boolean;
-  /** True if it is known by an id: `resolve` tells what became of it. */
+  /** True if it has an operation id, so that `resolve` can tell whether it was applied. */
   readonly hasId?: boolean;
-  /** True if the node may hold it for seconds: that is no silence, and takes no room from other requests. */
+  /** True for a long poll. Waiting for it does not count as silence, and it uses none of the send window. */
   readonly isHeld?: boolean;
   /** Reads the body `bytes[start, end)` of the reply. Throws ProtocolError. */
   readonly read: (bytes: Uint8Array, view: DataView, start: number, end: number) => unknown;
@@ -50,8 +50,8 @@ export function nodeRequest(
 }
 
 /**
- * Asks for the page of a scan, of keys or of counters by its opcode, that begins at `place`. An owner of that partition holds
- * one replica of the page itself. Throws MemDbError for a place that no frame can carry: a node would close the connection.
+ * Asks an owner of `place.partition` for one page of keys or counters; an owner can read one replica locally. Throws
+ * MemDbError for a cursor that is out of range, since a node would close the connection on it.
  */
 export function scanRequest(opcode: Opcode, place: ScanPlace, prefix: Uint8Array): PreparedRequest {
   const { partition, position, after } = place;

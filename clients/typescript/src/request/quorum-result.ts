@@ -14,16 +14,16 @@ import {
 } from '@memdb/protocol';
 import { ownCopy, readText } from './text.js';
 
-/** Which version of a key: the newer stamp wins; counter first, then node number. Counter 0: never written. */
+/** Identifies and orders the versions of a key: by `counter`, then by `node`. Counter 0 means never written. */
 export type Stamp = WireStamp;
 
-/** One version of a key. `value` and `bytes` are undefined where the key is absent. */
+/** One version of a key. `value` and `bytes` are undefined if the key is absent. */
 export interface Version {
-  /** The bytes read as UTF-8. */
+  /** `bytes` decoded as UTF-8. */
   readonly value: string | undefined;
   readonly bytes: Uint8Array | undefined;
   readonly stamp: Stamp;
-  /** When the value is over; undefined when it stays, and from nodes of a version that does not tell it. */
+  /** When the value expires. Undefined if it never does, or if the node's release is too old to report it. */
   readonly expiresAt?: Date;
 }
 
@@ -33,19 +33,19 @@ export interface ReplicaResponse {
   readonly node: number;
   readonly value: string | undefined;
   readonly bytes: Uint8Array | undefined;
-  /** Undefined only where `error` is set. */
+  /** Undefined only if `error` is set. */
   readonly stamp: Stamp | undefined;
-  /** Why this replica gave no version. */
+  /** Set if the replica failed to answer. */
   readonly error: MemDbError | undefined;
 }
 
-/** The answer to `quorumGet`. */
+/** The result of `db.quorumGet`. */
 export interface QuorumGetResult extends Version {
-  /** The newest version among the answers; `value`, `bytes`, `stamp` and `expiresAt` of the result are its. */
+  /** The newest version among the answers. The result repeats its `value`, `bytes`, `stamp` and `expiresAt`. */
   readonly mostUpToDate: Version;
   /** One entry for each replica that answered or failed. */
   readonly responses: readonly ReplicaResponse[];
-  /** Whether every replica that answered held the newest version. Those that did not are repaired. */
+  /** Whether every replica that answered held the newest version. Stale replicas are repaired. */
   readonly agreed: boolean;
 }
 
@@ -85,7 +85,7 @@ function responseOf(response: QuorumGetResponse, newest: Version): ReplicaRespon
 
 function versionOf(bytes: Uint8Array | undefined, stamp: Stamp, expiresAtMs: number): Version {
   const version = {
-    // Only read where it is asked for: a long value may be no text, and servers pass on the bytes.
+    // Decoded on demand, because a long value may be binary and gateways only pass on the bytes.
     get value(): string | undefined {
       return contentOf(bytes).value;
     },

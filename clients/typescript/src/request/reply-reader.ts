@@ -4,8 +4,8 @@ import { readQuorumResult, readVersion } from './quorum-result.js';
 import { ownCopy, readText } from './text.js';
 
 /**
- * What the reply frame `bytes[frame, end)` says, as the operation's form wants it. Throws ProtocolError or
- * MemDbError for a body that makes no sense. Hot for the forms of one key.
+ * Turns the reply `bytes[frame, end)` into the result that `form` asks for. Throws ProtocolError or MemDbError for a
+ * malformed body. Hot for single-key forms.
  */
 export function readReply(
   form: Form,

@@ -4,7 +4,7 @@ import { Form, type Operation } from './operation.js';
 
 export const RETRY_FIRST_MS = 4;
 export const RETRY_MAX_MS = 200;
-/** After so many rounds through the replicas `unavailable` is reported, so that operations fail before their deadline. */
+/** `unavailable` is reported after this many passes over the replicas, so that the caller need not await the deadline. */
 const UNAVAILABLE_ROUNDS = 2;
 
 /** Whether another attempt is safe and may help. It is not safe for a write that may have been applied. */
@@ -12,10 +12,7 @@ export function mayRepeat(operation: Operation, error: MemDbError): boolean {
   return operation.form !== Form.own && error.retryable && (error.outcome === 'not-applied' || !operation.acts);
 }
 
-/**
- * Milliseconds until the next attempt of an operation that was answered `error`, or undefined when there is to be
- * none. `replicas` is how many owners a key has.
- */
+/** The delay before retrying after `error`, or undefined for no retry. `replicas` is the number of owners of a key. */
 export function retryDelayMs(
   operation: Operation,
   error: MemDbError,
@@ -32,8 +29,8 @@ export function retryDelayMs(
 }
 
 /**
- * Milliseconds before the next attempt: doubling from `firstMs` up to `maxMs`, half of it drawn at random so that
- * clients that were refused together do not come back together.
+ * Exponential back-off in milliseconds, from `firstMs` up to `maxMs`. Half of it is random, so that clients that were
+ * refused together do not return together.
  */
 export function backoffMs(failures: number, firstMs: number, maxMs: number, random: Random): number {
   const full = Math.min(maxMs, firstMs * 2 ** Math.min(failures, 16));

@@ -1,14 +1,14 @@
 import { Buffer, isAscii } from 'node:buffer';
 
-/** The engine's own conversion in place; it takes any Uint8Array as receiver. */
+/** Node's native decoders, which read in place and accept any Uint8Array as `this`. */
 interface NativeText {
   utf8Slice(this: Uint8Array, start: number, end: number): string;
   latin1Slice(this: Uint8Array, start: number, end: number): string;
 }
 const native: NativeText = Buffer.prototype as unknown as NativeText;
 /**
- * From so many bytes on Node.js keeps a Latin-1 text outside the engine's heap, where memory is used again. In the heap each text of
- * that size gets fresh pages, which takes three times as long.
+ * From this length on, Node.js stores a Latin-1 string outside the V8 heap, in memory that is reused. On the heap each
+ * such string gets fresh pages, which takes three times as long.
  */
 const OUTSIDE_HEAP_BYTES = 1_031_913;
 
