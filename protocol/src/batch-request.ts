@@ -8,9 +8,7 @@ import {
   VALUE_BYTES_HARD_MAX,
 } from './limits.js';
 import { RequestOption } from './opcodes.js';
-import type { OutgoingBuffer } from './outgoing-buffer.js';
-import { finishFrame } from './plain-frame.js';
-import { appendWireBytes, type WireBytes } from './wire-bytes.js';
+import { appendWireBytes, finishFrame, type OutgoingBuffer, type WireBytes } from './outgoing-buffer.js';
 
 /**
  * Writes a getMany. Throws MemDbError `batch-too-large` or `key-too-large` and leaves `out` unchanged. The caller

@@ -1,9 +1,16 @@
-import { BALLOT_BYTES, type Ballot, readBallot } from './ballot.js';
+import { briefCopy, ownCopy } from './bytes.js';
 import { decodeErrorBody, errorBodyBytes } from './error-body.js';
 import { type MemDbError, ProtocolError } from './errors.js';
 import { readCounter } from './frame.js';
-import { briefCopy } from './scratch-bytes.js';
-import { STAMP_BYTES, stampCounter, stampNode, type WireStamp } from './stamp.js';
+import {
+  BALLOT_BYTES,
+  type Ballot,
+  readBallot,
+  STAMP_BYTES,
+  stampCounter,
+  stampNode,
+  type WireStamp,
+} from './stamp.js';
 
 /** Reads a body field by field, outside the hottest paths. Throws ProtocolError instead of reading past `end`. */
 export class BodyReader {
@@ -55,8 +62,7 @@ export class BodyReader {
   /** A copy of the next `count` bytes. */
   bytes(count: number, field: string): Uint8Array {
     const at = this.skip(count, field);
-    // Not `this.#bytes.slice`: that of a Buffer shares its memory.
-    return Uint8Array.prototype.slice.call(this.#bytes, at, at + count);
+    return ownCopy(this.#bytes, at, at + count);
   }
   /** Like `bytes`, but the copy is in pooled memory and must not outlive the request. Hot. */
   brief(count: number, field: string): Uint8Array {

@@ -1,5 +1,5 @@
-import { BALLOT_BYTES, type Ballot, writeBallot } from './ballot.js';
 import { BodyReader } from './body-reader.js';
+import { BALLOT_BYTES, type Ballot, writeBallot } from './stamp.js';
 
 /**
  * Bodies of the frames by which nodes decide an epoch (PROTOCOL.md, "Epochs"):

@@ -1,6 +1,6 @@
 import { BodyReader } from './body-reader.js';
+import { hex } from './bytes.js';
 import { writeCounter } from './frame.js';
-import { hex } from './handshake-identity.js';
 import { BOOT_NONCE_BYTES } from './handshake-messages.js';
 import { ADDRESS_BYTES_MAX, GOSSIP_MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js';
 import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';

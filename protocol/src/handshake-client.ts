@@ -1,9 +1,9 @@
-import { decodeErrorBody, encodeErrorBody } from './error-body.js';
+import { hex, sameBytes } from './bytes.js';
+import { decodeErrorBody } from './error-body.js';
 import { MemDbError, ProtocolError } from './errors.js';
 import { FRAME_HEADER_BYTES, frameFlags, PROTOCOL_VERSION } from './frame.js';
 import {
   handshakeProofs,
-  type KeyAgreement,
   type KeyPair,
   NONCE_BYTES,
   naclAgreement,
@@ -12,45 +12,31 @@ import {
   sharedSecret,
   transcriptHash,
 } from './handshake-crypto.js';
-import { hex, isOtherCluster, ownIdentity, sameBytes } from './handshake-identity.js';
 import {
+  appendHandshakeError,
   appendHandshakeFrame,
   BOOT_NONCE_BYTES,
   decodeWelcome,
   encodeHello,
+  type HandshakeOptions,
   handshakeBody,
   isKeyId,
+  isOtherCluster,
+  ownIdentity,
   WELCOME_BYTES_WITHOUT_PROOF,
   type Welcome,
 } from './handshake-messages.js';
 import { FEATURES_KNOWN, Flag, Opcode, Role } from './opcodes.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
-import { writeFrame } from './plain-frame.js';
 import { formatUuid, UUID_BYTES } from './uuid.js';
 
-export interface ClientHandshakeOptions {
+export interface ClientHandshakeOptions extends HandshakeOptions {
   readonly role: Role;
   readonly keyId: string;
   /** 32 bytes. */
   readonly secret: Uint8Array;
-  /** 16 bytes: the node's UUID, or random bytes of a client. */
-  readonly identity: Uint8Array;
-  /** The cluster that is expected; undefined or 16 zeros: any. */
-  readonly clusterId?: Uint8Array | undefined;
-  /** Nodes: restart count of the data directory. */
-  readonly generation?: number | undefined;
-  /** Nodes: 8 random bytes of this start. */
-  readonly bootNonce?: Uint8Array | undefined;
-  /** Nodes: "host:port" where this one can be dialed. */
+  /** Nodes only: the "host:port" at which this node can be dialed. */
   readonly advertisedAddress?: string | undefined;
-  /** Default: all that this version knows. */
-  readonly features?: number | undefined;
-  /** Fills with cryptographically strong random bytes. */
-  readonly random: (bytes: Uint8Array) => void;
-  /** Default: that of tweetnacl. */
-  readonly keyAgreement?: KeyAgreement | undefined;
-  /** Default: exactly this version. */
-  readonly versions?: { readonly min: number; readonly max: number } | undefined;
 }
 
 export interface ClientHandshakeResult {
@@ -239,12 +225,7 @@ export class ClientHandshake {
   /** Sends the error code to the other side, for its log. */
   #fail(out: OutgoingBuffer, error: MemDbError, peer?: ClientHandshakeResult): ClientHandshakeStep {
     this.#state = { kind: 'ended' };
-    const body = encodeErrorBody({ code: error.code, message: 'The dialing side refused the handshake.' });
-    writeFrame(
-      out,
-      { opcode: Opcode.welcome, flags: Flag.reply | Flag.error, correlation: 0, deadlineMs: 0, counter: 0, epoch: 0 },
-      body,
-    );
+    appendHandshakeError(out, Opcode.welcome, { code: error.code, message: 'The dialing side refused the handshake.' });
     return { kind: 'failed', error, peer };
   }
 }

@@ -1,5 +1,4 @@
 import nacl from 'tweetnacl';
-import { hmacSha512 } from './hmac.js';
 
 /** Bytes of a shared secret, a public key, a nonce and a proof. */
 export const SECRET_BYTES = 32;
@@ -11,16 +10,6 @@ const encoder = new TextEncoder();
 const transcriptLabel = encoder.encode('memdb handshake v1');
 const serverLabel = encoder.encode('server');
 const clientLabel = encoder.encode('client');
-
-function concatenate(...parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
-}
 
 /** One side's part of an X25519 agreement (RFC 7748), for one handshake. */
 export interface KeyPair {
@@ -67,7 +56,7 @@ export function sharedSecret(own: KeyPair, otherPublicKey: Uint8Array): Uint8Arr
 
 /** SHA-512 over everything both sides said: roles, versions, features, cluster, identities, public keys, nonces. */
 export function transcriptHash(helloBody: Uint8Array, welcomeBodyWithoutProof: Uint8Array): Uint8Array {
-  return nacl.hash(concatenate(transcriptLabel, helloBody, welcomeBodyWithoutProof));
+  return nacl.hash(Buffer.concat([transcriptLabel, helloBody, welcomeBodyWithoutProof]));
 }
 
 export interface Proofs {
@@ -77,14 +66,33 @@ export interface Proofs {
 
 /** Each side's proof that it knows the secret, bound to this exchange. The labels defeat reflection attacks. */
 export function handshakeProofs(secret: Uint8Array, shared: Uint8Array, transcript: Uint8Array): Proofs {
-  const sessionKey = nacl.hash(concatenate(secret, shared, transcript));
+  const sessionKey = nacl.hash(Buffer.concat([secret, shared, transcript]));
   return {
-    server: hmacSha512(sessionKey, concatenate(serverLabel, transcript)).subarray(0, PROOF_BYTES),
-    client: hmacSha512(sessionKey, concatenate(clientLabel, transcript)).subarray(0, PROOF_BYTES),
+    server: hmacSha512(sessionKey, Buffer.concat([serverLabel, transcript])).subarray(0, PROOF_BYTES),
+    client: hmacSha512(sessionKey, Buffer.concat([clientLabel, transcript])).subarray(0, PROOF_BYTES),
   };
 }
 
 /** Whether two proofs are equal, in constant time. */
 export function sameProof(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === PROOF_BYTES && b.length === PROOF_BYTES && nacl.verify(a, b);
+}
+
+const HMAC_BLOCK_BYTES = 128;
+
+/** HMAC-SHA-512 (RFC 2104), for keys of at most 128 bytes. Longer ones would have to be hashed first. */
+export function hmacSha512(key: Uint8Array, message: Uint8Array): Uint8Array {
+  if (key.length > HMAC_BLOCK_BYTES)
+    throw new RangeError(`HMAC key of ${key.length} bytes, at most ${HMAC_BLOCK_BYTES}`);
+  const inner = new Uint8Array(HMAC_BLOCK_BYTES + message.length);
+  const outer = new Uint8Array(HMAC_BLOCK_BYTES + nacl.hash.hashLength);
+  inner.fill(0x36, 0, HMAC_BLOCK_BYTES);
+  outer.fill(0x5c, 0, HMAC_BLOCK_BYTES);
+  for (let index = 0; index < key.length; index++) {
+    inner[index] ^= key[index];
+    outer[index] ^= key[index];
+  }
+  inner.set(message, HMAC_BLOCK_BYTES);
+  outer.set(nacl.hash(inner), HMAC_BLOCK_BYTES);
+  return nacl.hash(outer);
 }

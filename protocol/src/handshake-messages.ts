@@ -1,10 +1,13 @@
 import { BodyReader } from './body-reader.js';
+import { ownCopy, sameBytes, viewOf } from './bytes.js';
+import type { ErrorBody } from './error-body.js';
 import { ProtocolError } from './errors.js';
 import { FRAME_HEADER_BYTES, frameBytes, frameOpcode, frameVersion, writeFrameHeader } from './frame.js';
-import { NONCE_BYTES, PROOF_BYTES, PUBLIC_KEY_BYTES } from './handshake-crypto.js';
+import { type KeyAgreement, NONCE_BYTES, PROOF_BYTES, PUBLIC_KEY_BYTES } from './handshake-crypto.js';
 import { ADDRESS_BYTES_MAX, KEY_ID_BYTES_MAX } from './limits.js';
 import { type Opcode, Role } from './opcodes.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
+import { writeErrorReply } from './reply.js';
 import { UUID_BYTES } from './uuid.js';
 
 export const BOOT_NONCE_BYTES = 8;
@@ -16,6 +19,26 @@ const HANDSHAKE_FRAME_VERSION = 1;
 const HELLO_FIXED_BYTES = 116;
 /** version 1, zero 1, node number 2, features 4, cluster 16, identity 16, generation 4, boot nonce 8, key 32, nonce 32. */
 export const WELCOME_BYTES_WITHOUT_PROOF = 116;
+
+/** The options that both sides of a handshake have. */
+export interface HandshakeOptions {
+  /** 16 bytes: the node's UUID, or random bytes for a client. */
+  readonly identity: Uint8Array;
+  /** Undefined or 16 zeros while the cluster is not known or not founded; that matches any cluster. */
+  readonly clusterId?: Uint8Array | undefined;
+  /** Nodes only: the restart count of the data directory. */
+  readonly generation?: number | undefined;
+  /** Nodes only: 8 random bytes that identify this start. */
+  readonly bootNonce?: Uint8Array | undefined;
+  /** Default: all that this version knows. */
+  readonly features?: number | undefined;
+  /** Fills `bytes` with cryptographically strong randomness. */
+  readonly random: (bytes: Uint8Array) => void;
+  /** Default: tweetnacl. */
+  readonly keyAgreement?: KeyAgreement | undefined;
+  /** Default: exactly this version. */
+  readonly versions?: { readonly min: number; readonly max: number } | undefined;
+}
 
 export interface Hello {
   readonly versionMin: number;
@@ -146,16 +169,17 @@ export function decodeWelcome(body: Uint8Array): { readonly welcome: Welcome; re
   return { welcome, proof };
 }
 
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
-
 /** Appends a handshake frame: correlation, deadline, counter, epoch and flags are 0. */
 export function appendHandshakeFrame(out: OutgoingBuffer, opcode: Opcode, body: Uint8Array, tail?: Uint8Array): void {
   const at = out.reserve(FRAME_HEADER_BYTES);
   out.append(body);
   if (tail !== undefined) out.append(tail);
   writeFrameHeader(out.view, at, out.end - at - FRAME_HEADER_BYTES, opcode, 0, 0, 0, 0, 0);
+}
+
+/** Appends the frame that refuses a handshake. */
+export function appendHandshakeError(out: OutgoingBuffer, opcode: Opcode, error: ErrorBody): void {
+  writeErrorReply(out, opcode, 0, 0, 0, error);
 }
 
 /**
@@ -182,5 +206,22 @@ export function handshakeBody(
   for (let at = start + 6; at < start + FRAME_HEADER_BYTES; at++) {
     if (bytes[at] !== 0) throw new ProtocolError('bad-request', at, `${name}: header field that must be 0 is not`);
   }
-  return bytes.slice(start + FRAME_HEADER_BYTES, end);
+  return ownCopy(bytes, start + FRAME_HEADER_BYTES, end);
+}
+
+/** Whether both cluster ids are known (not 16 zeros) and differ. */
+export function isOtherCluster(a: Uint8Array, b: Uint8Array): boolean {
+  const known = (id: Uint8Array): boolean => id.some((byte) => byte !== 0);
+  return known(a) && known(b) && !sameBytes(a, b);
+}
+
+/** The error for two ends of a connection that have the same node identity. `isSelf`: they are one process. */
+export function ownIdentity(isSelf: boolean): {
+  readonly code: 'same-node' | 'duplicate-node';
+  readonly message: string;
+} {
+  if (isSelf) return { code: 'same-node', message: 'The node at this address is this very process.' };
+  const message =
+    'Another process runs with the identity of this node: one of their data directories is a copy of the other. Stop one; to run a second node, start it on an empty data directory.';
+  return { code: 'duplicate-node', message };
 }

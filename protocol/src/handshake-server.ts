@@ -1,10 +1,10 @@
-import { decodeErrorBody, encodeErrorBody } from './error-body.js';
+import { hex } from './bytes.js';
+import { decodeErrorBody } from './error-body.js';
 import type { ErrorCodeName } from './error-codes.js';
 import { ProtocolError } from './errors.js';
 import { FRAME_HEADER_BYTES, frameFlags, PROTOCOL_VERSION } from './frame.js';
 import {
   handshakeProofs,
-  type KeyAgreement,
   NONCE_BYTES,
   naclAgreement,
   SECRET_BYTES,
@@ -12,48 +12,34 @@ import {
   sharedSecret,
   transcriptHash,
 } from './handshake-crypto.js';
-import { hex, isOtherCluster, ownIdentity } from './handshake-identity.js';
 import {
+  appendHandshakeError,
   appendHandshakeFrame,
   BOOT_NONCE_BYTES,
   claimedRole,
   decodeHello,
   encodeWelcome,
+  type HandshakeOptions,
   type Hello,
   handshakeBody,
+  isOtherCluster,
+  ownIdentity,
 } from './handshake-messages.js';
 import { FEATURES_KNOWN, Flag, Opcode, Role } from './opcodes.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
-import { writeFrame } from './plain-frame.js';
 import { formatUuid, UUID_BYTES } from './uuid.js';
 
-export interface ServerHandshakeOptions {
-  /** The secret (32 bytes) of a key id in a role; undefined when there is none. */
+export interface ServerHandshakeOptions extends HandshakeOptions {
+  /** The 32-byte secret of a key id in a role; undefined if there is none. */
   readonly keys: (role: Role, keyId: string) => Uint8Array | undefined;
-  /** Whether `keys` gave the secret of a key of another role, which is refused once it is proven. */
+  /** Whether the secret from `keys` belongs to another role. Such a key is refused after its proof. */
   readonly isOfOtherRole?: (role: Role, keyId: string) => boolean;
-  /** The node's UUID, 16 bytes. */
-  readonly identity: Uint8Array;
-  /** 16 zeros, or undefined, while the cluster is not founded. */
-  readonly clusterId?: Uint8Array | undefined;
-  /** 0, or undefined, while the node has none. */
+  /** 0 or undefined while the node has no number. */
   readonly nodeNumber?: number | undefined;
-  /** Restart count of the data directory. */
-  readonly generation?: number | undefined;
-  /** 8 random bytes of this start. */
-  readonly bootNonce?: Uint8Array | undefined;
-  /** Default: all that this version knows. */
-  readonly features?: number | undefined;
-  /** Fills with cryptographically strong random bytes. */
-  readonly random: (bytes: Uint8Array) => void;
-  /** Default: that of tweetnacl. */
-  readonly keyAgreement?: KeyAgreement | undefined;
-  /** Why a node that proved its key is not let in, as a sentence that tells it what to do; undefined when it is. */
+  /** A message that refuses an authenticated node and tells it what to do; undefined to admit it. */
   readonly refuses?: ((peer: ServerHandshakeResult) => string | undefined) | undefined;
-  /** Why no further client is let in, as a sentence; undefined when one is. Nodes and administrators are not asked about. */
+  /** A message that refuses a client; undefined to admit it. Not called for nodes and administrators. */
   readonly refusesClients?: (() => string | undefined) | undefined;
-  /** Default: exactly this version. */
-  readonly versions?: { readonly min: number; readonly max: number } | undefined;
 }
 
 export interface ServerHandshakeResult {
@@ -290,11 +276,7 @@ function fail(
   message: string,
   reason: string,
 ): ServerHandshakeStep & { readonly kind: 'failed' } {
-  writeFrame(
-    out,
-    { opcode: opcode, flags: Flag.reply | Flag.error, correlation: 0, deadlineMs: 0, counter: 0, epoch: 0 },
-    encodeErrorBody({ code, message, outcome: 'not-applied' }),
-  );
+  appendHandshakeError(out, opcode, { code, message, outcome: 'not-applied' });
   return { kind: 'failed', code, reason };
 }
 

@@ -1,14 +1,11 @@
 export * from './admin-messages.js';
-export * from './applied-operations.js';
 export * from './audit-messages.js';
 export * from './backup.js';
-export * from './ballot.js';
 export * from './batch-reply.js';
 export * from './batch-request.js';
 export { BodyReader } from './body-reader.js';
-export * from './byte-text.js';
+export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes } from './bytes.js';
 export * from './change-request.js';
-export { copyBytes } from './copy-bytes.js';
 export * from './counter-entries.js';
 export * from './counter-messages.js';
 export * from './epoch-messages.js';
@@ -24,7 +21,7 @@ export {
   type ClientHandshakeResult,
   type ClientHandshakeStep,
 } from './handshake-client.js';
-export { type KeyAgreement, SECRET_BYTES } from './handshake-crypto.js';
+export { hmacSha512, type KeyAgreement, SECRET_BYTES } from './handshake-crypto.js';
 export { BOOT_NONCE_BYTES, isKeyId } from './handshake-messages.js';
 export {
   roleName,
@@ -33,7 +30,6 @@ export {
   type ServerHandshakeResult,
   type ServerHandshakeStep,
 } from './handshake-server.js';
-export { hmacSha512 } from './hmac.js';
 export { isTakenUp } from './is-applied.js';
 export * from './key-change.js';
 export { counterHash, counterSeed, keyHash, partitionOfHash } from './key-hash.js';
@@ -43,10 +39,16 @@ export * from './log-names.js';
 export { copiesLost, withCopiesNoted } from './lost-copies.js';
 export { nearest } from './nearest.js';
 export { Consistency, FEATURES_KNOWN, Feature, Flag, featureOf, Opcode, RequestOption, Role } from './opcodes.js';
-export * from './operation-id.js';
-export { type ByteSink, flushTo, OUTGOING_START_BYTES, OutgoingBuffer } from './outgoing-buffer.js';
+export * from './operation-ids.js';
+export {
+  type ByteSink,
+  flushTo,
+  OUTGOING_START_BYTES,
+  OutgoingBuffer,
+  type WireBytes,
+  writeFrame,
+} from './outgoing-buffer.js';
 export * from './peer-messages.js';
-export { writeFrame } from './plain-frame.js';
 export {
   decodeQuorumGetReply,
   type QuorumGetReply,
@@ -55,7 +57,6 @@ export {
 } from './quorum-get-reply.js';
 export * from './reply.js';
 export * from './scan.js';
-export { briefBytes, briefCopy } from './scratch-bytes.js';
 export * from './serial-add.js';
 export * from './serial-messages.js';
 export * from './serial-request.js';
@@ -79,4 +80,3 @@ export * from './url.js';
 export { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 export * from './watch-messages.js';
 export * from './watch-state.js';
-export type { WireBytes } from './wire-bytes.js';

@@ -8,9 +8,7 @@ import {
   VALUE_BYTES_HARD_MAX,
 } from './limits.js';
 import { Opcode, RequestOption } from './opcodes.js';
-import type { OutgoingBuffer } from './outgoing-buffer.js';
-import { finishFrame } from './plain-frame.js';
-import { appendWireBytes, type WireBytes } from './wire-bytes.js';
+import { appendWireBytes, finishFrame, type OutgoingBuffer, type WireBytes } from './outgoing-buffer.js';
 
 /**
  * Requests about one key share a layout (PROTOCOL.md, "Requests about one key"); offsets are from the frame's start:

@@ -6,13 +6,9 @@ import { FRAME_HEADER_BYTES } from './frame.js';
 export const KEY_BYTES_HARD_MAX = 16_384;
 /** The range of the 16-bit length field. Older nodes stored such keys; they can still be listed, read and deleted. */
 export const STORED_KEY_BYTES_MAX = 65_535;
-/** The longest key unless `limits.max_key` says otherwise. */
-export const KEY_BYTES_DEFAULT_MAX = 4096;
 
 /** The longest value. A value is sent in one frame and appended in one turn, which takes about 60 ms for 64 MiB. */
 export const VALUE_BYTES_HARD_MAX: number = 64 * 1024 * 1024;
-/** The longest value unless `limits.max_value` says otherwise. */
-export const VALUE_BYTES_DEFAULT_MAX: number = 8 * 1024 * 1024;
 
 /** Keys or entries in one batch: at 1 µs each a batch holds the event loop for about 4 ms. */
 export const BATCH_ITEMS_MAX = 4096;
@@ -72,9 +68,6 @@ export const TOPOLOGY_BYTES_MAX: number =
   SETTINGS_MAX * (4 + 2 * SETTING_BYTES_MAX) +
   65_535 * 18 +
   2 * PARTITIONS_MAX * REPLICAS_MAX * 6;
-
-/** An epoch that is proposed, or reported by a voter: header, up to two ballots and 4 bytes, and the topology. */
-export const EPOCH_FRAME_BYTES_MAX: number = FRAME_HEADER_BYTES + 2 * 16 + 4 + TOPOLOGY_BYTES_MAX;
 
 /** Partitions in one auditRoots: 4 + 256 × 32 bytes = 8 KiB, a cluster of the default size in one frame. */
 export const AUDIT_PARTITIONS_MAX = 256;

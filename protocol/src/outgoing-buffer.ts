@@ -1,4 +1,5 @@
-import { copyBytes } from './copy-bytes.js';
+import { copyBytes } from './bytes.js';
+import { FRAME_HEADER_BYTES, type FrameHeader, writeFrameHeader } from './frame.js';
 import { spareBuffers } from './spare-buffers.js';
 
 /** Enough for a handshake, so that ten thousand idle connections hold 10 MB. */
@@ -143,4 +144,28 @@ function lend(bytes: Uint8Array, end: number, connection: ByteSink): boolean {
     if (isKept) spareBuffers.give(bytes);
   });
   return !isKept;
+}
+
+/** Keys and values are bytes; a string stands for its UTF-8. */
+export type WireBytes = Uint8Array | string;
+
+/** Appends `source` as it travels and returns how many bytes that took. Hot. */
+export function appendWireBytes(out: OutgoingBuffer, source: WireBytes): number {
+  if (typeof source === 'string') return out.appendText(source);
+  out.append(source);
+  return source.length;
+}
+
+/** Appends a whole frame whose body is already encoded. */
+export function writeFrame(out: OutgoingBuffer, header: FrameHeader, body?: Uint8Array): void {
+  const at = out.reserve(FRAME_HEADER_BYTES);
+  if (body !== undefined) out.append(body);
+  finishFrame(out, at, header);
+}
+
+/** Writes the header of the frame that begins at `at` and ends at `out.end`. Hot. */
+export function finishFrame(out: OutgoingBuffer, at: number, header: FrameHeader): void {
+  const { opcode, flags, correlation, deadlineMs, counter, epoch } = header;
+  const bodyBytes = out.end - at - FRAME_HEADER_BYTES;
+  writeFrameHeader(out.view, at, bodyBytes, opcode, flags, correlation, deadlineMs, counter, epoch);
 }

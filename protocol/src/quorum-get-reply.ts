@@ -6,7 +6,6 @@ import { Flag, Opcode } from './opcodes.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { DEADLINE_BYTES } from './reply.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
-import { appendLengthAndBytes, appendStamp } from './wire-bytes.js';
 
 /** One replica's answer. `same` means that it holds the winning version. */
 export type QuorumGetResponse =
@@ -119,4 +118,17 @@ function readResponse(reader: BodyReader): QuorumGetResponse {
     default:
       return reader.fail(`response of kind ${kind}`);
   }
+}
+
+function appendStamp(out: OutgoingBuffer, stamp: WireStamp): void {
+  // Not in one expression: `out.view` would be read before `reserve` may replace it.
+  const at = out.reserve(STAMP_BYTES);
+  writeStamp(out.view, at, stamp.counter, stamp.node);
+}
+
+/** Appends a value with its length in front, as u32. */
+function appendLengthAndBytes(out: OutgoingBuffer, bytes: Uint8Array): void {
+  const at = out.reserve(4);
+  out.view.setUint32(at, bytes.length, true);
+  out.append(bytes);
 }

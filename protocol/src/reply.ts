@@ -2,8 +2,7 @@ import { type ErrorBody, encodeErrorBody } from './error-body.js';
 import { ProtocolError } from './errors.js';
 import { FRAME_HEADER_BYTES } from './frame.js';
 import { Flag, Opcode } from './opcodes.js';
-import type { OutgoingBuffer } from './outgoing-buffer.js';
-import { writeFrame } from './plain-frame.js';
+import { type OutgoingBuffer, writeFrame } from './outgoing-buffer.js';
 import { STAMP_BYTES, stampCounter, stampNode } from './stamp.js';
 
 /** Offset of a value from the start of the get reply that carries it: behind the header and the stamp. */

@@ -1,4 +1,5 @@
 import { BodyReader } from './body-reader.js';
+import { ownCopy } from './bytes.js';
 import { PARTITIONS_MAX } from './limits.js';
 import { Opcode } from './opcodes.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
@@ -186,8 +187,7 @@ export function decodeReplicaPage(bytes: Uint8Array, view: DataView, start: numb
   const count = body.u32('number of entries');
   const floor = body.stamp();
   if (reach === ScanReach.lastEntry && count === 0) body.fail('a page without entries reaches to its last one');
-  // Not `bytes.slice`: that of a Buffer shares its memory.
-  const copy = Uint8Array.prototype.slice.call(bytes, start, end);
+  const copy = ownCopy(bytes, start, end);
   const entries: ScanEntry[] = [];
   for (let index = 0; index < count; index++) {
     const keyBytes = body.u16('length of a key');

@@ -1,7 +1,7 @@
 import { BodyReader } from './body-reader.js';
 import { MemDbError } from './errors.js';
 import { Consistency } from './opcodes.js';
-import { OPERATION_ID_BYTES, type OperationId, readSoundOperationId, writeOperationId } from './operation-id.js';
+import { OPERATION_ID_BYTES, type OperationId, readSoundOperationId, writeOperationId } from './operation-ids.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 
 /**

@@ -1,6 +1,5 @@
-import { BALLOT_BYTES, type Ballot, writeBallot } from './ballot.js';
 import { BodyReader } from './body-reader.js';
-import { briefBytes } from './scratch-bytes.js';
+import { briefBytes } from './bytes.js';
 import {
   decodeSerialState,
   type SerialState,
@@ -8,7 +7,7 @@ import {
   viewSerialState,
   writeSerialState,
 } from './serial-state.js';
-import { STAMP_BYTES, writeStamp } from './stamp.js';
+import { BALLOT_BYTES, type Ballot, STAMP_BYTES, writeBallot, writeStamp } from './stamp.js';
 
 /** Keys and counters are separate namespaces: a key and a counter of the same name have different registers. */
 export const Namespace = { key: 0, counter: 1 } as const;

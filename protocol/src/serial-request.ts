@@ -1,9 +1,9 @@
 import { BodyReader } from './body-reader.js';
+import { briefBytes } from './bytes.js';
 import { writeCounter } from './frame.js';
 import { KEY_REQUEST_FIXED_BYTES, TTL_BYTES } from './limits.js';
 import { Consistency, RequestOption } from './opcodes.js';
-import { OPERATION_ID_BYTES, type OperationId, readSoundOperationId, writeOperationId } from './operation-id.js';
-import { briefBytes } from './scratch-bytes.js';
+import { OPERATION_ID_BYTES, type OperationId, readSoundOperationId, writeOperationId } from './operation-ids.js';
 import { Namespace } from './serial-messages.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 

@@ -1,14 +1,20 @@
-import {
-  APPLIED_OPERATION_BYTES,
-  type AppliedOperations,
-  countOperations,
-  NO_OPERATIONS,
-} from './applied-operations.js';
-import { BALLOT_BYTES, type Ballot, compareBallots, NO_BALLOT, readBallot, writeBallot } from './ballot.js';
+import { briefCopy } from './bytes.js';
 import { ProtocolError } from './errors.js';
 import { readCounter, writeCounter } from './frame.js';
-import { briefCopy } from './scratch-bytes.js';
-import { STAMP_BYTES, stampCounter, stampNode, type WireStamp, writeStamp } from './stamp.js';
+import { APPLIED_OPERATION_BYTES, type AppliedOperations, countOperations, NO_OPERATIONS } from './operation-ids.js';
+import {
+  BALLOT_BYTES,
+  type Ballot,
+  compareBallots,
+  NO_BALLOT,
+  readBallot,
+  STAMP_BYTES,
+  stampCounter,
+  stampNode,
+  type WireStamp,
+  writeBallot,
+  writeStamp,
+} from './stamp.js';
 
 /**
  * One acceptor's state of one key, as logged and as sent between nodes (PROTOCOL.md, "Serial state"). The counter and

@@ -1,8 +1,7 @@
-import { encodeErrorBody } from './error-body.js';
 import { MemDbError } from './errors.js';
-import { Flag, Opcode } from './opcodes.js';
+import { appendHandshakeError } from './handshake-messages.js';
+import { Opcode } from './opcodes.js';
 import { OutgoingBuffer } from './outgoing-buffer.js';
-import { writeFrame } from './plain-frame.js';
 
 /** Error codes for a certificate that no trusted authority has signed. */
 const untrusted: ReadonlySet<string> = new Set([
@@ -72,11 +71,6 @@ export function tlsUnknownFrame(): Uint8Array {
 
 function refusalFrame(message: string): Uint8Array {
   const out = new OutgoingBuffer();
-  const body = encodeErrorBody({ code: 'tls-failed', message });
-  writeFrame(
-    out,
-    { opcode: Opcode.hello, flags: Flag.reply | Flag.error, correlation: 0, deadlineMs: 0, counter: 0, epoch: 0 },
-    body,
-  );
+  appendHandshakeError(out, Opcode.hello, { code: 'tls-failed', message });
   return out.bytes.slice(0, out.end);
 }

@@ -15,10 +15,5 @@ const pattern = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/
 /** The 16 bytes of a UUID. Throws RangeError for anything else. */
 export function parseUuid(text: string): Uint8Array {
   if (!pattern.test(text)) throw new RangeError(`not a UUID: ${JSON.stringify(text)}`);
-  const digits = text.replaceAll('-', '');
-  const bytes = new Uint8Array(UUID_BYTES);
-  for (let index = 0; index < UUID_BYTES; index++) {
-    bytes[index] = Number.parseInt(digits.slice(index * 2, index * 2 + 2), 16);
-  }
-  return bytes;
+  return new Uint8Array(Buffer.from(text.replaceAll('-', ''), 'hex'));
 }

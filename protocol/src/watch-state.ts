@@ -1,4 +1,4 @@
-import { byteText, textBytes } from './byte-text.js';
+import { byteText, textBytes } from './bytes.js';
 import { MemDbError } from './errors.js';
 import { Namespace } from './serial-messages.js';
 import { compareStamps, type WireStamp } from './stamp.js';
