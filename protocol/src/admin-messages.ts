@@ -1,5 +1,5 @@
 import { BodyReader } from './body-reader.js';
-import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
+import { BodyWriter } from './body-writer.js';
 
 /** A `kill` request. */
 export interface WireKill {
@@ -9,17 +9,13 @@ export interface WireKill {
   readonly isGraceful: boolean;
 }
 
-/** how 1 + zero 3 + uuid 16. */
-const KILL_BYTES: number = 4 + UUID_BYTES;
 const AT_ONCE = 1;
 const GRACEFUL = 2;
 
 /** Body of a kill (PROTOCOL.md, "Administration"). Throws RangeError for a malformed UUID. */
 export function encodeKill({ node, isGraceful }: WireKill): Uint8Array {
-  const body = new Uint8Array(KILL_BYTES);
-  body[0] = isGraceful ? GRACEFUL : AT_ONCE;
-  body.set(parseUuid(node), 4);
-  return body;
+  const how = isGraceful ? GRACEFUL : AT_ONCE;
+  return new BodyWriter().u8(how).zeros(3).uuid(node).finish();
 }
 
 /** Throws ProtocolError, so that a malformed request never stops a node. */
@@ -28,7 +24,7 @@ export function decodeKill(bytes: Uint8Array, view: DataView, start: number, end
   const how = reader.u8('how');
   if (how !== AT_ONCE && how !== GRACEFUL) reader.fail(`way ${how} of ending`);
   reader.zeros(3);
-  const node = formatUuid(reader.bytes(UUID_BYTES, 'node'));
+  const node = reader.uuid('node');
   reader.finish();
   return { node, isGraceful: how === GRACEFUL };
 }

@@ -1,7 +1,8 @@
-import { ProtocolError } from './errors.js';
-import { readCounter, writeCounter } from './frame.js';
+import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
+import { readCounter } from './frame.js';
 import { AUDIT_LIST_MAX, AUDIT_PARTITIONS_MAX } from './limits.js';
-import { STAMP_BYTES, stampCounter, stampNode, writeStamp } from './stamp.js';
+import { STAMP_BYTES, stampCounter, stampNode } from './stamp.js';
 
 /**
  * Bodies of the anti-entropy frames, with which replicas compare their data (PROTOCOL.md, "Audit"). Not hot.
@@ -17,9 +18,6 @@ import { STAMP_BYTES, stampCounter, stampNode, writeStamp } from './stamp.js';
  * auditFetch   u32 partition, u32 count, then versions
  *   reply      log records as in a streamRun at offset 0 of generation 0
  */
-export const AUDIT_FLOOR_BYTES: number = STAMP_BYTES + 8;
-export const AUDIT_VERSION_BYTES = 16;
-const ROOT_BYTES: number = 4 + AUDIT_FLOOR_BYTES + 8;
 
 /** A replica's purge watermark for a partition: a stamp for deletions, and a time (Unix ms) for expired values. */
 export interface WireFloor {
@@ -28,9 +26,12 @@ export interface WireFloor {
   readonly cutoffMs: number;
 }
 
-export interface AuditRoot {
+export interface PartitionFloor {
   readonly partition: number;
   readonly floor: WireFloor;
+}
+
+export interface AuditRoot extends PartitionFloor {
   /** Two digest words, combined from all buckets of the table. */
   readonly first: number;
   readonly second: number;
@@ -44,139 +45,94 @@ export interface AuditVersion {
   readonly kind: number;
 }
 
-export interface AuditTableReply {
-  readonly partition: number;
-  readonly floor: WireFloor;
+export interface AuditTableReply extends PartitionFloor {
   readonly table: Int32Array;
 }
 
-export interface AuditListReply {
-  readonly partition: number;
-  readonly floor: WireFloor;
+export interface AuditListReply extends PartitionFloor {
   readonly bucket: number;
   readonly versions: readonly AuditVersion[];
 }
 
 export function encodeAuditRoots(roots: readonly AuditRoot[]): Uint8Array {
-  const { bytes, view } = body(4 + roots.length * ROOT_BYTES);
-  view.setUint32(0, roots.length, true);
-  let at = 4;
-  for (const { partition, floor, first, second } of roots) {
-    view.setUint32(at, partition, true);
-    writeFloor(view, at + 4, floor);
-    view.setInt32(at + 24, first, true);
-    view.setInt32(at + 28, second, true);
-    at += ROOT_BYTES;
-  }
-  return bytes;
+  const body = new BodyWriter().u32(roots.length);
+  for (const { partition, floor, first, second } of roots)
+    writePartitionFloor(body, partition, floor).u32(first).u32(second);
+  return body.finish();
 }
 
-/** Throws `ProtocolError` when the body is malformed, as all decoders here. */
+/** Throws `ProtocolError` for a malformed body, like all decoders here. */
 export function decodeAuditRoots(view: DataView, start: number, end: number): AuditRoot[] {
-  const count = countAt(view, start, end, AUDIT_PARTITIONS_MAX);
-  mustEnd(start, 4 + count * ROOT_BYTES, end);
-  const roots: AuditRoot[] = [];
-  for (let at = start + 4; at < end; at += ROOT_BYTES) {
-    roots.push({
-      partition: view.getUint32(at, true),
-      floor: readFloor(view, at + 4),
-      first: view.getInt32(at + 24, true),
-      second: view.getInt32(at + 28, true),
-    });
-  }
-  return roots;
+  const body = readerOf('auditRoots', view, start, end);
+  return readLastList(body, AUDIT_PARTITIONS_MAX, () => {
+    const { partition, floor } = readPartitionFloor(body, view);
+    return { partition, floor, first: body.u32('digest') | 0, second: body.u32('digest') | 0 };
+  });
 }
 
 export function encodeAuditDiffering(partitions: readonly number[]): Uint8Array {
-  const { bytes, view } = body(4 + partitions.length * 4);
-  view.setUint32(0, partitions.length, true);
-  for (const [index, partition] of partitions.entries()) view.setUint32(4 + index * 4, partition, true);
-  return bytes;
+  const body = new BodyWriter().u32(partitions.length);
+  for (const partition of partitions) body.u32(partition);
+  return body.finish();
 }
 
 export function decodeAuditDiffering(view: DataView, start: number, end: number): number[] {
-  const count = countAt(view, start, end, AUDIT_PARTITIONS_MAX);
-  mustEnd(start, 4 + count * 4, end);
-  return Array.from({ length: count }, (_, index) => view.getUint32(start + 4 + index * 4, true));
+  const body = readerOf('answer to auditRoots', view, start, end);
+  return readLastList(body, AUDIT_PARTITIONS_MAX, () => body.u32('partition'));
 }
 
 export function encodeAuditTableRequest(partition: number, floor: WireFloor): Uint8Array {
-  const { bytes, view } = body(4 + AUDIT_FLOOR_BYTES);
-  view.setUint32(0, partition, true);
-  writeFloor(view, 4, floor);
-  return bytes;
+  return writePartitionFloor(new BodyWriter(), partition, floor).finish();
 }
 
-export function decodeAuditTableRequest(
-  view: DataView,
-  start: number,
-  end: number,
-): { partition: number; floor: WireFloor } {
-  mustEnd(start, 4 + AUDIT_FLOOR_BYTES, end);
-  return { partition: view.getUint32(start, true), floor: readFloor(view, start + 4) };
+export function decodeAuditTableRequest(view: DataView, start: number, end: number): PartitionFloor {
+  const body = readerOf('auditTable', view, start, end);
+  const request = readPartitionFloor(body, view);
+  body.finish();
+  return request;
 }
 
 export function encodeAuditTable({ partition, floor, table }: AuditTableReply): Uint8Array {
-  const { bytes, view } = body(4 + AUDIT_FLOOR_BYTES + table.length * 4);
-  view.setUint32(0, partition, true);
-  writeFloor(view, 4, floor);
-  for (let index = 0; index < table.length; index++) view.setInt32(24 + index * 4, table[index], true);
-  return bytes;
+  const body = writePartitionFloor(new BodyWriter(), partition, floor);
+  for (const word of table) body.u32(word);
+  return body.finish();
 }
 
 /** `words`: the length of the table, which is the same on both sides. */
 export function decodeAuditTable(view: DataView, start: number, end: number, words: number): AuditTableReply {
-  mustEnd(start, 4 + AUDIT_FLOOR_BYTES + words * 4, end);
-  const table = new Int32Array(words);
-  for (let index = 0; index < words; index++) table[index] = view.getInt32(start + 24 + index * 4, true);
-  return { partition: view.getUint32(start, true), floor: readFloor(view, start + 4), table };
+  const body = readerOf('answer to auditTable', view, start, end);
+  const reply = { ...readPartitionFloor(body, view), table: new Int32Array(words) };
+  for (let index = 0; index < words; index++) reply.table[index] = body.u32('table');
+  body.finish();
+  return reply;
 }
 
 export function encodeAuditListRequest(partition: number, floor: WireFloor, bucket: number): Uint8Array {
-  const { bytes, view } = body(8 + AUDIT_FLOOR_BYTES);
-  view.setUint32(0, partition, true);
-  writeFloor(view, 4, floor);
-  view.setUint32(24, bucket, true);
-  return bytes;
+  return writePartitionFloor(new BodyWriter(), partition, floor).u32(bucket).finish();
 }
 
 export function decodeAuditListRequest(
   view: DataView,
   start: number,
   end: number,
-): { partition: number; floor: WireFloor; bucket: number } {
-  mustEnd(start, 8 + AUDIT_FLOOR_BYTES, end);
-  const bucket = view.getUint32(start + 24, true);
-  return { partition: view.getUint32(start, true), floor: readFloor(view, start + 4), bucket };
+): PartitionFloor & { bucket: number } {
+  const body = readerOf('auditList', view, start, end);
+  const request = { ...readPartitionFloor(body, view), bucket: body.u32('bucket') };
+  body.finish();
+  return request;
 }
 
 export function encodeAuditList({ partition, floor, bucket, versions }: AuditListReply): Uint8Array {
-  const { bytes, view } = body(32 + versions.length * AUDIT_VERSION_BYTES);
-  view.setUint32(0, partition, true);
-  writeFloor(view, 4, floor);
-  view.setUint32(24, bucket, true);
-  view.setUint32(28, versions.length, true);
-  writeVersions(view, 32, versions);
-  return bytes;
+  return writeVersions(writePartitionFloor(new BodyWriter(), partition, floor).u32(bucket), versions).finish();
 }
 
 export function decodeAuditList(view: DataView, start: number, end: number): AuditListReply {
-  const count = countAt(view, start + 28, end, AUDIT_LIST_MAX);
-  mustEnd(start, 32 + count * AUDIT_VERSION_BYTES, end);
-  return {
-    partition: view.getUint32(start, true),
-    floor: readFloor(view, start + 4),
-    bucket: view.getUint32(start + 24, true),
-    versions: readVersions(view, start + 32, end),
-  };
+  const body = readerOf('answer to auditList', view, start, end);
+  return { ...readPartitionFloor(body, view), bucket: body.u32('bucket'), versions: readVersions(body, view) };
 }
 
 export function encodeAuditFetch(partition: number, versions: readonly AuditVersion[]): Uint8Array {
-  const { bytes, view } = body(8 + versions.length * AUDIT_VERSION_BYTES);
-  view.setUint32(0, partition, true);
-  view.setUint32(4, versions.length, true);
-  writeVersions(view, 8, versions);
-  return bytes;
+  return writeVersions(new BodyWriter().u32(partition), versions).finish();
 }
 
 export function decodeAuditFetch(
@@ -184,58 +140,47 @@ export function decodeAuditFetch(
   start: number,
   end: number,
 ): { partition: number; versions: AuditVersion[] } {
-  const count = countAt(view, start + 4, end, AUDIT_LIST_MAX);
-  mustEnd(start, 8 + count * AUDIT_VERSION_BYTES, end);
-  return { partition: view.getUint32(start, true), versions: readVersions(view, start + 8, end) };
+  const body = readerOf('auditFetch', view, start, end);
+  return { partition: body.u32('partition'), versions: readVersions(body, view) };
 }
 
-function body(length: number): { bytes: Uint8Array; view: DataView } {
-  const bytes = new Uint8Array(length);
-  return { bytes, view: new DataView(bytes.buffer) };
+/** Writes a partition and its floor, with which most audit and transfer bodies begin. */
+export function writePartitionFloor(body: BodyWriter, partition: number, floor: WireFloor): BodyWriter {
+  return body.u32(partition).stamp(floor).u64(floor.cutoffMs);
 }
 
-export function writeFloor(view: DataView, at: number, floor: WireFloor): void {
-  writeStamp(view, at, floor.counter, floor.node);
-  writeCounter(view, at + STAMP_BYTES, floor.cutoffMs);
+export function readPartitionFloor(body: BodyReader, view: DataView): PartitionFloor {
+  const partition = body.u32('partition');
+  const at = body.skip(STAMP_BYTES + 8, 'floor');
+  const cutoffMs = readCounter(view, at + STAMP_BYTES);
+  return { partition, floor: { counter: stampCounter(view, at), node: stampNode(view, at), cutoffMs } };
 }
 
-export function readFloor(view: DataView, at: number): WireFloor {
-  return { counter: stampCounter(view, at), node: stampNode(view, at), cutoffMs: readCounter(view, at + STAMP_BYTES) };
+function writeVersions(body: BodyWriter, versions: readonly AuditVersion[]): BodyWriter {
+  body.u32(versions.length);
+  for (const { hash, counter, node, kind } of versions) body.u32(hash).u64(counter).u16(node).u16(kind);
+  return body;
 }
 
-function writeVersions(view: DataView, start: number, versions: readonly AuditVersion[]): void {
-  let at = start;
-  for (const { hash, counter, node, kind } of versions) {
-    view.setUint32(at, hash, true);
-    writeCounter(view, at + 4, counter);
-    view.setUint32(at + 12, node | (kind << 16), true);
-    at += AUDIT_VERSION_BYTES;
-  }
+function readVersions(body: BodyReader, view: DataView): AuditVersion[] {
+  return readLastList(body, AUDIT_LIST_MAX, () => ({
+    hash: body.u32('key hash'),
+    counter: readCounter(view, body.skip(8, 'counter')),
+    node: body.u16('node'),
+    kind: body.u16('kind'),
+  }));
 }
 
-function readVersions(view: DataView, start: number, end: number): AuditVersion[] {
-  const versions: AuditVersion[] = [];
-  for (let at = start; at < end; at += AUDIT_VERSION_BYTES) {
-    versions.push({
-      hash: view.getUint32(at, true),
-      counter: readCounter(view, at + 4),
-      node: view.getUint16(at + 12, true),
-      kind: view.getUint16(at + 14, true),
-    });
-  }
-  return versions;
+/** Reads a u32 count and that many items, which must end the body. */
+function readLastList<Item>(body: BodyReader, most: number, read: () => Item): Item[] {
+  const count = body.u32('count');
+  if (count > most) body.fail(`${count} items, at most ${most} are accepted`);
+  const items: Item[] = [];
+  while (items.length < count) items.push(read());
+  body.finish();
+  return items;
 }
 
-function countAt(view: DataView, at: number, end: number, max: number): number {
-  if (at + 4 > end) throw new ProtocolError('bad-request', at, 'an audit frame is cut');
-  const count = view.getUint32(at, true);
-  if (count > max)
-    throw new ProtocolError('bad-request', at, `an audit frame names ${count}, at most ${max} are allowed`);
-  return count;
-}
-
-function mustEnd(start: number, length: number, end: number): void {
-  if (start + length !== end) {
-    throw new ProtocolError('bad-request', start, `an audit body of ${end - start} bytes, expected ${length}`);
-  }
+function readerOf(what: string, view: DataView, start: number, end: number): BodyReader {
+  return new BodyReader(what, new Uint8Array(view.buffer, view.byteOffset, view.byteLength), view, start, end);
 }

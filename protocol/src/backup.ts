@@ -1,7 +1,7 @@
 import { BodyReader } from './body-reader.js';
-import { readCounter, writeCounter } from './frame.js';
+import { BodyWriter } from './body-writer.js';
+import { readCounter } from './frame.js';
 import { BACKUP_CHUNK_BYTES_MAX, BACKUP_SEGMENTS_MAX } from './limits.js';
-import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 
 /** One segment of a snapshot, as `backupOpen` lists it. */
 export interface WireSegment {
@@ -34,28 +34,12 @@ export interface WireChunk {
   readonly length: number;
 }
 
-const SNAPSHOT_FIXED_BYTES = 32;
-const SEGMENT_BYTES = 24;
-const CHUNK_BYTES = 20;
-
-export function encodeSnapshot(snapshot: WireSnapshot): Uint8Array {
-  const { session, node, lastLsn, segments } = snapshot;
-  const body = new Uint8Array(SNAPSHOT_FIXED_BYTES + segments.length * SEGMENT_BYTES);
-  const view = new DataView(body.buffer);
-  view.setUint32(0, session, true);
-  view.setUint32(4, segments.length, true);
-  writeCounter(view, 8, lastLsn);
-  body.set(parseUuid(node), 16);
-  let at = SNAPSHOT_FIXED_BYTES;
-  for (const segment of segments) {
-    view.setUint32(at, segment.id, true);
-    view.setUint32(at + 4, segment.generation, true);
-    writeCounter(view, at + 8, segment.firstLsn);
-    view.setUint32(at + 16, segment.bytes, true);
-    view.setUint32(at + 20, segment.capacity, true);
-    at += SEGMENT_BYTES;
+export function encodeSnapshot({ session, node, lastLsn, segments }: WireSnapshot): Uint8Array {
+  const body = new BodyWriter().u32(session).u32(segments.length).u64(lastLsn).uuid(node);
+  for (const { id, generation, firstLsn, bytes, capacity } of segments) {
+    body.u32(id).u32(generation).u64(firstLsn).u32(bytes).u32(capacity);
   }
-  return body;
+  return body.finish();
 }
 
 /** Throws ProtocolError. */
@@ -65,7 +49,7 @@ export function decodeSnapshot(bytes: Uint8Array, view: DataView, start: number,
   const count = body.u32('number of segments');
   if (count > BACKUP_SEGMENTS_MAX) body.fail(`${count} segments`);
   const lastLsn = readCounter(view, body.skip(8, 'last LSN'));
-  const node = formatUuid(body.bytes(UUID_BYTES, 'node'));
+  const node = body.uuid('node');
   const segments: WireSegment[] = [];
   for (let index = 0; index < count; index++) {
     const id = body.u32('id');
@@ -81,14 +65,7 @@ export function decodeSnapshot(bytes: Uint8Array, view: DataView, start: number,
 }
 
 export function encodeChunkRequest({ session, id, generation, offset, length }: WireChunk): Uint8Array {
-  const body = new Uint8Array(CHUNK_BYTES);
-  const view = new DataView(body.buffer);
-  view.setUint32(0, session, true);
-  view.setUint32(4, id, true);
-  view.setUint32(8, generation, true);
-  view.setUint32(12, offset, true);
-  view.setUint32(16, length, true);
-  return body;
+  return new BodyWriter().u32(session).u32(id).u32(generation).u32(offset).u32(length).finish();
 }
 
 /** Throws ProtocolError. */
@@ -105,9 +82,7 @@ export function decodeChunkRequest(bytes: Uint8Array, view: DataView, start: num
 }
 
 export function encodeSessionRequest(session: number): Uint8Array {
-  const body = new Uint8Array(4);
-  new DataView(body.buffer).setUint32(0, session, true);
-  return body;
+  return new BodyWriter().u32(session).finish();
 }
 
 /** Throws ProtocolError. */

@@ -11,6 +11,7 @@ import {
   stampNode,
   type WireStamp,
 } from './stamp.js';
+import { formatUuid, UUID_BYTES } from './uuid.js';
 
 /** Reads a body field by field, outside the hottest paths. Throws ProtocolError instead of reading past `end`. */
 export class BodyReader {
@@ -84,6 +85,17 @@ export class BodyReader {
       if (code < 32 || code === 127) this.fail(`${field} contains a control character`);
     }
     return text;
+  }
+  /** A u16 length, then `text`. */
+  string(maxBytes: number, field: string): string {
+    return this.text(this.u16(`length of ${field}`), maxBytes, field);
+  }
+  uuid(field: string): string {
+    return formatUuid(this.#bytes, this.skip(UUID_BYTES, field));
+  }
+  /** A node's weight, from u16 hundredths. */
+  weight(): number {
+    return this.u16('weight') / 100;
   }
   stamp(): WireStamp {
     const at = this.skip(STAMP_BYTES, 'stamp');

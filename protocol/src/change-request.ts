@@ -1,6 +1,7 @@
 import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
 import { ADDRESS_BYTES_MAX, NAME_BYTES_MAX, REPLICAS_MAX, SETTING_BYTES_MAX } from './limits.js';
-import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
+import { UUID_BYTES } from './uuid.js';
 
 /** How a node describes itself when it asks to join. */
 export interface WireNodeRecord {
@@ -38,8 +39,6 @@ const KINDS: readonly WireRequest['kind'][] = [
   'resume',
   'abort',
 ];
-/** kind 1 + replication factor 1 + node 2 + weight 2 + texts 2 + uuid 16. */
-const FIXED_BYTES: number = 8 + UUID_BYTES;
 const TEXTS_MAX = 4;
 
 /**
@@ -47,23 +46,17 @@ const TEXTS_MAX = 4;
  * UUID, then the texts, each u16 bytes and UTF-8. Fields that a kind does not use are 0.
  */
 export function encodeRequest(request: WireRequest): Uint8Array {
-  const texts = textsOf(request).map((text) => new TextEncoder().encode(text));
-  const bytes = new Uint8Array(FIXED_BYTES + texts.reduce((sum, text) => sum + 2 + text.length, 0));
-  const view = new DataView(bytes.buffer);
-  view.setUint8(0, KINDS.indexOf(request.kind) + 1);
-  view.setUint8(1, request.kind === 'replicate' ? request.replicationFactor : 0);
-  view.setUint16(2, 'node' in request ? request.node : 0, true);
-  const weight = request.kind === 'join' ? request.record.weight : request.kind === 'weigh' ? request.weight : 0;
-  view.setUint16(4, Math.round(weight * 100), true);
-  view.setUint16(6, texts.length, true);
-  if (request.kind === 'join') bytes.set(parseUuid(request.record.uuid), 8);
-  let at = FIXED_BYTES;
-  for (const text of texts) {
-    view.setUint16(at, text.length, true);
-    bytes.set(text, at + 2);
-    at += 2 + text.length;
-  }
-  return bytes;
+  const texts = textsOf(request);
+  const body = new BodyWriter()
+    .u8(KINDS.indexOf(request.kind) + 1)
+    .u8(request.kind === 'replicate' ? request.replicationFactor : 0)
+    .u16('node' in request ? request.node : 0)
+    .weight(request.kind === 'join' ? request.record.weight : request.kind === 'weigh' ? request.weight : 0)
+    .u16(texts.length);
+  if (request.kind === 'join') body.uuid(request.record.uuid);
+  else body.zeros(UUID_BYTES);
+  for (const text of texts) body.string(text);
+  return body.finish();
 }
 
 /** Reads what `encodeRequest` wrote. Throws `ProtocolError` when it is malformed. */
@@ -72,11 +65,11 @@ export function decodeRequest(bytes: Uint8Array, view: DataView, start: number, 
   const kind = KINDS[reader.u8('kind') - 1];
   const replicationFactor = reader.u8('replication factor');
   const node = reader.u16('node');
-  const weight = reader.u16('weight') / 100;
+  const weight = reader.weight();
   const count = reader.u16('texts');
-  const uuid = formatUuid(reader.bytes(UUID_BYTES, 'uuid'));
+  const uuid = reader.uuid('uuid');
   if (kind === undefined || count > TEXTS_MAX) return reader.fail('a request of an unknown kind');
-  const texts = Array.from({ length: count }, () => reader.text(reader.u16('text'), ADDRESS_BYTES_MAX, 'text'));
+  const texts = Array.from({ length: count }, () => reader.string(ADDRESS_BYTES_MAX, 'text'));
   reader.finish();
   const wanted = (expected: number): void => {
     if (count !== expected) reader.fail(`${kind} with ${count} texts`);

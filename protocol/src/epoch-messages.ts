@@ -1,16 +1,16 @@
 import { BodyReader } from './body-reader.js';
-import { BALLOT_BYTES, type Ballot, writeBallot } from './stamp.js';
+import { BodyWriter } from './body-writer.js';
+import type { Ballot } from './stamp.js';
 
 /**
  * Bodies of the frames by which nodes decide an epoch (PROTOCOL.md, "Epochs"):
  *
  * epochPrepare  0 u32 epoch to decide · 4 ballot
- *   reply       0 u8 1 refused · 1 u8 1 a value follows · 2 zero · 4 ballot promised · 20 with a value: the ballot it was
- *               accepted in · 36 the value, a topology
+ *   reply       0 u8 1 refused · 1 u8 1 a value follows · 2 zero · 4 ballot promised · 20 with a value: the ballot it
+ *               was accepted in · 36 the value, a topology
  * epochAccept   0 u32 epoch to decide · 4 ballot · 20 the value, a topology
  *   reply       0 u8 1 refused · 1 3 zero · 4 ballot promised
  */
-const PREPARE_BYTES: number = 4 + BALLOT_BYTES;
 
 /** The ballot that a proposer asks a voter to promise (prepare), or in which to accept a value (accept). */
 export interface EpochProposal {
@@ -32,13 +32,11 @@ export interface EpochAnswer {
 }
 
 export function encodeEpochPrepare({ epoch, ballot }: EpochProposal): Uint8Array {
-  return withProposal(epoch, ballot, PREPARE_BYTES);
+  return new BodyWriter().u32(epoch).ballot(ballot).finish();
 }
 
 export function encodeEpochAccept({ epoch, ballot }: EpochProposal, value: Uint8Array): Uint8Array {
-  const body = withProposal(epoch, ballot, PREPARE_BYTES + value.length);
-  body.set(value, PREPARE_BYTES);
-  return body;
+  return new BodyWriter().u32(epoch).ballot(ballot).finish(value);
 }
 
 /** Reads an epochPrepare. Throws `ProtocolError` when it is malformed. */
@@ -62,16 +60,13 @@ export function decodeEpochAccept(
 }
 
 export function encodeEpochPromise(answer: EpochAnswer, accepted: EpochAccepted | undefined): Uint8Array {
-  const body = withAnswer(answer, accepted === undefined ? 0 : BALLOT_BYTES + accepted.value.length);
-  if (accepted === undefined) return body;
-  body[1] = 1;
-  writeBallot(new DataView(body.buffer), PREPARE_BYTES, accepted.ballot);
-  body.set(accepted.value, PREPARE_BYTES + BALLOT_BYTES);
-  return body;
+  const hasValue = accepted !== undefined;
+  const body = new BodyWriter().flag(answer.isRefused).flag(hasValue).zeros(2).ballot(answer.promised);
+  return hasValue ? body.ballot(accepted.ballot).finish(accepted.value) : body.finish();
 }
 
 export function encodeEpochAcceptance(answer: EpochAnswer): Uint8Array {
-  return withAnswer(answer, 0);
+  return new BodyWriter().flag(answer.isRefused).zeros(3).ballot(answer.promised).finish();
 }
 
 /** Reads the reply to an epochPrepare. Throws `ProtocolError` when it is malformed. */
@@ -102,19 +97,4 @@ export function decodeEpochAcceptance(bytes: Uint8Array, view: DataView, start: 
   const promised = reader.ballot();
   reader.finish();
   return { isRefused, promised };
-}
-
-function withProposal(epoch: number, ballot: Ballot, length: number): Uint8Array {
-  const body = new Uint8Array(length);
-  const view = new DataView(body.buffer);
-  view.setUint32(0, epoch, true);
-  writeBallot(view, 4, ballot);
-  return body;
-}
-
-function withAnswer({ isRefused, promised }: EpochAnswer, more: number): Uint8Array {
-  const body = new Uint8Array(PREPARE_BYTES + more);
-  body[0] = isRefused ? 1 : 0;
-  writeBallot(new DataView(body.buffer), 4, promised);
-  return body;
 }

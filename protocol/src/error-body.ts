@@ -1,3 +1,4 @@
+import { BodyWriter } from './body-writer.js';
 import { ErrorCode, type ErrorCodeName, errorCodeName, errorDefaults, type Outcome } from './error-codes.js';
 import { MemDbError, ProtocolError } from './errors.js';
 import { ERROR_BODY_FIXED_BYTES, ERROR_MESSAGE_BYTES_MAX } from './limits.js';
@@ -28,15 +29,13 @@ function prefixOfWholeCharacters(bytes: Uint8Array): Uint8Array {
 export function encodeErrorBody(error: ErrorBody): Uint8Array {
   const message = prefixOfWholeCharacters(new TextEncoder().encode(error.message));
   const defaults = errorDefaults(error.code);
-  const body = new Uint8Array(ERROR_BODY_FIXED_BYTES + message.length);
-  const view = new DataView(body.buffer);
-  view.setUint16(0, ErrorCode[error.code], true);
-  view.setUint8(2, (error.outcome ?? defaults.outcome) === 'not-applied' ? 0 : 1);
-  view.setUint8(3, (error.retryable ?? defaults.retryable) ? 1 : 0);
-  view.setUint16(4, typeof error.node === 'number' ? error.node : 0, true);
-  view.setUint16(6, message.length, true);
-  body.set(message, ERROR_BODY_FIXED_BYTES);
-  return body;
+  return new BodyWriter()
+    .u16(ErrorCode[error.code])
+    .flag((error.outcome ?? defaults.outcome) !== 'not-applied')
+    .flag(error.retryable ?? defaults.retryable)
+    .u16(typeof error.node === 'number' ? error.node : 0)
+    .u16(message.length)
+    .finish(message);
 }
 
 /** Bytes of the error body at `offset`, whose fixed part must lie before `end`. */

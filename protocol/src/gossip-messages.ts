@@ -1,9 +1,9 @@
 import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
 import { hex } from './bytes.js';
-import { writeCounter } from './frame.js';
 import { BOOT_NONCE_BYTES } from './handshake-messages.js';
 import { ADDRESS_BYTES_MAX, GOSSIP_MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js';
-import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
+import { formatUuid, UUID_BYTES } from './uuid.js';
 
 /** Member states, indexed by their number on the wire. */
 const STATES = ['alive', 'suspect', 'dead', 'left'] as const;
@@ -43,7 +43,6 @@ export interface WireMember {
 /** Size of the fields that `writeMember` writes before the texts. */
 const MEMBER_FIXED_BYTES = 80;
 const HEALTH_MAX = 8;
-const NO_UUID = new Uint8Array(UUID_BYTES);
 
 /** Bytes of a member in a list. */
 export function memberBytes(member: WireMember): number {
@@ -52,7 +51,7 @@ export function memberBytes(member: WireMember): number {
 
 /** The body of `gossipPing`, `gossipExchange`, their replies and the reply to `introduce`: u16 count, members. */
 export function encodeMembers(members: readonly WireMember[]): Uint8Array {
-  return withMembers(0, members);
+  return finishWithMembers(new BodyWriter(), members);
 }
 
 /** Reads what `encodeMembers` wrote. Throws ProtocolError when it is malformed. */
@@ -62,9 +61,7 @@ export function decodeMembers(bytes: Uint8Array, view: DataView, start: number, 
 
 /** The body of `gossipRelay`: 16 bytes UUID of the target, then members. */
 export function encodeRelay(target: string, members: readonly WireMember[]): Uint8Array {
-  const bytes = withMembers(UUID_BYTES, members);
-  bytes.set(parseUuid(target));
-  return bytes;
+  return finishWithMembers(new BodyWriter().uuid(target), members);
 }
 
 export function decodeRelay(
@@ -74,14 +71,12 @@ export function decodeRelay(
   end: number,
 ): { readonly target: string; readonly members: WireMember[] } {
   const reader = new BodyReader('relay', bytes, view, start, end);
-  return { target: formatUuid(reader.bytes(UUID_BYTES, 'target')), members: readMembers(reader) };
+  return { target: reader.uuid('target'), members: readMembers(reader) };
 }
 
 /** The answer to `gossipRelay`: u8 1 when the target answered, u8 zero, then members. */
 export function encodeRelayed(reached: boolean, members: readonly WireMember[]): Uint8Array {
-  const bytes = withMembers(2, members);
-  bytes[0] = reached ? 1 : 0;
-  return bytes;
+  return finishWithMembers(new BodyWriter().flag(reached).zeros(1), members);
 }
 
 export function decodeRelayed(
@@ -91,17 +86,14 @@ export function decodeRelayed(
   end: number,
 ): { readonly reached: boolean; readonly members: WireMember[] } {
   const reader = new BodyReader('relayed', bytes, view, start, end);
-  const reached = reader.u8('reached');
-  if (reached > 1) reader.fail(`${reached} where 0 or 1 is said`);
+  const reached = reader.flag('reached');
   reader.zeros(1);
-  return { reached: reached === 1, members: readMembers(reader) };
+  return { reached, members: readMembers(reader) };
 }
 
 /** The body of `introduce`: u8 1 if the sender wants the other members, u8 zero, then a list of the sender alone. */
 export function encodeIntroduction(self: WireMember, wantsMembers: boolean): Uint8Array {
-  const bytes = withMembers(2, [self]);
-  bytes[0] = wantsMembers ? 1 : 0;
-  return bytes;
+  return finishWithMembers(new BodyWriter().flag(wantsMembers).zeros(1), [self]);
 }
 
 export function decodeIntroduction(
@@ -111,46 +103,27 @@ export function decodeIntroduction(
   end: number,
 ): { readonly self: WireMember; readonly wantsMembers: boolean } {
   const reader = new BodyReader('introduction', bytes, view, start, end);
-  const wanted = reader.u8('whether members are wanted');
-  if (wanted > 1) reader.fail(`${wanted} where 0 or 1 is said`);
+  const wantsMembers = reader.flag('whether members are wanted');
   reader.zeros(1);
   const members = readMembers(reader);
   if (members.length !== 1) reader.fail(`${members.length} members introduce themselves at once`);
-  return { self: members[0], wantsMembers: wanted === 1 };
+  return { self: members[0], wantsMembers };
 }
 
-function withMembers(before: number, members: readonly WireMember[]): Uint8Array {
-  const bytes = new Uint8Array(members.reduce((sum, member) => sum + memberBytes(member), before + 2));
-  const view = new DataView(bytes.buffer);
-  view.setUint16(before, members.length, true);
-  let at = before + 2;
-  for (const member of members) at = writeMember(bytes, view, at, member);
-  return bytes;
+function finishWithMembers(body: BodyWriter, members: readonly WireMember[]): Uint8Array {
+  body.u16(members.length);
+  for (const member of members) writeMember(body, member);
+  return body.finish();
 }
 
-function writeMember(bytes: Uint8Array, view: DataView, start: number, member: WireMember): number {
+function writeMember(body: BodyWriter, member: WireMember): void {
   const { claim, profile } = member;
-  bytes.set(parseUuid(member.uuid), start);
-  view.setUint32(start + 16, member.generation, true);
-  bytes.set(Buffer.from(member.bootNonce, 'hex'), start + 20);
-  view.setUint32(start + 28, claim.incarnation, true);
-  view.setUint8(start + 32, STATES.indexOf(claim.state));
-  view.setUint8(start + 33, profile.health);
-  view.setUint16(start + 34, Math.round(profile.weight * 100), true);
-  bytes.set(claim.by === '' ? NO_UUID : parseUuid(claim.by), start + 36);
-  writeCounter(view, start + 52, claim.sinceMs);
-  view.setUint32(start + 60, profile.version, true);
-  view.setUint32(start + 64, profile.epoch, true);
-  view.setUint32(start + 68, profile.load, true);
-  writeCounter(view, start + 72, profile.logEnd);
-  let at = start + MEMBER_FIXED_BYTES;
-  for (const text of textsOf(member)) {
-    const encoded = new TextEncoder().encode(text);
-    view.setUint16(at, encoded.length, true);
-    bytes.set(encoded, at + 2);
-    at += 2 + encoded.length;
-  }
-  return at;
+  body.uuid(member.uuid).u32(member.generation).fixed(BOOT_NONCE_BYTES, Buffer.from(member.bootNonce, 'hex'));
+  body.u32(claim.incarnation).u8(STATES.indexOf(claim.state)).u8(profile.health).weight(profile.weight);
+  if (claim.by === '') body.zeros(UUID_BYTES);
+  else body.uuid(claim.by);
+  body.u64(claim.sinceMs).u32(profile.version).u32(profile.epoch).u32(profile.load).u64(profile.logEnd);
+  for (const text of textsOf(member)) body.string(text);
 }
 
 function textsOf({ profile }: WireMember): string[] {
@@ -167,7 +140,7 @@ function readMembers(reader: BodyReader): WireMember[] {
 }
 
 function readMember(reader: BodyReader): WireMember {
-  const uuid = formatUuid(reader.bytes(UUID_BYTES, 'uuid'));
+  const uuid = reader.uuid('uuid');
   const generation = reader.u32('generation');
   const bootNonce = hex(reader.bytes(BOOT_NONCE_BYTES, 'boot nonce'));
   const incarnation = reader.u32('incarnation');
@@ -175,7 +148,7 @@ function readMember(reader: BodyReader): WireMember {
   const state = STATES[code] ?? reader.fail(`state ${code}`);
   const health = reader.u8('health');
   if (health > HEALTH_MAX) reader.fail(`health ${health}, at most ${HEALTH_MAX} is accepted`);
-  const weight = reader.u16('weight') / 100;
+  const weight = reader.weight();
   const accuser = reader.bytes(UUID_BYTES, 'by');
   const sinceMs = reader.u64('since');
   return {
@@ -190,11 +163,11 @@ function readMember(reader: BodyReader): WireMember {
       logEnd: reader.u64('log end'),
       health,
       weight,
-      address: reader.text(reader.u16('address length'), ADDRESS_BYTES_MAX, 'address'),
-      http: reader.text(reader.u16('http length'), ADDRESS_BYTES_MAX, 'http address'),
-      zone: reader.text(reader.u16('zone length'), NAME_BYTES_MAX, 'zone'),
-      host: reader.text(reader.u16('host length'), NAME_BYTES_MAX, 'host'),
-      release: reader.text(reader.u16('release length'), NAME_BYTES_MAX, 'release'),
+      address: reader.string(ADDRESS_BYTES_MAX, 'address'),
+      http: reader.string(ADDRESS_BYTES_MAX, 'http address'),
+      zone: reader.string(NAME_BYTES_MAX, 'zone'),
+      host: reader.string(NAME_BYTES_MAX, 'host'),
+      release: reader.string(NAME_BYTES_MAX, 'release'),
     },
   };
 }

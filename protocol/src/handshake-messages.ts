@@ -1,4 +1,5 @@
 import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
 import { ownCopy, sameBytes, viewOf } from './bytes.js';
 import type { ErrorBody } from './error-body.js';
 import { ProtocolError } from './errors.js';
@@ -15,9 +16,7 @@ export const BOOT_NONCE_BYTES = 8;
 /** Handshake frames always have header version 1, because they negotiate the version of all later frames. */
 const HANDSHAKE_FRAME_VERSION = 1;
 
-/** versions 2, role 1, key id length 1, features 4, cluster 16, identity 16, generation 4, boot nonce 8, key 32, nonce 32. */
-const HELLO_FIXED_BYTES = 116;
-/** version 1, zero 1, node number 2, features 4, cluster 16, identity 16, generation 4, boot nonce 8, key 32, nonce 32. */
+/** version 1, zero 1, node number 2, and a `Presentation` of 112. */
 export const WELCOME_BYTES_WITHOUT_PROOF = 116;
 
 /** The options that both sides of a handshake have. */
@@ -40,10 +39,8 @@ export interface HandshakeOptions {
   readonly versions?: { readonly min: number; readonly max: number } | undefined;
 }
 
-export interface Hello {
-  readonly versionMin: number;
-  readonly versionMax: number;
-  readonly role: Role;
+/** The fields in which each side presents itself. They are the same in a hello and a welcome. */
+interface Presentation {
   readonly features: number;
   /** 16 zeros: any cluster. */
   readonly clusterId: Uint8Array;
@@ -52,22 +49,21 @@ export interface Hello {
   readonly bootNonce: Uint8Array;
   readonly publicKey: Uint8Array;
   readonly nonce: Uint8Array;
+}
+
+export interface Hello extends Presentation {
+  readonly versionMin: number;
+  readonly versionMax: number;
+  readonly role: Role;
   readonly keyId: string;
-  /** Where the dialing node can be dialed; empty for others. */
+  /** Where the dialing node can be dialed; empty for other roles. */
   readonly advertisedAddress: string;
 }
 
-export interface Welcome {
+export interface Welcome extends Presentation {
   readonly version: number;
-  /** 0: not known yet. */
+  /** 0 while the node has no number. */
   readonly nodeNumber: number;
-  readonly features: number;
-  readonly clusterId: Uint8Array;
-  readonly identity: Uint8Array;
-  readonly generation: number;
-  readonly bootNonce: Uint8Array;
-  readonly publicKey: Uint8Array;
-  readonly nonce: Uint8Array;
 }
 
 const keyIdPattern = /^[A-Za-z0-9._-]{1,64}$/;
@@ -78,22 +74,9 @@ export function isKeyId(text: string): boolean {
 }
 
 export function encodeHello(hello: Hello): Uint8Array {
-  const keyId = new TextEncoder().encode(hello.keyId);
-  const address = new TextEncoder().encode(hello.advertisedAddress);
-  const body = new Uint8Array(HELLO_FIXED_BYTES + keyId.length + 2 + address.length);
-  const view = new DataView(body.buffer);
-  body.set([hello.versionMin, hello.versionMax, hello.role, keyId.length]);
-  view.setUint32(4, hello.features, true);
-  body.set(hello.clusterId, 8);
-  body.set(hello.identity, 24);
-  view.setUint32(40, hello.generation, true);
-  body.set(hello.bootNonce, 44);
-  body.set(hello.publicKey, 52);
-  body.set(hello.nonce, 84);
-  body.set(keyId, HELLO_FIXED_BYTES);
-  view.setUint16(HELLO_FIXED_BYTES + keyId.length, address.length, true);
-  body.set(address, HELLO_FIXED_BYTES + keyId.length + 2);
-  return body;
+  const keyId = Buffer.from(hello.keyId);
+  const body = new BodyWriter().u8(hello.versionMin).u8(hello.versionMax).u8(hello.role).u8(keyId.length);
+  return writePresentation(body, hello).bytes(keyId).string(hello.advertisedAddress).finish();
 }
 
 /** The role that a hello frame claims; 0 if the frame is too short. */
@@ -109,21 +92,13 @@ export function decodeHello(body: Uint8Array): Hello {
   if (versionMin > versionMax) reader.fail(`versions ${versionMin} to ${versionMax}`);
   const role = readRole(reader);
   const keyIdBytes = reader.u8('key id length');
-  const fixed = {
-    features: reader.u32('features'),
-    clusterId: reader.bytes(UUID_BYTES, 'cluster id'),
-    identity: reader.bytes(UUID_BYTES, 'identity'),
-    generation: reader.u32('generation'),
-    bootNonce: reader.bytes(BOOT_NONCE_BYTES, 'boot nonce'),
-    publicKey: reader.bytes(PUBLIC_KEY_BYTES, 'public key'),
-    nonce: reader.bytes(NONCE_BYTES, 'nonce'),
-  };
+  const presentation = readPresentation(reader);
   const keyId = reader.text(keyIdBytes, KEY_ID_BYTES_MAX, 'key id');
   if (!isKeyId(keyId)) reader.fail('key id is empty or has other characters than A-Z a-z 0-9 . _ -');
-  const advertisedAddress = reader.text(reader.u16('address length'), ADDRESS_BYTES_MAX, 'address');
+  const advertisedAddress = reader.string(ADDRESS_BYTES_MAX, 'address');
   if (advertisedAddress !== '' && role !== Role.node) reader.fail('only nodes advertise an address');
   reader.finish();
-  return { versionMin, versionMax, role, ...fixed, keyId, advertisedAddress };
+  return { versionMin, versionMax, role, ...presentation, keyId, advertisedAddress };
 }
 
 function readRole(reader: BodyReader): Role {
@@ -134,18 +109,7 @@ function readRole(reader: BodyReader): Role {
 
 /** The welcome's body without its proof: the part that the transcript covers. */
 export function encodeWelcome(welcome: Welcome): Uint8Array {
-  const body = new Uint8Array(WELCOME_BYTES_WITHOUT_PROOF);
-  const view = new DataView(body.buffer);
-  view.setUint8(0, welcome.version);
-  view.setUint16(2, welcome.nodeNumber, true);
-  view.setUint32(4, welcome.features, true);
-  body.set(welcome.clusterId, 8);
-  body.set(welcome.identity, 24);
-  view.setUint32(40, welcome.generation, true);
-  body.set(welcome.bootNonce, 44);
-  body.set(welcome.publicKey, 52);
-  body.set(welcome.nonce, 84);
-  return body;
+  return writePresentation(new BodyWriter().u8(welcome.version).zeros(1).u16(welcome.nodeNumber), welcome).finish();
 }
 
 /** Reads a welcome's body with its proof. Throws ProtocolError. */
@@ -153,9 +117,20 @@ export function decodeWelcome(body: Uint8Array): { readonly welcome: Welcome; re
   const reader = new BodyReader('welcome', body, viewOf(body), 0, body.length);
   const version = reader.u8('version');
   reader.zeros(1);
-  const welcome: Welcome = {
-    version,
-    nodeNumber: reader.u16('node number'),
+  const welcome = { version, nodeNumber: reader.u16('node number'), ...readPresentation(reader) };
+  const proof = reader.bytes(PROOF_BYTES, 'proof');
+  reader.finish();
+  return { welcome, proof };
+}
+
+function writePresentation(body: BodyWriter, side: Presentation): BodyWriter {
+  body.u32(side.features).fixed(UUID_BYTES, side.clusterId).fixed(UUID_BYTES, side.identity);
+  body.u32(side.generation).fixed(BOOT_NONCE_BYTES, side.bootNonce);
+  return body.fixed(PUBLIC_KEY_BYTES, side.publicKey).fixed(NONCE_BYTES, side.nonce);
+}
+
+function readPresentation(reader: BodyReader): Presentation {
+  return {
     features: reader.u32('features'),
     clusterId: reader.bytes(UUID_BYTES, 'cluster id'),
     identity: reader.bytes(UUID_BYTES, 'identity'),
@@ -164,9 +139,6 @@ export function decodeWelcome(body: Uint8Array): { readonly welcome: Welcome; re
     publicKey: reader.bytes(PUBLIC_KEY_BYTES, 'public key'),
     nonce: reader.bytes(NONCE_BYTES, 'nonce'),
   };
-  const proof = reader.bytes(PROOF_BYTES, 'proof');
-  reader.finish();
-  return { welcome, proof };
 }
 
 /** Appends a handshake frame: correlation, deadline, counter, epoch and flags are 0. */

@@ -4,6 +4,7 @@ export * from './backup.js';
 export * from './batch-reply.js';
 export * from './batch-request.js';
 export { BodyReader } from './body-reader.js';
+export { BodyWriter } from './body-writer.js';
 export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes } from './bytes.js';
 export * from './change-request.js';
 export * from './counter-entries.js';
@@ -30,13 +31,11 @@ export {
   type ServerHandshakeResult,
   type ServerHandshakeStep,
 } from './handshake-server.js';
-export { isTakenUp } from './is-applied.js';
 export * from './key-change.js';
 export { counterHash, counterSeed, keyHash, partitionOfHash } from './key-hash.js';
 export * from './key-request.js';
 export * from './limits.js';
 export * from './log-names.js';
-export { copiesLost, withCopiesNoted } from './lost-copies.js';
 export { nearest } from './nearest.js';
 export { Consistency, FEATURES_KNOWN, Feature, Flag, featureOf, Opcode, RequestOption, Role } from './opcodes.js';
 export * from './operation-ids.js';
@@ -64,16 +63,8 @@ export * from './serial-state.js';
 export * from './servers.js';
 export * from './stamp.js';
 export * from './tls-failure.js';
-export { decodeTopology, encodeTopology, type WireTopology } from './topology.js';
-export type {
-  NodeStanding,
-  WireChange,
-  WireFormerOwner,
-  WireNode,
-  WirePending,
-  WireRemoved,
-  WireSetting,
-} from './topology-rest.js';
+export * from './topology.js';
+export * from './topology-codec.js';
 export * from './trace-message.js';
 export * from './transfer-messages.js';
 export * from './url.js';

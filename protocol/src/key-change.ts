@@ -1,6 +1,7 @@
 import { BodyReader } from './body-reader.js';
-import { writeCounter } from './frame.js';
-import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
+import { BodyWriter } from './body-writer.js';
+import { viewOf } from './bytes.js';
+import type { WireStamp } from './stamp.js';
 
 /** The condition under which a change is applied. */
 export type ChangeCondition =
@@ -51,7 +52,6 @@ const TELLS = ['nothing', 'before', 'after'] as const;
 const UNLESS_SET = 16;
 const SATURATES = 16;
 
-const FIXED_BYTES = 4;
 const AMOUNTS_BYTES = 24;
 
 /**
@@ -59,45 +59,21 @@ const AMOUNTS_BYTES = 24;
  * value, or its stamp · the expiry's u64 deadline · the effect's i64 amount, least and most, or its value.
  */
 export function encodeKeyChange({ condition, effect, expiry, tells }: KeyChange): Uint8Array {
-  const compared = 'value' in condition ? condition.value : undefined;
-  const stored = 'value' in effect ? effect.value : undefined;
-  const bytes = new Uint8Array(
-    FIXED_BYTES +
-      (compared === undefined ? 0 : 4 + compared.length) +
-      (condition.kind === 'stamp' ? STAMP_BYTES : 0) +
-      ('ms' in expiry ? 8 : 0) +
-      (effect.kind === 'add' ? AMOUNTS_BYTES : (stored?.length ?? 0)),
-  );
-  const view = new DataView(bytes.buffer);
-  bytes[0] = CONDITIONS.indexOf(condition.kind);
-  bytes[1] = EFFECTS.indexOf(effect.kind) | (effect.kind === 'add' && effect.saturates ? SATURATES : 0);
-  bytes[2] = EXPIRIES.indexOf(expiry.kind) | ('ms' in expiry && expiry.unlessSet ? UNLESS_SET : 0);
-  bytes[3] = TELLS.indexOf(tells);
-  let at = FIXED_BYTES;
-  if (compared !== undefined) {
-    view.setUint32(at, compared.length, true);
-    bytes.set(compared, at + 4);
-    at += 4 + compared.length;
-  }
-  if (condition.kind === 'stamp') {
-    writeStamp(view, at, condition.stamp.counter, condition.stamp.node);
-    at += STAMP_BYTES;
-  }
-  if ('ms' in expiry) {
-    writeCounter(view, at, expiry.ms);
-    at += 8;
-  }
-  if (stored !== undefined) bytes.set(stored, at);
-  if (effect.kind !== 'add') return bytes;
-  view.setBigInt64(at, effect.amount, true);
-  view.setBigInt64(at + 8, effect.least, true);
-  view.setBigInt64(at + 16, effect.most, true);
-  return bytes;
+  const body = new BodyWriter()
+    .u8(CONDITIONS.indexOf(condition.kind))
+    .u8(EFFECTS.indexOf(effect.kind) | (effect.kind === 'add' && effect.saturates ? SATURATES : 0))
+    .u8(EXPIRIES.indexOf(expiry.kind) | ('ms' in expiry && expiry.unlessSet ? UNLESS_SET : 0))
+    .u8(TELLS.indexOf(tells));
+  if ('value' in condition) body.u32(condition.value.length).bytes(condition.value);
+  if (condition.kind === 'stamp') body.stamp(condition.stamp);
+  if ('ms' in expiry) body.u64(expiry.ms);
+  if (effect.kind === 'add') body.bigint(effect.amount).bigint(effect.least).bigint(effect.most);
+  return body.finish('value' in effect ? effect.value : undefined);
 }
 
 /** Values in the result are views of `bytes`. Throws ProtocolError. */
 export function decodeKeyChange(bytes: Uint8Array): KeyChange {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const body = new BodyReader('change', bytes, view, 0, bytes.length);
   const conditionKind = nameOf(CONDITIONS, body, 'condition');
   const effectByte = body.u8('effect');
@@ -158,16 +134,9 @@ export interface ChangeReply {
 
 /** stamp · u8 1 applied · u8 1 a value follows · u16 zero · u64 deadline · the value. */
 export function encodeChangeReply({ applied, stamp, expiresAtMs, value }: ChangeReply): Uint8Array {
-  const bytes = new Uint8Array(REPLY_FIXED_BYTES + (value?.length ?? 0));
-  const view = new DataView(bytes.buffer);
-  writeStamp(view, 0, stamp.counter, stamp.node);
-  view.setUint32(STAMP_BYTES, (applied ? 1 : 0) | (value === undefined ? 0 : 256), true);
-  writeCounter(view, STAMP_BYTES + 4, expiresAtMs);
-  bytes.set(value ?? [], REPLY_FIXED_BYTES);
-  return bytes;
+  const hasValue = value !== undefined;
+  return new BodyWriter().stamp(stamp).flag(applied).flag(hasValue).zeros(2).u64(expiresAtMs).finish(value);
 }
-
-const REPLY_FIXED_BYTES: number = STAMP_BYTES + 12;
 
 export function decodeChangeReply(bytes: Uint8Array, view: DataView, start: number, end: number): ChangeReply {
   const body = new BodyReader('reply to change', bytes, view, start, end);

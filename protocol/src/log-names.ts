@@ -1,4 +1,5 @@
 import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
 import { writeCounter } from './frame.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { Namespace } from './serial-messages.js';
@@ -32,24 +33,13 @@ export interface LogNames extends LogNamesHead {
 /** Prefixes in one request: as many as there are first bytes. */
 export const LOG_PREFIXES_MAX = 256;
 
-const REQUEST_FIXED_BYTES = 12;
 export const LOG_NAMES_HEAD_BYTES = 24;
 const NAME_FIXED_BYTES = 10;
 
 export function encodeLogNamesRequest({ namespace, afterLsn, prefixes, waits }: LogNamesRequest): Uint8Array {
-  const body = new Uint8Array(prefixes.reduce((sum, prefix) => sum + 2 + prefix.length, REQUEST_FIXED_BYTES));
-  const view = new DataView(body.buffer);
-  view.setUint8(0, namespace);
-  view.setUint8(1, Number(waits));
-  view.setUint16(2, prefixes.length, true);
-  writeCounter(view, 4, afterLsn);
-  let at = REQUEST_FIXED_BYTES;
-  for (const prefix of prefixes) {
-    view.setUint16(at, prefix.length, true);
-    body.set(prefix, at + 2);
-    at += 2 + prefix.length;
-  }
-  return body;
+  const body = new BodyWriter().u8(namespace).flag(waits).u16(prefixes.length).u64(afterLsn);
+  for (const prefix of prefixes) body.u16(prefix.length).bytes(prefix);
+  return body.finish();
 }
 
 /** Throws ProtocolError. */

@@ -1,4 +1,5 @@
 import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
 import { ownCopy } from './bytes.js';
 import { PARTITIONS_MAX } from './limits.js';
 import { Opcode } from './opcodes.js';
@@ -53,10 +54,6 @@ export interface ReplicaPage {
   readonly entries: ScanEntry[];
 }
 
-const REQUEST_FIXED_BYTES = 12;
-const REPLY_FIXED_BYTES = 16;
-/** reach 1 + zero 3 + position 4 + entries 4 + floor 12. */
-export const REPLICA_PAGE_FIXED_BYTES = 24;
 /** key length 2 + absent 1 + serial 1 + stamp 12. */
 export const SCAN_ENTRY_FIXED_BYTES = 16;
 
@@ -75,15 +72,8 @@ export function scanPosition(hash: number): number {
 
 /** The body of a scan request. With `Flag.forwarded`, from a node, it asks for the page of that replica alone. */
 export function encodeScanRequest(place: ScanPlace, prefix: Uint8Array): Uint8Array {
-  const body = new Uint8Array(REQUEST_FIXED_BYTES + prefix.length + place.after.length);
-  const view = new DataView(body.buffer);
-  view.setUint32(0, place.partition, true);
-  view.setUint32(4, place.position, true);
-  view.setUint16(8, prefix.length, true);
-  view.setUint16(10, place.after.length, true);
-  body.set(prefix, REQUEST_FIXED_BYTES);
-  body.set(place.after, REQUEST_FIXED_BYTES + prefix.length);
-  return body;
+  const { partition, position, after } = place;
+  return new BodyWriter().u32(partition).u32(position).u16(prefix.length).u16(after.length).bytes(prefix).finish(after);
 }
 
 /** Reads the body of a scan request. Throws ProtocolError. */
@@ -106,17 +96,9 @@ export function decodeScanRequest(
 
 /** The body of the reply to a client: `keys` is what `appendScanKey` wrote. */
 export function encodeScanReply(next: ScanPlace | undefined, count: number, keys: Uint8Array): Uint8Array {
-  const afterBytes = next?.after.length ?? 0;
-  const body = new Uint8Array(REPLY_FIXED_BYTES + afterBytes + keys.length);
-  const view = new DataView(body.buffer);
-  view.setUint8(0, next === undefined ? 1 : 0);
-  view.setUint16(2, afterBytes, true);
-  view.setUint32(4, next?.partition ?? 0, true);
-  view.setUint32(8, next?.position ?? 0, true);
-  view.setUint32(12, count, true);
-  if (next !== undefined) body.set(next.after, REPLY_FIXED_BYTES);
-  body.set(keys, REPLY_FIXED_BYTES + afterBytes);
-  return body;
+  const { partition, position, after } = next ?? { partition: 0, position: 0, after: new Uint8Array(0) };
+  const body = new BodyWriter().flag(next === undefined).zeros(1);
+  return body.u16(after.length).u32(partition).u32(position).u32(count).bytes(after).finish(keys);
 }
 
 export function appendScanKey(out: OutgoingBuffer, key: Uint8Array): void {
@@ -167,14 +149,7 @@ export function encodeReplicaPage(
   count: number,
   entries: Uint8Array,
 ): Uint8Array {
-  const body = new Uint8Array(REPLICA_PAGE_FIXED_BYTES + entries.length);
-  const view = new DataView(body.buffer);
-  view.setUint32(0, reach, true);
-  view.setUint32(4, position, true);
-  view.setUint32(8, count, true);
-  writeStamp(view, 12, floor.counter, floor.node);
-  body.set(entries, REPLICA_PAGE_FIXED_BYTES);
-  return body;
+  return new BodyWriter().u32(reach).u32(position).u32(count).stamp(floor).finish(entries);
 }
 
 /** Reads the body of a replica's page. The keys are views of one copy of the body. Throws ProtocolError. */

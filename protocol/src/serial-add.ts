@@ -1,8 +1,9 @@
 import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
 import { MemDbError } from './errors.js';
 import { Consistency } from './opcodes.js';
 import { OPERATION_ID_BYTES, type OperationId, readSoundOperationId, writeOperationId } from './operation-ids.js';
-import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
+import type { WireStamp } from './stamp.js';
 
 /**
  * counterAdd at consistency `serial` (PROTOCOL.md, "Counters"): an add to the register of a counter.
@@ -69,11 +70,7 @@ export function decodeSerialAdd(bytes: Uint8Array, view: DataView, start: number
 }
 
 export function encodeSerialAddReply({ stamp, value }: SerialAddReply): Uint8Array {
-  const bytes = new Uint8Array(STAMP_BYTES + NUMBER_BYTES);
-  const view = new DataView(bytes.buffer);
-  writeStamp(view, 0, stamp.counter, stamp.node);
-  view.setBigInt64(STAMP_BYTES, value, true);
-  return bytes;
+  return new BodyWriter().stamp(stamp).bigint(value).finish();
 }
 
 /** Throws ProtocolError. */

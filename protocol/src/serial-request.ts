@@ -1,4 +1,5 @@
 import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
 import { briefBytes } from './bytes.js';
 import { writeCounter } from './frame.js';
 import { KEY_REQUEST_FIXED_BYTES, TTL_BYTES } from './limits.js';
@@ -148,11 +149,7 @@ export interface ResolveReply {
 }
 
 export function encodeResolveReply({ resolution, stamp }: ResolveReply): Uint8Array {
-  const bytes = new Uint8Array(4 + STAMP_BYTES);
-  const view = new DataView(bytes.buffer);
-  view.setUint8(0, resolution);
-  writeStamp(view, 4, stamp.counter, stamp.node);
-  return bytes;
+  return new BodyWriter().u8(resolution).zeros(3).stamp(stamp).finish();
 }
 
 export function decodeResolveReply(bytes: Uint8Array, view: DataView, start: number, end: number): ResolveReply {

@@ -1,6 +1,12 @@
-import { AUDIT_FLOOR_BYTES, readFloor, type WireFloor, writeFloor } from './audit-messages.js';
+import {
+  type AuditVersion,
+  type PartitionFloor,
+  readPartitionFloor,
+  type WireFloor,
+  writePartitionFloor,
+} from './audit-messages.js';
 import { BodyReader } from './body-reader.js';
-import { writeCounter } from './frame.js';
+import { BodyWriter } from './body-writer.js';
 import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
 
 /**
@@ -17,11 +23,7 @@ import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
  *   reply           0 u32 partitions to fill · 4 u32 of these filled · 8 u64 bytes taken · 16 u8 1 drained · 17 3 zero
  * holdings          0 u32 count, then u32 partition each; no reply
  */
-const LIST_REQUEST_BYTES: number = 4 + AUDIT_FLOOR_BYTES + 12;
-const LIST_HEADER_BYTES: number = 4 + AUDIT_FLOOR_BYTES + 12;
 const LISTED_BYTES = 20;
-const PAGE_HEADER_BYTES: number = 4 + AUDIT_FLOOR_BYTES + 8;
-const PROGRESS_BYTES = 20;
 
 /** Asks for the versions that a node holds in some buckets, from a position on. */
 export interface TransferListRequest {
@@ -35,17 +37,11 @@ export interface TransferListRequest {
 }
 
 /** Identifies one version; `bytes` is the size of its record. */
-export interface TransferVersion {
-  readonly hash: number;
-  readonly counter: number;
-  readonly node: number;
-  readonly kind: number;
+export interface TransferVersion extends AuditVersion {
   readonly bytes: number;
 }
 
-export interface TransferList {
-  readonly partition: number;
-  readonly floor: WireFloor;
+export interface TransferList extends PartitionFloor {
   /** The position of the next list; undefined after the last. */
   readonly next: number | undefined;
   readonly versions: readonly TransferVersion[];
@@ -58,9 +54,7 @@ export interface TransferPlace {
   readonly after: Uint8Array;
 }
 
-export interface TransferPage {
-  readonly partition: number;
-  readonly floor: WireFloor;
+export interface TransferPage extends PartitionFloor {
   /** Undefined on the last page. */
   readonly next: TransferPlace | undefined;
   /** Records: `bytes[recordsStart, end)` of the frame. */
@@ -79,16 +73,15 @@ export interface TransferProgress {
 }
 
 export function encodeTransferListRequest(request: TransferListRequest): Uint8Array {
-  const { bytes, view } = body(LIST_REQUEST_BYTES);
-  view.setUint32(0, request.partition, true);
-  writeFloor(view, 4, request.floor);
-  view.setUint32(24, request.position, true);
-  view.setUint32(28, request.bucketsLow, true);
-  view.setUint32(32, request.bucketsHigh, true);
-  return bytes;
+  const { partition, floor, position, bucketsLow, bucketsHigh } = request;
+  return writePartitionFloor(new BodyWriter(), partition, floor)
+    .u32(position)
+    .u32(bucketsLow)
+    .u32(bucketsHigh)
+    .finish();
 }
 
-/** Throws `ProtocolError` when the body is malformed, as all decoders here. */
+/** Throws `ProtocolError` for a malformed body, like all decoders here. */
 export function decodeTransferListRequest(
   bytes: Uint8Array,
   view: DataView,
@@ -97,8 +90,7 @@ export function decodeTransferListRequest(
 ): TransferListRequest {
   const reader = new BodyReader('transferList', bytes, view, start, end);
   const request = {
-    partition: reader.u32('partition'),
-    floor: floorOf(reader, view),
+    ...readPartitionFloor(reader, view),
     position: reader.u32('position'),
     bucketsLow: reader.u32('buckets'),
     bucketsHigh: reader.u32('buckets'),
@@ -108,28 +100,17 @@ export function decodeTransferListRequest(
 }
 
 export function encodeTransferList({ partition, floor, next, versions }: TransferList): Uint8Array {
-  const { bytes, view } = body(LIST_HEADER_BYTES + versions.length * LISTED_BYTES);
-  view.setUint32(0, partition, true);
-  writeFloor(view, 4, floor);
-  view.setUint8(24, next === undefined ? 1 : 0);
-  view.setUint32(28, next ?? 0, true);
-  view.setUint32(32, versions.length, true);
-  let at = LIST_HEADER_BYTES;
-  for (const version of versions) {
-    view.setUint32(at, version.hash, true);
-    writeCounter(view, at + 4, version.counter);
-    view.setUint16(at + 12, version.node, true);
-    view.setUint16(at + 14, version.kind, true);
-    view.setUint32(at + 16, version.bytes, true);
-    at += LISTED_BYTES;
-  }
-  return bytes;
+  const body = writePartitionFloor(new BodyWriter(), partition, floor);
+  body.flag(next === undefined).zeros(3);
+  body.u32(next ?? 0).u32(versions.length);
+  for (const { hash, counter, node, kind, bytes } of versions)
+    body.u32(hash).u64(counter).u16(node).u16(kind).u32(bytes);
+  return body.finish();
 }
 
 export function decodeTransferList(bytes: Uint8Array, view: DataView, start: number, end: number): TransferList {
   const reader = new BodyReader('answer to transferList', bytes, view, start, end);
-  const partition = reader.u32('partition');
-  const floor = floorOf(reader, view);
+  const { partition, floor } = readPartitionFloor(reader, view);
   const isEnd = reader.flag('end');
   reader.zeros(3);
   const position = reader.u32('next position');
@@ -149,12 +130,7 @@ export function decodeTransferList(bytes: Uint8Array, view: DataView, start: num
 }
 
 export function encodeTransferPageRequest({ partition, position, after }: TransferPlace): Uint8Array {
-  const { bytes, view } = body(12 + after.length);
-  view.setUint32(0, partition, true);
-  view.setUint32(4, position, true);
-  view.setUint16(8, after.length, true);
-  bytes.set(after, 12);
-  return bytes;
+  return new BodyWriter().u32(partition).u32(position).u16(after.length).zeros(2).finish(after);
 }
 
 export function decodeTransferPageRequest(
@@ -179,23 +155,15 @@ export function encodeTransferPage(
   next: TransferPlace | undefined,
   records: Uint8Array,
 ): Uint8Array {
-  const after = next?.after ?? new Uint8Array(0);
-  const { bytes, view } = body(PAGE_HEADER_BYTES + after.length + records.length);
-  view.setUint32(0, partition, true);
-  writeFloor(view, 4, floor);
-  view.setUint8(24, next === undefined ? 1 : 0);
-  view.setUint16(26, after.length, true);
-  view.setUint32(28, next?.position ?? 0, true);
-  bytes.set(after, PAGE_HEADER_BYTES);
-  bytes.set(records, PAGE_HEADER_BYTES + after.length);
-  return bytes;
+  const { position, after } = next ?? { position: 0, after: new Uint8Array(0) };
+  const body = writePartitionFloor(new BodyWriter(), partition, floor).flag(next === undefined);
+  return body.zeros(1).u16(after.length).u32(position).bytes(after).finish(records);
 }
 
 /** The records from `recordsStart` on are not checked here; the log verifies them. */
 export function decodeTransferPage(bytes: Uint8Array, view: DataView, start: number, end: number): TransferPage {
   const reader = new BodyReader('answer to transferPage', bytes, view, start, end);
-  const partition = reader.u32('partition');
-  const floor = floorOf(reader, view);
+  const { partition, floor } = readPartitionFloor(reader, view);
   const isEnd = reader.flag('end');
   reader.zeros(1);
   const length = reader.u16('last key bytes');
@@ -205,13 +173,8 @@ export function decodeTransferPage(bytes: Uint8Array, view: DataView, start: num
   return { partition, floor, next: isEnd ? undefined : { partition, position, after }, recordsStart: reader.at };
 }
 
-export function encodeTransferProgress(progress: TransferProgress): Uint8Array {
-  const { bytes, view } = body(PROGRESS_BYTES);
-  view.setUint32(0, progress.partitions, true);
-  view.setUint32(4, progress.filled, true);
-  writeCounter(view, 8, progress.bytesTaken);
-  view.setUint8(16, progress.isDrained ? 1 : 0);
-  return bytes;
+export function encodeTransferProgress({ partitions, filled, bytesTaken, isDrained }: TransferProgress): Uint8Array {
+  return new BodyWriter().u32(partitions).u32(filled).u64(bytesTaken).flag(isDrained).zeros(3).finish();
 }
 
 export function decodeTransferProgress(
@@ -234,10 +197,9 @@ export function decodeTransferProgress(
 }
 
 export function encodeHoldings(partitions: readonly number[]): Uint8Array {
-  const { bytes, view } = body(4 + partitions.length * 4);
-  view.setUint32(0, partitions.length, true);
-  for (const [index, partition] of partitions.entries()) view.setUint32(4 + index * 4, partition, true);
-  return bytes;
+  const body = new BodyWriter().u32(partitions.length);
+  for (const partition of partitions) body.u32(partition);
+  return body.finish();
 }
 
 export function decodeHoldings(bytes: Uint8Array, view: DataView, start: number, end: number): number[] {
@@ -245,13 +207,4 @@ export function decodeHoldings(bytes: Uint8Array, view: DataView, start: number,
   const count = reader.u32('count');
   if (count > PARTITIONS_MAX || count * 4 !== end - reader.at) reader.fail(`${count} partitions`);
   return Array.from({ length: count }, () => reader.u32('partition'));
-}
-
-function floorOf(reader: BodyReader, view: DataView): WireFloor {
-  return readFloor(view, reader.skip(AUDIT_FLOOR_BYTES, 'floor'));
-}
-
-function body(length: number): { bytes: Uint8Array; view: DataView } {
-  const bytes = new Uint8Array(length);
-  return { bytes, view: new DataView(bytes.buffer) };
 }

@@ -1,4 +1,5 @@
 import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
 import { writeCounter } from './frame.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { Namespace } from './serial-messages.js';
@@ -47,30 +48,15 @@ export interface WatchReply extends WatchReplyHead {
 export const WATCH_DUE_MAX = 1024;
 export const WATCH_DUE_BYTES: number = 16 * 1024;
 
-const REQUEST_FIXED_BYTES = 12;
 const REPLY_FIXED_BYTES = 12;
 /** has a value 1 + zero 1 + key bytes 2 + value bytes 4 + stamp 12 + deadline 8. */
 const VERSION_FIXED_BYTES = 28;
 
 export function encodeWatchRequest({ namespace, prefix, token, isFromNow, waitMs, due }: WatchRequest): Uint8Array {
-  const dueBytes = due.reduce((sum, key) => sum + 2 + key.length, 0);
-  const body = new Uint8Array(REQUEST_FIXED_BYTES + prefix.length + token.length + dueBytes);
-  const view = new DataView(body.buffer);
-  view.setUint8(0, namespace);
-  view.setUint8(1, Number(isFromNow));
-  view.setUint16(2, prefix.length, true);
-  view.setUint16(4, token.length, true);
-  view.setUint16(6, due.length, true);
-  view.setUint32(8, waitMs, true);
-  body.set(prefix, REQUEST_FIXED_BYTES);
-  body.set(token, REQUEST_FIXED_BYTES + prefix.length);
-  let at = REQUEST_FIXED_BYTES + prefix.length + token.length;
-  for (const key of due) {
-    view.setUint16(at, key.length, true);
-    body.set(key, at + 2);
-    at += 2 + key.length;
-  }
-  return body;
+  const body = new BodyWriter().u8(namespace).flag(isFromNow).u16(prefix.length).u16(token.length).u16(due.length);
+  body.u32(waitMs).bytes(prefix).bytes(token);
+  for (const key of due) body.u16(key.length).bytes(key);
+  return body.finish();
 }
 
 /** Throws ProtocolError. */
