@@ -1,13 +1,14 @@
 import { BodyReader } from './body-reader.js';
+import { ownCopy } from './bytes.js';
 import { type MemDbError, ProtocolError } from './errors.js';
 import { FRAME_HEADER_BYTES } from './frame.js';
 import { BATCH_ITEMS_MAX } from './limits.js';
 import { Opcode } from './opcodes.js';
 import type { WireStamp } from './stamp.js';
 
-/** What became of one item: `value` and `absent` answer a getMany, `stored` a setMany, `error` both. */
-export type BatchItem =
-  | { readonly kind: 'value'; readonly stamp: WireStamp; readonly bytes: Uint8Array }
+/** The result for one key: `value` and `absent` answer a getMany, `stored` a setMany, `error` both. */
+export type BatchItem<Value = Uint8Array> =
+  | { readonly kind: 'value'; readonly stamp: WireStamp; readonly bytes: Value }
   | { readonly kind: 'stored'; readonly stamp: WireStamp }
   | { readonly kind: 'absent'; readonly stamp: WireStamp }
   | { readonly kind: 'error'; readonly error: MemDbError };
@@ -16,33 +17,42 @@ const DONE = 0;
 const ABSENT = 1;
 const ERROR = 2;
 
-/** Reads the getMany or setMany reply `[frame, end)`; values are copies. Throws ProtocolError. */
-export function decodeBatchReply(
+type ReadValue<Value> = (bytes: Uint8Array, start: number, end: number) => Value;
+
+/** Reads the getMany or setMany reply `[frame, end)`. Values are copies by default. Throws ProtocolError. */
+export function decodeBatchReply<Value = Uint8Array>(
   bytes: Uint8Array,
   view: DataView,
   frame: number,
   end: number,
   opcode: number,
-): BatchItem[] {
+  readValue: ReadValue<Value> = ownCopy as ReadValue<Value>,
+): BatchItem<Value>[] {
   if (end - frame < FRAME_HEADER_BYTES) throw new ProtocolError('bad-request', frame, 'batch reply is cut');
   const reader = new BodyReader('batch reply', bytes, view, frame + FRAME_HEADER_BYTES, end);
   const count = reader.u16('number of items');
   reader.zeros(2);
   if (count > BATCH_ITEMS_MAX) reader.fail(`${count} items, at most ${BATCH_ITEMS_MAX} are accepted`);
-  const items: BatchItem[] = [];
-  for (let index = 0; index < count; index++) items.push(readItem(reader, opcode));
+  const items: BatchItem<Value>[] = [];
+  for (let index = 0; index < count; index++) items.push(readItem(reader, bytes, opcode, readValue));
   reader.finish();
   return items;
 }
 
-function readItem(reader: BodyReader, opcode: number): BatchItem {
+function readItem<Value>(
+  reader: BodyReader,
+  bytes: Uint8Array,
+  opcode: number,
+  readValue: ReadValue<Value>,
+): BatchItem<Value> {
   const kind = reader.u8('kind of an item');
   reader.zeros(3);
   switch (kind) {
     case DONE: {
       const stamp = reader.stamp();
       if (opcode === Opcode.setMany) return { kind: 'stored', stamp };
-      return { kind: 'value', stamp, bytes: reader.bytes(reader.u32('length of a value'), 'value') };
+      const start = reader.skip(reader.u32('length of a value'), 'value');
+      return { kind: 'value', stamp, bytes: readValue(bytes, start, reader.at) };
     }
     case ABSENT:
       return { kind: 'absent', stamp: reader.stamp() };

@@ -42,8 +42,8 @@ const KINDS: readonly WireRequest['kind'][] = [
 const TEXTS_MAX = 4;
 
 /**
- * Body of an epochChange: u8 kind, u8 replication factor, u16 node, u16 weight in hundredths, u16 number of texts, 16 bytes
- * UUID, then the texts, each u16 bytes and UTF-8. Fields that a kind does not use are 0.
+ * Body of an epochChange: u8 kind, u8 replication factor, u16 node, u16 weight in hundredths, u16 number of texts, 16
+ * bytes UUID, then the texts, each u16 bytes and UTF-8. Fields that a kind does not use are 0.
  */
 export function encodeRequest(request: WireRequest): Uint8Array {
   const texts = textsOf(request);

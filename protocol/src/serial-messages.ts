@@ -23,8 +23,8 @@ export interface SerialName {
  *
  * serialRead     u16 key bytes · u8 namespace · 1 zero · key
  * serialPrepare  u16 key bytes · u8 namespace · 1 zero · ballot · key
- * serialAccept   u16 key bytes · u8 namespace · 1 zero · key · accepted ballot's counter and node as a stamp · serial state
- * answers        u8 1 refused · 3 zero · then refused: the ballot promised; serialRead and serialPrepare: stamp, serial state
+ * serialAccept   u16 key bytes · u8 namespace · 1 zero · key · accepted ballot as a stamp · serial state
+ * answers        u8 1 refused · 3 zero · if refused the promised ballot, else for read and prepare stamp and state
  */
 export interface SerialPrepare extends SerialName {
   readonly ballot: Ballot;

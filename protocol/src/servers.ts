@@ -18,7 +18,7 @@ export interface ServerPart {
   readonly processes: number;
 }
 
-/** The UUID of a new node, made of 16 random bytes: version 4 of RFC 9562, or version 8 for one of several processes. */
+/** A new node's UUID from 16 random bytes: version 4 of RFC 9562, or version 8 for one of several processes. */
 export function newNodeUuid(random: Uint8Array, part?: ServerPart): string {
   const bytes = random.slice(0, UUID_BYTES);
   const isOneOfSeveral = part !== undefined && (part.processes > 1 || part.process > 1);

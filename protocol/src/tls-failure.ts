@@ -54,7 +54,7 @@ function sentenceFor(code: string, address: string, message: string): string | u
   }
 }
 
-/** Whether `view` begins like a TLS handshake: a record of type 22, version 3.x. No frame before `ready` is that long. */
+/** Whether `view` begins like a TLS handshake (record type 22, version 3). No handshake frame has such a length. */
 export function beginsTls(view: DataView, start: number): boolean {
   return view.byteLength - start >= 2 && view.getUint8(start) === 0x16 && view.getUint8(start + 1) === 3;
 }

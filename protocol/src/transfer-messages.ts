@@ -10,15 +10,15 @@ import { BodyWriter } from './body-writer.js';
 import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
 
 /**
- * Bodies of the frames with which a partition moves to a new owner (PROTOCOL.md, "Transfers"). The new owner asks, so it
- * sets the pace. Not hot.
+ * Bodies of the frames with which a partition moves to a new owner (PROTOCOL.md, "Transfers"). The new owner asks, so
+ * it sets the pace. Not hot.
  *
  * transferList      0 u32 partition · 4 floor · 24 u32 position · 28 buckets as 64 bits, two u32
  *   reply           0 u32 partition · 4 floor · 24 u8 1 at the end · 25 3 zero · 28 u32 next position · 32 u32 count,
  *                   then per version 20 bytes: u32 key hash, u64 counter, u16 node, u16 record kind, u32 record bytes
  * transferPage      0 u32 partition · 4 u32 position · 8 u16 last key bytes · 10 2 zero · 12 last key
- *   reply           0 u32 partition · 4 floor · 24 u8 1 at the end · 25 1 zero · 26 u16 last key bytes · 28 u32 position ·
- *                   32 last key, then log records as in a streamRun at offset 0 of generation 0
+ *   reply           0 u32 partition · 4 floor · 24 u8 1 at the end · 25 1 zero · 26 u16 last key bytes ·
+ *                   28 u32 position · 32 last key, then log records as in a streamRun at offset 0 of generation 0
  * transferProgress  empty
  *   reply           0 u32 partitions to fill · 4 u32 of these filled · 8 u64 bytes taken · 16 u8 1 drained · 17 3 zero
  * holdings          0 u32 count, then u32 partition each; no reply

@@ -271,5 +271,5 @@ test('an error after a copy that may have had an effect does not say that there 
   const db = await serial.fake.connect();
   const { message, outcome } = await serial.fake.failure(db.cas('k', 'a', 'b'));
   t.is(outcome, 'unknown');
-  t.regex(message, /^An earlier copy .* may have been applied.* The last one: Refused by node \d\.$/);
+  t.regex(message, /^An earlier attempt may have been applied.* The last attempt: Refused by node \d\.$/);
 });

@@ -1,17 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import {
-  type CasReply,
   type ChangeReply,
   decodeCasReply,
   decodeChangeReply,
   type KeyChange,
   type MemDbError,
   Opcode,
-  type ResolveReply,
   Role,
   type ScanPlace,
   type ScanReply,
-  type SerialState,
   type WireStamp,
 } from '@memdb/protocol';
 import { Admin } from './calls/admin.js';
@@ -23,19 +20,12 @@ import { explain, type KeyExplanation } from './calls/explain.js';
 import { KeyScan, SCAN_START } from './calls/key-scan.js';
 import { KeyWatch } from './calls/key-watch.js';
 import { NodeSnapshot } from './calls/node-snapshot.js';
-import {
-  addAsk,
-  bytesOf,
-  parseOperation,
-  readAdded,
-  resolveRequest,
-  type Settlement,
-  settlementOf,
-} from './calls/serial-operation.js';
+import { parseOperation, resolveRequest, type Settlement } from './calls/serial-operation.js';
 import { checkTtlMs, secretOf, seedsOf, settingsOf } from './calls/settings.js';
 import { type ClientEvents, Connections } from './cluster/connections.js';
 import { Events } from './cluster/events.js';
 import type { TopologyDescription } from './cluster/topology.js';
+import { Alarm } from './connection/alarm.js';
 import type { Link, LinkContext } from './connection/link.js';
 import { Patience } from './connection/patience.js';
 import { Session } from './connection/session.js';
@@ -54,14 +44,14 @@ import type {
   WatchOptions,
   WriteOptions,
 } from './options.js';
-import type { ClientPorts, Timer } from './ports.js';
+import type { ClientPorts } from './ports.js';
 import type { ManyResult } from './request/batch.js';
 import { closedError, connectFailedError, isLasting } from './request/failures.js';
 import { KeyScratch } from './request/key-scratch.js';
 import { Form } from './request/operation.js';
 import { inspectRequest, readNothing, scanRequest } from './request/prepared-request.js';
 import type { QuorumGetResult, Version } from './request/quorum-result.js';
-import { readText } from './request/text.js';
+import { bytesOf, textOf } from './request/text.js';
 
 /** The result of `db.compareAndSet`. */
 export interface CompareAndSetResult {
@@ -96,10 +86,7 @@ export class Client {
   /** The client's position in the cluster's logical time. Pass `session.token` to continue in another process. */
   readonly session: Session;
   /** Operator requests: status, metrics, stopping nodes and changing the cluster. */
-  readonly admin: Admin = new Admin(
-    (request, options) => this.#calls.prepared(request, options),
-    () => this.topology,
-  );
+  readonly admin: Admin;
   readonly #ports: ClientPorts;
   readonly #statistics: Statistics = createStatistics();
   readonly #events: Events<ClientEvents> = new Events();
@@ -107,7 +94,7 @@ export class Client {
   readonly #connections: Connections;
   readonly #calls: Calls;
   readonly #ready: Promise<void>;
-  #connectTimer: Timer | undefined = undefined;
+  readonly #connectTimer: Alarm;
   #whenOpened: (error: MemDbError | undefined) => void = noop;
   #closing: Promise<void> | undefined = undefined;
   #whenAllClosed: (() => void) | undefined = undefined;
@@ -117,6 +104,7 @@ export class Client {
     const settings = settingsOf(options);
     const { ports } = options;
     this.#ports = ports;
+    this.#connectTimer = new Alarm(ports.timers);
     this.session = new Session(settings.token);
     const scratch = new KeyScratch();
     const onStaleTopology = (link: Link): void => this.#connections.refresh(link);
@@ -135,6 +123,7 @@ export class Client {
       session: this.session,
       ports,
     });
+    this.admin = new Admin(this.#calls, () => this.topology);
     const identity = new Uint8Array(16);
     ports.random.fill(identity);
     const context: LinkContext = {
@@ -164,7 +153,7 @@ export class Client {
     });
     // Avoids an unhandled rejection in programs that never call `ready()`.
     this.#ready.catch(noop);
-    this.#connectTimer = ports.timers.start(settings.connectTimeoutMs, () => {
+    this.#connectTimer.start(settings.connectTimeoutMs, () => {
       const { lastError } = this.#connections;
       // A refusal is more informative than a seed that did not answer.
       this.#opened(isLasting(lastError) ? lastError : connectFailedError(settings.connectTimeoutMs, seeds, lastError));
@@ -214,7 +203,7 @@ export class Client {
    */
   set(key: Key, value: Value, options?: SetOptions): Promise<void> {
     if (this.#calls.isSerial(options)) {
-      return this.#calls.onSerialKey(Opcode.set, key, { next: value }, options, readNothing).then(noop);
+      return this.#calls.onSerialKey(Opcode.set, key, { next: value }, options, readNothing);
     }
     return this.#calls.onKey(Opcode.set, Form.nothing, key, value, options, options?.ttlMs);
   }
@@ -222,7 +211,7 @@ export class Client {
   /** Deletes `key`. Deleting an absent key is not an error. */
   delete(key: Key, options?: WriteOptions): Promise<void> {
     if (this.#calls.isSerial(options)) {
-      return this.#calls.onSerialKey(Opcode.delete, key, { next: undefined }, options, readNothing).then(noop);
+      return this.#calls.onSerialKey(Opcode.delete, key, { next: undefined }, options, readNothing);
     }
     return this.#calls.onKey(Opcode.delete, Form.nothing, key, '', options);
   }
@@ -234,7 +223,8 @@ export class Client {
 
   /**
    * Compare-and-set: sets `key` to `next` if its value is `expected`, and returns whether it did. Undefined stands for
-   * an absent key, so `next` undefined deletes it. Linearizable. From then on the key is a serial key (`docs/serial.md`).
+   * an absent key, so `next` undefined deletes it. Linearizable. From then on the key is a serial key
+   * (`docs/serial.md`).
    *
    * @example while (!(await db.cas('lock', undefined, 'mine'))) await delay();
    */
@@ -253,21 +243,18 @@ export class Client {
     { expected, next }: { readonly expected?: Value | undefined; readonly next?: Value | undefined },
     options?: CasOptions,
   ): Promise<CompareAndSetResult> {
-    const {
-      applied,
-      actual: actualBytes,
-      stamp,
-    } = await this.#calls.onSerialKey<CasReply>(Opcode.cas, key, { expected, next }, options, decodeCasReply);
-    const actual = actualBytes === undefined ? undefined : readText(actualBytes, 0, actualBytes.length);
+    const reply = await this.#calls.onSerialKey(Opcode.cas, key, { expected, next }, options, decodeCasReply);
+    const { applied, actual: actualBytes, stamp } = reply;
+    const actual = actualBytes === undefined ? undefined : textOf(actualBytes);
     return { applied, actual, actualBytes, stamp };
   }
 
   /**
-   * Changes `key` atomically if a condition holds, and returns its previous value. Linearizable, and applied at most once
-   * despite retries. From then on the key is a serial key. If the reply is lost and another client changes the key
+   * Changes `key` atomically if a condition holds, and returns its previous value. Linearizable, and applied at most
+   * once despite retries. From then on the key is a serial key. If the reply is lost and another client changes the key
    * before the retry, the call fails with `operation-forgotten`, and `resolve` reports `applied`.
    *
-   * @example const { applied } = await db.change('lock', { if: 'absent', then: { set: 'me' }, expiry: { ttlMs: 30_000 } });
+   * @example await db.change('lock', { if: 'absent', then: { set: 'me' }, expiry: { ttlMs: 30_000 } });
    * @example const { sum } = await db.change('visits', { then: { add: 1 } });
    * @example const { before } = await db.change('job', { then: 'delete' });
    */
@@ -280,8 +267,7 @@ export class Client {
    * `change` and is measured by the nodes' clocks.
    */
   async relayChange(key: Key, change: KeyChange, options?: CasOptions): Promise<ChangeReply> {
-    const ttlMs = options?.ttlMs === undefined ? 0 : checkTtlMs(options.ttlMs);
-    return this.#calls.serial(wireChangeAsk(key, change, ttlMs), options, decodeChangeReply);
+    return this.#calls.serial(wireChangeAsk(key, change, checkTtlMs(options?.ttlMs)), options, decodeChangeReply);
   }
 
   /**
@@ -293,8 +279,7 @@ export class Client {
    * @example if ((await db.resolve(error.operationId)) === 'not-applied') await again();
    */
   async resolve(operationId: string, options?: OperationOptions): Promise<Settlement> {
-    const request = resolveRequest(parseOperation(operationId));
-    return settlementOf((await this.#calls.prepared(request, options)) as ResolveReply);
+    return this.#calls.prepared(resolveRequest(parseOperation(operationId)), options);
   }
 
   /**
@@ -324,7 +309,7 @@ export class Client {
     return explain(
       routes.placeOf(body),
       (replies) => this.quorumGet(key, { ...options, replies }),
-      async (node) => (await this.#calls.prepared(inspectRequest(node, body), options)) as SerialState,
+      (node) => this.#calls.prepared(inspectRequest(node, body), options),
     );
   }
 
@@ -361,7 +346,8 @@ export class Client {
   /**
    * Iterates over the keys that start with `prefix`, in no particular order. A key that exists during the whole scan is
    * returned; one that is written or deleted meanwhile may or may not be. Invalid UTF-8 becomes U+FFFD, so use
-   * `keysBytes` for binary keys. `timeoutMs` applies to each page of about 16 KiB; `signal` ends the scan with `aborted`.
+   * `keysBytes` for binary keys. `timeoutMs` applies to each page of about 16 KiB; `signal` ends the scan with
+   * `aborted`.
    *
    * @example for await (const key of db.keys({ prefix: 'user:' })) console.log(key);
    */
@@ -378,7 +364,7 @@ export class Client {
    * Iterates over the names of the counters that start with `prefix`, like `keys`. A counter is listed, even at 0, once
    * a majority of its replicas knows it. Fails with `not-supported` while any node runs a release without this feature.
    *
-   * @example for await (const name of db.counters({ prefix: 'hits:' })) console.log(name, await db.counter(name).get());
+   * @example for await (const name of db.counters({ prefix: 'hits:' })) console.log(await db.counter(name).get());
    */
   counters(options?: KeysOptions): KeyScan<string> {
     return this.#scan(Opcode.counterScan, options, textOf);
@@ -396,19 +382,19 @@ export class Client {
    * @example const { keys, next } = await db.keysPage(undefined, { prefix: 'user:' });
    */
   async keysPage(place?: ScanPlace, options?: KeysOptions): Promise<ScanReply> {
-    return this.#scanPage(Opcode.scan, place ?? SCAN_START, prefixOf(options?.prefix ?? ''), options);
+    const prefix = prefixOf(options?.prefix ?? '');
+    return this.#calls.prepared(scanRequest(Opcode.scan, place ?? SCAN_START, prefix), options);
   }
 
   /**
    * Iterates over changes of the keys that start with `prefix`. Each event carries the key's state from a quorum read,
-   * so several quick changes may arrive as one. The watch starts with the first `next()`, and ends when the loop is left
-   * or the client is closed. Throws MemDbError for invalid options.
+   * so several quick changes may arrive as one. The watch starts with the first `next()`, and ends when the loop is
+   * left or the client is closed. Throws MemDbError for invalid options.
    *
    * @example for await (const { kind, key, value, token } of db.watch({ prefix: 'config/', from: saved })) …
    */
   watch(options: WatchOptions = {}): KeyWatch {
-    const { clock, timers, random } = this.#ports;
-    return new KeyWatch({ clock, timers, random, ask: this.#calls.held.bind(this.#calls) }, options);
+    return new KeyWatch(this.#calls, this.#ports, options);
   }
 
   /**
@@ -417,10 +403,7 @@ export class Client {
    * @example await db.counter('hits').add(1n);
    */
   counter(name: Key): Counter {
-    return new Counter(name, this.#calls.level, {
-      ask: (request, options) => this.#calls.prepared(request, options),
-      addSerially: (named, amount, options) => this.#calls.serial(addAsk(named, amount), options, readAdded),
-    });
+    return new Counter(name, this.#calls);
   }
 
   /** Returns a counter's value from a majority of its replicas, regardless of the client's default consistency. */
@@ -472,10 +455,10 @@ export class Client {
   close(): Promise<void> {
     this.#closing ??= new Promise((resolve) => {
       this.#calls.close(() => {
-        if (this.#connectTimer !== undefined) this.#ports.timers.stop(this.#connectTimer);
+        this.#connectTimer.stop();
         this.#whenOpened(closedError());
         this.#whenAllClosed = (): void => {
-          this.#dispatcher.operations.stop();
+          this.#dispatcher.operations.pool.stop();
           resolve();
         };
         this.#connections.close();
@@ -490,29 +473,15 @@ export class Client {
   }
 
   #opened(error: MemDbError | undefined): void {
-    if (this.#connectTimer !== undefined) this.#ports.timers.stop(this.#connectTimer);
-    this.#connectTimer = undefined;
+    this.#connectTimer.stop();
     this.#whenOpened(error);
     if (error !== undefined) void this.close();
   }
 
   #scan<Read>(opcode: Opcode, options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
     const prefix = prefixOf(options?.prefix ?? '');
-    return new KeyScan((place) => this.#scanPage(opcode, place, prefix, options), read);
+    return new KeyScan((place) => this.#calls.prepared(scanRequest(opcode, place, prefix), options), read);
   }
-
-  async #scanPage(
-    opcode: Opcode,
-    place: ScanPlace,
-    prefix: Uint8Array,
-    options: OperationOptions | undefined,
-  ): Promise<ScanReply> {
-    return (await this.#calls.prepared(scanRequest(opcode, place, prefix), options)) as ScanReply;
-  }
-}
-
-function textOf(bytes: Uint8Array): string {
-  return readText(bytes, 0, bytes.length);
 }
 
 function noop(): void {}

@@ -37,7 +37,7 @@ function optionsOf(url: string, options: ClientOptions): ConnectOptions {
     seeds,
     key: { id: keyId, secret },
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
-    ...(consistency === undefined ? {} : { consistency: consistency as ConnectOptions['consistency'] & string }),
+    ...(consistency === undefined ? {} : { consistency }),
     ...(tls === undefined ? {} : { tls: caFile === undefined ? tls : { caFile } }),
     ...options,
   };

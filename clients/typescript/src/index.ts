@@ -5,7 +5,6 @@ export type {
   ClusterTopology,
   Conflict,
   ConflictVersion,
-  KillOptions,
   RememberedConflicts,
 } from './calls/admin.js';
 export type { Change, ChangeResult } from './calls/change.js';
@@ -30,6 +29,7 @@ export type {
   ConsistencyLevel,
   Key,
   KeysOptions,
+  KillOptions,
   OperationOptions,
   QuorumGetOptions,
   ReadOptions,

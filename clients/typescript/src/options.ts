@@ -91,8 +91,8 @@ export interface WatchOptions {
   /** Watches only keys that start with this prefix. Default: all keys. */
   readonly prefix?: Key | undefined;
   /**
-   * Where to begin. An event's `token` resumes after that event. `'start'`, the default, first delivers a `gap`, a `put`
-   * for every existing key, and `synced`. `'now'` delivers only `synced` before the new changes.
+   * Where to begin. An event's `token` resumes after that event. `'start'`, the default, first delivers a `gap`, a
+   * `put` for every existing key, and `synced`. `'now'` delivers only `synced` before the new changes.
    */
   readonly from?: string | null | undefined;
   /** Watches counters instead of keys. Their values arrive as decimal strings. */
@@ -119,6 +119,11 @@ export interface CasOptions extends OperationOptions {
 export interface QuorumGetOptions extends OperationOptions {
   /** How many replicas must answer: a majority, all of them, or a number. Default `quorum`. */
   readonly replies?: 'quorum' | 'all' | number;
+}
+
+export interface KillOptions extends OperationOptions {
+  /** If true, the node finishes accepted requests, syncs and exits with 0. By default its process ends at once. */
+  readonly graceful?: boolean;
 }
 
 /** Client options with their defaults filled in and checked. */

@@ -53,9 +53,9 @@ export interface ConnectionHandler {
 
 export interface Connection {
   /**
-   * Sends `bytes[start, end)`. Returns true if the buffer may be reused at once. Returns false if the connection retains
-   * it; then the caller must not write to it before `onLeft` is called. `onLeft` is called at most once, possibly also
-   * after a true result, and possibly never.
+   * Sends `bytes[start, end)`. Returns true if the buffer may be reused at once. Returns false if the connection
+   * retains it; then the caller must not write to it before `onLeft` is called. `onLeft` is called at most once,
+   * possibly also after a true result, and possibly never.
    */
   write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean;
   /** Bytes accepted by `write` that the kernel has not taken yet. */

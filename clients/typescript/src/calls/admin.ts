@@ -8,13 +8,11 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import type { TopologyDescription } from '../cluster/topology.js';
-import type { OperationOptions } from '../options.js';
-import { nodeRequest, type PreparedRequest, readNothing } from '../request/prepared-request.js';
+import type { KillOptions, OperationOptions } from '../options.js';
+import { nodeRequest, readNothing } from '../request/prepared-request.js';
 import type { Stamp } from '../request/quorum-result.js';
 import { readText } from '../request/text.js';
-
-/** Sends a request and resolves with what it reads from the reply. */
-export type Ask = (request: PreparedRequest, options: OperationOptions | undefined) => Promise<unknown>;
+import type { Calls } from './calls.js';
 
 /** A request to add, remove or reweigh a node, to change a setting, or to pause, resume or abort a running change. */
 export type ClusterChange = WireRequest;
@@ -47,11 +45,6 @@ export interface RememberedConflicts {
   readonly conflicts: readonly Conflict[];
 }
 
-export interface KillOptions extends OperationOptions {
-  /** If true, the node finishes accepted requests, syncs and exits with 0. By default its process ends at once. */
-  readonly graceful?: boolean;
-}
-
 export interface ChangeOptions extends OperationOptions {
   /** The number of the node to ask. Default: any node. */
   readonly node?: number;
@@ -63,11 +56,11 @@ export interface ChangeOptions extends OperationOptions {
  * with `not-permitted` otherwise.
  */
 export class Admin {
-  readonly #ask: Ask;
+  readonly #calls: Calls;
   readonly #topology: () => TopologyDescription | undefined;
 
-  constructor(ask: Ask, topology: () => TopologyDescription | undefined) {
-    this.#ask = ask;
+  constructor(calls: Calls, topology: () => TopologyDescription | undefined) {
+    this.#calls = calls;
     this.#topology = topology;
   }
 
@@ -77,12 +70,12 @@ export class Admin {
    * @example const { storage } = await db.admin.status(1, { timeoutMs: 500 });
    */
   async status(node: number, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
-    return (await this.#ask(nodeRequest(node, Opcode.status, NO_BYTES, readJson), options)) as Record<string, unknown>;
+    return this.#calls.prepared(nodeRequest(node, Opcode.status, NO_BYTES, readJson), options);
   }
 
   /** A node's metrics: a JSON object of counters, gauges and histograms by name. */
   async metrics(node: number, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
-    return (await this.#ask(nodeRequest(node, Opcode.metrics, NO_BYTES, readJson), options)) as Record<string, unknown>;
+    return this.#calls.prepared(nodeRequest(node, Opcode.metrics, NO_BYTES, readJson), options);
   }
 
   /**
@@ -92,15 +85,12 @@ export class Admin {
    * @example const { sinceMs, conflicts } = await db.admin.conflicts(1);
    */
   async conflicts(node: number, options?: OperationOptions): Promise<RememberedConflicts> {
-    return (await this.#ask(
-      nodeRequest(node, Opcode.conflicts, NO_BYTES, readConflicts),
-      options,
-    )) as RememberedConflicts;
+    return this.#calls.prepared(nodeRequest(node, Opcode.conflicts, NO_BYTES, readConflicts), options);
   }
 
   /** The topology that a node uses now. Without `node`, any node is asked. */
   async topology(node?: number, options?: OperationOptions): Promise<ClusterTopology> {
-    return (await this.#ask(nodeRequest(node, Opcode.topology, NO_BYTES, decodeTopology), options)) as WireTopology;
+    return this.#calls.prepared(nodeRequest(node, Opcode.topology, NO_BYTES, decodeTopology), options);
   }
 
   /**
@@ -114,7 +104,7 @@ export class Admin {
     const known = this.#topology()?.nodes.find(({ number }) => number === node);
     if (known === undefined) throw new MemDbError('bad-request', `The cluster has no node ${node}.`);
     const body = encodeKill({ node: known.id, isGraceful: graceful });
-    await this.#ask({ ...nodeRequest(node, Opcode.kill, body, readNothing), acts: true }, options);
+    await this.#calls.prepared({ ...nodeRequest(node, Opcode.kill, body, readNothing), acts: true }, options);
   }
 
   /**
@@ -124,7 +114,7 @@ export class Admin {
    * @example await db.admin.change({ kind: 'remove', node: 3 });
    */
   async change(change: ClusterChange, { node, ...options }: ChangeOptions = {}): Promise<void> {
-    await this.#ask(
+    await this.#calls.prepared(
       { ...nodeRequest(node, Opcode.epochChange, encodeRequest(change), readNothing), acts: true },
       options,
     );
@@ -133,13 +123,13 @@ export class Admin {
   /** Describes what data a change would move, as a JSON object. Changes nothing. */
   async preview(change: ClusterChange, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
     const request = nodeRequest(undefined, Opcode.epochPreview, encodeRequest(change), readJson);
-    return (await this.#ask(request, options)) as Record<string, unknown>;
+    return this.#calls.prepared(request, options);
   }
 }
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-function readJson(bytes: Uint8Array, _view: DataView, start: number, end: number): unknown {
+function readJson(bytes: Uint8Array, _view: DataView, start: number, end: number): Record<string, unknown> {
   return JSON.parse(readText(bytes, start, end));
 }
 

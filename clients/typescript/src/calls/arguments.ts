@@ -12,6 +12,7 @@ import type {
   ConnectOptions,
   Key,
   KeysOptions,
+  KillOptions,
   QuorumGetOptions,
   ReadOptions,
   SetOptions,
@@ -19,8 +20,7 @@ import type {
   WatchOptions,
 } from '../options.js';
 import { badArgument, keyError, valueTooLarge } from '../request/failures.js';
-import { byteLength } from '../request/text.js';
-import type { KillOptions } from './admin.js';
+import { byteLength, bytesOf } from '../request/text.js';
 
 /** The error for a key or value that is neither a string nor bytes. */
 
@@ -33,6 +33,13 @@ export function sizeProblem(value: Value): MemDbError | undefined {
   // A character takes at most three bytes, so only values near the limit need to be measured.
   if (value.length * 3 <= VALUE_BYTES_HARD_MAX) return undefined;
   return byteLength(value) > VALUE_BYTES_HARD_MAX ? valueTooLarge() : undefined;
+}
+
+/** A key or value as bytes, which are not copied. Throws MemDbError for another type, and for too many bytes. */
+export function checkedBytes(content: Key | Value): Uint8Array {
+  const problem = problemOf(content) ?? sizeProblem(content);
+  if (problem !== undefined) throw problem;
+  return bytesOf(content);
 }
 
 /**

@@ -1,16 +1,16 @@
-import { KEY_BYTES_HARD_MAX, type MemDbError, Opcode } from '@memdb/protocol';
+import { type MemDbError, Opcode } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { CasOptions, Key, OperationOptions, ReadOptions, Settings, Value } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
-import { abortedBeforeError, closedError, keyError, tooManyWatchesError } from '../request/failures.js';
+import { abortedBeforeError, closedError, tooManyWatchesError } from '../request/failures.js';
 import { Form, type Operation } from '../request/operation.js';
-import type { PreparedRequest } from '../request/prepared-request.js';
+import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
-import { checkOptionNames, checkSignal, problemOf, sizeProblem } from './arguments.js';
-import { bytesOf, keyAsk, type SendCopy, type SerialAsk, SerialOperations } from './serial-operation.js';
+import { checkedBytes, checkOptionNames, checkSignal, problemOf, sizeProblem } from './arguments.js';
+import { keyAsk, type SendAttempt, type SerialAsk, SerialOperations } from './serial-operation.js';
 import { checkTimeoutMs, checkTtlMs, levelOf } from './settings.js';
 
 export interface CallsContext {
@@ -86,18 +86,23 @@ export class Calls {
   }
 
   /** `isUnderWay`: the request continues an earlier call, so it is sent even if the client is closing. */
-  async prepared(
-    request: PreparedRequest,
+  async prepared<Result>(
+    request: PreparedRequest<Result>,
     options: OperationOptions | undefined,
     isUnderWay: boolean = false,
-  ): Promise<unknown> {
+  ): Promise<Result> {
     const operation = this.#prepare(options, undefined, isUnderWay);
     operation.prepared = request;
     return this.#launch(operation, request.opcode, Form.prepared, '', '');
   }
 
   /** The long poll of a watch; `isNew` for its first one. `stopper` ends it, and so does `close`. */
-  async held(request: PreparedRequest, timeoutMs: number, stopper: AbortController, isNew: boolean): Promise<unknown> {
+  async held<Result>(
+    request: PreparedRequest<Result>,
+    timeoutMs: number,
+    stopper: AbortController,
+    isNew: boolean,
+  ): Promise<Result> {
     // Long polls must leave room for other requests on a connection. A running watch is never refused.
     const most = Math.floor(this.#settings.maxInFlight / 2);
     if (isNew && this.#held.size >= most) throw tooManyWatchesError(most);
@@ -122,33 +127,22 @@ export class Calls {
     key: Key,
     { expected, next }: SerialValues,
     options: CasOptions | undefined,
-    read: PreparedRequest['read'],
+    read: ReadBody<Result>,
   ): Promise<Result> {
-    const problem =
-      problemOf(key) ??
-      (expected === undefined ? undefined : (problemOf(expected) ?? sizeProblem(expected))) ??
-      (next === undefined ? undefined : (problemOf(next) ?? sizeProblem(next)));
-    if (problem !== undefined) throw problem;
-    const bytes = bytesOf(key);
-    if (bytes.length === 0 || bytes.length > KEY_BYTES_HARD_MAX) throw keyError(bytes.length);
-    const ask = keyAsk(opcode, {
-      key: bytes,
-      expected: expected === undefined ? undefined : bytesOf(expected),
-      value: next === undefined ? undefined : bytesOf(next),
-      ttlMs: options?.ttlMs === undefined ? 0 : checkTtlMs(options.ttlMs),
+    const ask = keyAsk(opcode, key, {
+      expected: expected === undefined ? undefined : checkedBytes(expected),
+      value: next === undefined ? undefined : checkedBytes(next),
+      ttlMs: checkTtlMs(options?.ttlMs),
     });
     return this.serial(ask, options, read);
   }
 
   /** Any serial operation. Resolves with the result of `read`. */
-  async serial<Result>(
-    ask: SerialAsk,
-    options: OperationOptions | undefined,
-    read: PreparedRequest['read'],
-  ): Promise<Result> {
+  async serial<Result>(ask: SerialAsk, options: OperationOptions | undefined, read: ReadBody<Result>): Promise<Result> {
     if (this.#isClosed) throw closedError();
     const timeoutMs = options?.timeoutMs === undefined ? this.#settings.timeoutMs : checkTimeoutMs(options.timeoutMs);
-    const send: SendCopy = (request, copyMs) => this.prepared(request, { ...options, timeoutMs: copyMs }, true);
+    const send: SendAttempt<Result> = (request, attemptMs) =>
+      this.prepared(request, { ...options, timeoutMs: attemptMs }, true);
     this.#serialsUnderWay++;
     try {
       return await this.#serials.run(ask, timeoutMs, options?.signal, send, read);
@@ -177,16 +171,16 @@ export class Calls {
         for (let index = 0; index < keys.length; index++) operations.failKey(batch, index, error as MemDbError);
         return;
       }
-      const sound: number[] = [];
+      const valid: number[] = [];
       for (let index = 0; index < keys.length; index++) {
         const value = kind === 'set' ? (values[index] as Value) : '';
         const problem = problemOf(keys[index] as Key) ?? problemOf(value) ?? sizeProblem(value);
-        if (problem === undefined) sound.push(index);
+        if (problem === undefined) valid.push(index);
         else operations.failKey(batch, index, problem);
       }
       operation.form = Form.batch;
       operation.isWrite = kind === 'set';
-      operation.part = new BatchPart(batch, sound, false);
+      operation.part = new BatchPart(batch, valid, false);
       this.#dispatcher.start(operation);
     });
   }
@@ -206,7 +200,7 @@ export class Calls {
       }
     }
     const ttl = ttlMs === undefined ? 0 : checkTtlMs(ttlMs);
-    const operation = this.#dispatcher.operations.take();
+    const operation = this.#dispatcher.operations.pool.take();
     operation.ttlMs = ttl;
     operation.level = level;
     operation.timeoutMs = timeoutMs;

@@ -4,18 +4,15 @@ import {
   type ChangeExpiry,
   decodeChangeReply,
   encodeKeyChange,
-  encodeSerialRequest,
-  KEY_BYTES_HARD_MAX,
   type KeyChange,
-  Namespace,
   Opcode,
   type WireStamp,
 } from '@memdb/protocol';
 import type { Key, Value } from '../options.js';
-import { badArgument, keyError } from '../request/failures.js';
-import { readText } from '../request/text.js';
-import { problemOf, sizeProblem } from './arguments.js';
-import { bytesOf, type SerialAsk } from './serial-operation.js';
+import { badArgument } from '../request/failures.js';
+import { textOf } from '../request/text.js';
+import { checkedBytes } from './arguments.js';
+import { keyAsk, type SerialAsk } from './serial-operation.js';
 import { checkTtlMs } from './settings.js';
 
 /** An atomic, conditional update of one key; see `db.change`. */
@@ -90,15 +87,7 @@ export function changeAsk(name: Key, change: Change): SerialAsk {
 
 /** The operation for a change in protocol terms. A `ttlMs` above 0 replaces its deadline. */
 export function wireChangeAsk(name: Key, change: KeyChange, ttlMs: number): SerialAsk {
-  const key = bytesOf(sound(name));
-  if (key.length === 0 || key.length > KEY_BYTES_HARD_MAX) throw keyError(key.length);
-  const request = { namespace: Namespace.key, key, ttlMs, expected: undefined, value: encodeKeyChange(change) };
-  return {
-    opcode: Opcode.change,
-    namespace: Namespace.key,
-    key,
-    encode: (id, isRepeated) => encodeSerialRequest({ ...request, id, isRepeated }, false),
-  };
+  return keyAsk(Opcode.change, name, { expected: undefined, value: encodeKeyChange(change), ttlMs });
 }
 
 /** Reads the reply to a change. */
@@ -106,7 +95,7 @@ export function readChange(change: Change) {
   const isAdd = typeof change.then === 'object' && 'add' in change.then;
   return (bytes: Uint8Array, view: DataView, start: number, end: number): ChangeResult => {
     const { applied, stamp, expiresAtMs, value } = decodeChangeReply(bytes, view, start, end);
-    const text = value === undefined ? undefined : readText(value, 0, value.length);
+    const text = value === undefined ? undefined : textOf(value);
     const isSum = isAdd && applied && text !== undefined;
     return {
       applied,
@@ -123,8 +112,8 @@ function conditionOf(condition: Change['if']): ChangeCondition {
   if (condition === undefined) return { kind: 'none' };
   if (condition === 'absent' || condition === 'present') return { kind: condition };
   if (typeof condition === 'object' && condition !== null) {
-    if ('value' in condition) return { kind: 'value', value: bytesOf(sound(condition.value)) };
-    if ('not' in condition) return { kind: 'otherValue', value: bytesOf(sound(condition.not)) };
+    if ('value' in condition) return { kind: 'value', value: checkedBytes(condition.value) };
+    if ('not' in condition) return { kind: 'otherValue', value: checkedBytes(condition.not) };
     if (typeof condition.stamp?.counter === 'number') return { kind: 'stamp', stamp: condition.stamp };
   }
   throw badArgument(
@@ -136,8 +125,8 @@ function effectOf(effect: Change['then']): ChangeEffect {
   if (effect === undefined) return { kind: 'keep' };
   if (effect === 'delete') return { kind: 'remove' };
   if (typeof effect === 'object' && effect !== null) {
-    if ('set' in effect) return { kind: 'put', value: bytesOf(sound(effect.set)) };
-    if ('append' in effect) return { kind: 'append', value: bytesOf(sound(effect.append)) };
+    if ('set' in effect) return { kind: 'put', value: checkedBytes(effect.set) };
+    if ('append' in effect) return { kind: 'append', value: checkedBytes(effect.append) };
     if ('add' in effect) {
       const { add, min = LEAST, max = MOST } = effect;
       return { kind: 'add', amount: whole(add), least: whole(min), most: whole(max), saturates: false };
@@ -165,10 +154,4 @@ function whole(amount: bigint | number): bigint {
   const number = isWhole ? BigInt(amount) : undefined;
   if (number !== undefined && number >= LEAST && number <= MOST) return number;
   throw badArgument(`an amount is a whole number of 64 bits, not ${amount}: write 1 or 1n.`);
-}
-
-function sound<Content extends Value>(content: Content): Content {
-  const problem = problemOf(content) ?? sizeProblem(content);
-  if (problem !== undefined) throw problem;
-  return content;
 }

@@ -1,25 +1,12 @@
-import {
-  decodeCounterValue,
-  encodeCounterAdd,
-  encodeCounterGet,
-  type MemDbError,
-  Namespace,
-  Opcode,
-} from '@memdb/protocol';
-import type { AddOptions, Key, OperationOptions, ReadOptions, SerialAddOptions } from '../options.js';
+import { decodeCounterValue, encodeCounterAdd, encodeCounterGet, Namespace, Opcode } from '@memdb/protocol';
+import type { AddOptions, Key, ReadOptions, SerialAddOptions } from '../options.js';
 import { badArgument, keyError } from '../request/failures.js';
 import { isSoundKeyLength } from '../request/key-scratch.js';
-import { type PreparedRequest, readNothing } from '../request/prepared-request.js';
+import { type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
 import { prefixOf } from './arguments.js';
+import type { Calls } from './calls.js';
+import { addAsk, readAdded } from './serial-operation.js';
 import { levelOf } from './settings.js';
-
-/** How requests about a counter are sent. */
-export interface CounterPort {
-  /** Once, unless it had no effect. */
-  readonly ask: (request: PreparedRequest, options: OperationOptions | undefined) => Promise<unknown>;
-  /** Until it is answered, under one name: exactly once. */
-  readonly addSerially: (name: Uint8Array, amount: bigint, options: OperationOptions) => Promise<bigint>;
-}
 
 /**
  * A signed 64-bit counter; get one with `db.counter(name)`. It starts at 0, cannot be deleted, and is unrelated to a
@@ -30,16 +17,11 @@ export interface CounterPort {
  */
 export class Counter {
   readonly #name: Uint8Array;
-  readonly #port: CounterPort;
-  readonly #level: number;
-  readonly #problem: MemDbError | undefined;
+  readonly #calls: Calls;
 
-  /** `level`: the default consistency of reads. */
-  constructor(name: Key, level: number, port: CounterPort) {
+  constructor(name: Key, calls: Calls) {
     this.#name = prefixOf(name);
-    this.#problem = isSoundKeyLength(this.#name.length) ? undefined : keyError(this.#name.length);
-    this.#level = level;
-    this.#port = port;
+    this.#calls = calls;
   }
 
   /**
@@ -57,10 +39,12 @@ export class Counter {
   add(amount: bigint, options?: AddOptions): Promise<bigint | undefined>;
   async add(amount: bigint, options?: AddOptions): Promise<bigint | undefined> {
     if (typeof amount !== 'bigint') throw badArgument(`an amount is a bigint, not ${typeof amount}: write 1n, not 1.`);
-    if (options?.consistency === 'serial') return this.#port.addSerially(this.#soundName(), amount, options);
+    if (options?.consistency === 'serial') {
+      return this.#calls.serial(addAsk(this.#checkedName(), amount), options, readAdded);
+    }
     const level = levelOf(options?.consistency ?? 'one');
-    const body = encodeCounterAdd(level, this.#soundName(), amount);
-    await this.#port.ask(this.#request(Opcode.counterAdd, body, readNothing), options);
+    const body = encodeCounterAdd(level, this.#checkedName(), amount);
+    await this.#calls.prepared(this.#request(Opcode.counterAdd, body, readNothing), options);
     return undefined;
   }
 
@@ -74,23 +58,23 @@ export class Counter {
 
   /**
    * The counter's value, including serial adds. At `quorum`, the usual default, it includes every add that was
-   * acknowledged at `quorum` or `serial`, or seen by an earlier quorum read. At `one` it is the view of a single replica,
-   * which may miss adds.
+   * acknowledged at `quorum` or `serial`, or seen by an earlier quorum read. At `one` it is the view of a single
+   * replica, which may miss adds.
    *
    * @example const hits = await db.counter('hits').get();
    */
   async get(options?: ReadOptions): Promise<bigint> {
-    const level = options?.consistency === undefined ? this.#level : levelOf(options.consistency);
-    const body = encodeCounterGet(level, this.#soundName());
-    return (await this.#port.ask(this.#request(Opcode.counterGet, body, readValue), options)) as bigint;
+    const level = options?.consistency === undefined ? this.#calls.level : levelOf(options.consistency);
+    const body = encodeCounterGet(level, this.#checkedName());
+    return this.#calls.prepared(this.#request(Opcode.counterGet, body, readValue), options);
   }
 
-  #soundName(): Uint8Array {
-    if (this.#problem !== undefined) throw this.#problem;
+  #checkedName(): Uint8Array {
+    if (!isSoundKeyLength(this.#name.length)) throw keyError(this.#name.length);
     return this.#name;
   }
 
-  #request(opcode: Opcode, body: Uint8Array, read: PreparedRequest['read']): PreparedRequest {
+  #request<Result>(opcode: Opcode, body: Uint8Array, read: ReadBody<Result>): PreparedRequest<Result> {
     const name = { namespace: Namespace.counter, key: this.#name };
     return { opcode, body, target: { kind: 'owners', name, skip: 0 }, acts: opcode === Opcode.counterAdd, read };
   }

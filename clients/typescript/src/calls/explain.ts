@@ -56,8 +56,8 @@ export interface KeyExplanation {
 }
 
 /**
- * Reads the key with `ask(replies)` from all owners, or from a majority if not all answer, or else from one. Then asks each
- * owner for its acceptor state with `inspect(node)`, which decides the value of a serial key.
+ * Reads the key with `ask(replies)` from all owners, or from a majority if not all answer, or else from one. Then asks
+ * each owner for its acceptor state with `inspect(node)`, which decides the value of a serial key.
  */
 export async function explain(
   place: KeyPlace,

@@ -30,10 +30,8 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
   }
 
   next(): Promise<IteratorResult<Key, undefined>> {
-    const result = this.#last.then(
-      () => this.#step(),
-      () => this.#step(),
-    );
+    const step = (): Promise<IteratorResult<Key, undefined>> => this.#step();
+    const result = this.#last.then(step, step);
     this.#last = result;
     return result;
   }
@@ -57,11 +55,8 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
       const { keys, next } = await this.#ask(place);
       // `return` was called meanwhile.
       if (this.#place === undefined) return DONE;
-      if (next !== undefined && !isBehind(next, place)) {
-        throw new MemDbError(
-          'bad-request',
-          'A node answered a scan with a place that is not behind the one asked for.',
-        );
+      if (next !== undefined && !isAfter(next, place)) {
+        throw new MemDbError('bad-request', 'A node answered a scan with a cursor that does not advance.');
       }
       this.#place = next;
       this.#keys = keys;
@@ -72,7 +67,7 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
 }
 
 /** The cursor must advance, so that a faulty node cannot keep a scan going forever. */
-function isBehind(next: ScanPlace, place: ScanPlace): boolean {
+function isAfter(next: ScanPlace, place: ScanPlace): boolean {
   const order = next.partition - place.partition || next.position - place.position;
   return order > 0 || (order === 0 && Buffer.compare(next.after, place.after) > 0);
 }

@@ -14,19 +14,11 @@ import type { WatchOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { abortedBeforeError, badArgument } from '../request/failures.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
-import { backoffMs } from '../request/retry.js';
+import { backoffMs, pause } from '../request/retry.js';
 import { checkOptionNames, checkSignal, prefixOf } from './arguments.js';
+import type { Calls } from './calls.js';
 import { checkTimeoutMs } from './settings.js';
 import { eventOf, type WatchEvent } from './watch-event.js';
-
-export interface WatchPort extends Pick<ClientPorts, 'clock' | 'timers' | 'random'> {
-  readonly ask: (
-    request: PreparedRequest,
-    timeoutMs: number,
-    stopper: AbortController,
-    isNew: boolean,
-  ) => Promise<unknown>;
-}
 
 /** How long a node may take to answer, beyond the `waitMs` of the request. */
 const ANSWER_MS = 5000;
@@ -42,7 +34,8 @@ const DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
  * After an error, calling `next()` again continues where the watch stopped.
  */
 export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
-  readonly #port: WatchPort;
+  readonly #calls: Calls;
+  readonly #ports: ClientPorts;
   readonly #state: WatchState;
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMs: number;
@@ -60,13 +53,14 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   #last: Promise<unknown> = Promise.resolve();
 
   /** Throws MemDbError. */
-  constructor(port: WatchPort, options: WatchOptions) {
+  constructor(calls: Calls, ports: ClientPorts, options: WatchOptions) {
     checkOptionNames(options);
     const { from, counters = false, signal, timeoutMs } = options;
     if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
     if (signal !== undefined) checkSignal(signal);
     const prefix = prefixOf(options.prefix ?? '');
-    this.#port = port;
+    this.#calls = calls;
+    this.#ports = ports;
     this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined);
     this.#token = this.#state.token;
     this.#signal = signal;
@@ -147,7 +141,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
 
   /** Asks one node after the other until one answers, or the watch is stopped. */
   async #ask(): Promise<WatchNews[]> {
-    const { clock, random, ask } = this.#port;
+    const { clock, timers, random } = this.#ports;
     const { signal } = this.#stopper;
     const endMs = clock.monotonicMs() + this.#timeoutMs;
     for (let failures = 0; !signal.aborted; failures++) {
@@ -155,7 +149,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
       const request = this.#state.request(this.#isAnswered ? leftMs / 2 : 0);
       const timeoutMs = Math.max(1, Math.ceil(Math.min(leftMs, request.waitMs + ANSWER_MS)));
       try {
-        const reply = (await ask(this.#prepared(request), timeoutMs, this.#stopper, !this.#isAnswered)) as WatchReply;
+        const reply = await this.#calls.held(this.#prepared(request), timeoutMs, this.#stopper, !this.#isAnswered);
         this.#isAnswered = true;
         return this.#state.take(reply);
       } catch (error) {
@@ -165,27 +159,14 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
         const pauseMs = backoffMs(failures, PAUSE_FIRST_MS, PAUSE_MAX_MS, random);
         if (!error.retryable || clock.monotonicMs() + pauseMs >= endMs) throw error;
         this.#partition++;
-        await this.#pause(pauseMs, signal);
+        await pause(timers, pauseMs, signal);
       }
     }
     return [];
   }
 
-  #prepared(request: WatchRequest): PreparedRequest {
+  #prepared(request: WatchRequest): PreparedRequest<WatchReply> {
     const target = { kind: 'partition', partition: this.#partition } as const;
     return { opcode: Opcode.watch, body: encodeWatchRequest(request), target, isHeld: true, read: decodeWatchReply };
-  }
-
-  #pause(ms: number, signal: AbortSignal): Promise<void> {
-    const { timers } = this.#port;
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timers.stop(timer);
-        signal.removeEventListener('abort', end);
-        resolve();
-      };
-      const timer = timers.start(ms, end);
-      signal.addEventListener('abort', end);
-    });
   }
 }

@@ -6,14 +6,14 @@ import {
   FRAME_HEADER_BYTES,
   frameEpoch,
   Opcode,
+  ownCopy,
   type WireSegment,
   type WireSnapshot,
 } from '@memdb/protocol';
 import { nodeRequest, type PreparedRequest, readNothing } from '../request/prepared-request.js';
-import { ownCopy } from '../request/text.js';
 
 /** Sends a request to the node that the snapshot is of. */
-export type AskNode = (request: PreparedRequest) => Promise<unknown>;
+export type AskNode = <Result>(request: PreparedRequest<Result>) => Promise<Result>;
 
 /** One segment of the log in a `NodeSnapshot`. */
 export type SnapshotSegment = WireSegment;
@@ -50,7 +50,7 @@ export class NodeSnapshot {
       const epoch = frameEpoch(view, start - FRAME_HEADER_BYTES);
       return new NodeSnapshot(number, epoch, decodeSnapshot(bytes, view, start, end), ask);
     });
-    return (await ask(request)) as NodeSnapshot;
+    return ask(request);
   }
 
   /** Reads up to 256 KiB of a segment from `offset`. Fails with `bad-request` if the node has released the segment. */
@@ -58,7 +58,7 @@ export class NodeSnapshot {
     const length = Math.min(BACKUP_CHUNK_BYTES_MAX, segment.bytes - offset);
     const { id, generation } = segment;
     const body = encodeChunkRequest({ session: this.#session, id, generation, offset, length });
-    return (await this.#ask(nodeRequest(this.number, Opcode.backupRead, body, readChunk))) as Uint8Array;
+    return this.#ask(nodeRequest(this.number, Opcode.backupRead, body, readChunk));
   }
 
   /** Releases a segment that is no longer needed, so that the node can reuse its memory. */

@@ -10,18 +10,20 @@ import {
   Opcode,
   type OperationId,
   Resolution,
-  type ResolveReply,
   readOperationId,
   type SerialName,
   type SerialRequest,
   writeOperationId,
 } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
-import type { Key, Value } from '../options.js';
+import type { Key } from '../options.js';
 import type { ClientPorts } from '../ports.js';
-import { badArgument } from '../request/failures.js';
-import type { PreparedRequest } from '../request/prepared-request.js';
-import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
+import { badArgument, keyError } from '../request/failures.js';
+import { isSoundKeyLength } from '../request/key-scratch.js';
+import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
+import { backoffMs, pause, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
+import { bytesOf } from '../request/text.js';
+import { problemOf } from './arguments.js';
 
 /** The result of `db.resolve`: whether a serial operation was applied. */
 export type Settlement = 'applied' | 'not-applied' | 'unknown';
@@ -33,16 +35,16 @@ export interface SerialAsk extends SerialName {
   readonly encode: (id: OperationId, isRepeated: boolean) => Uint8Array;
 }
 
-/** A cas, set or delete; `expected` counts for a cas only. */
-export interface KeyAsk {
-  readonly key: Uint8Array;
-  readonly expected: Uint8Array | undefined;
-  readonly value: Uint8Array | undefined;
-  readonly ttlMs: number;
-}
-
-/** A cas, set or delete. */
-export function keyAsk(opcode: Opcode, { key, expected, value, ttlMs }: KeyAsk): SerialAsk {
+/** A cas, set, delete or change; only a cas uses `expected`. Throws MemDbError for an invalid key. */
+export function keyAsk(
+  opcode: Opcode,
+  name: Key,
+  { expected, value, ttlMs }: Pick<SerialRequest, 'expected' | 'value' | 'ttlMs'>,
+): SerialAsk {
+  const problem = problemOf(name);
+  if (problem !== undefined) throw problem;
+  const key = bytesOf(name);
+  if (!isSoundKeyLength(key.length)) throw keyError(key.length);
   const namespace = Namespace.key;
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
     encodeSerialRequest({ namespace, key, ttlMs, id, isRepeated, expected, value }, opcode === Opcode.cas);
@@ -57,13 +59,13 @@ export function addAsk(name: Uint8Array, amount: bigint): SerialAsk {
 }
 
 /** Sends one attempt, which may take `timeoutMs`. */
-export type SendCopy = (request: PreparedRequest, timeoutMs: number) => Promise<unknown>;
+export type SendAttempt<Result> = (request: PreparedRequest<Result>, timeoutMs: number) => Promise<Result>;
 
 /** Bytes before the key in the text that names an operation. */
 const NAME_BYTES: number = OPERATION_ID_BYTES + 1;
 /** An attempt may take this fraction of the remaining time, but at least ATTEMPT_MS_MIN, before the next is sent. */
-const COPY_PART = 0.4;
-const COPY_MS_MIN = 100;
+const ATTEMPT_PART = 0.4;
+const ATTEMPT_MS_MIN = 100;
 /** How often an operation gets a new id because its id is older than the key's memory. Each costs a round trip. */
 const FRESH_IDS_MAX = 3;
 
@@ -90,23 +92,25 @@ export class SerialOperations {
     ask: SerialAsk,
     timeoutMs: number,
     signal: AbortSignal | undefined,
-    send: SendCopy,
-    read: PreparedRequest['read'],
+    send: SendAttempt<Result>,
+    read: ReadBody<Result>,
   ): Promise<Result> {
-    const { clock, random } = this.#ports;
+    const { clock, timers, random } = this.#ports;
     const endMs = clock.monotonicMs() + timeoutMs;
     let id = this.#nextId();
     let freshIds = 0;
     let isRepeated = false;
-    for (let copy = 0; ; copy++) {
+    for (let attempt = 0; ; attempt++) {
       const leftMs = Math.max(1, endMs - clock.monotonicMs());
-      const copyMs = Math.min(leftMs, Math.max(COPY_MS_MIN, leftMs * COPY_PART));
+      const attemptMs = Math.min(leftMs, Math.max(ATTEMPT_MS_MIN, leftMs * ATTEMPT_PART));
       try {
-        return (await send(requestOf(ask, id, isRepeated, copy, read), Math.ceil(copyMs))) as Result;
+        const body = ask.encode(id, isRepeated);
+        const target = { kind: 'owners', name: ask, skip: attempt } as const;
+        return await send({ opcode: ask.opcode, acts: true, hasId: true, body, target, read }, Math.ceil(attemptMs));
       } catch (error) {
         if (!(error instanceof MemDbError)) throw error;
         // The first retry is immediate. Later ones back off, because a node without a majority refuses at once.
-        const pauseMs = copy === 0 ? 0 : backoffMs(copy - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random);
+        const pauseMs = attempt === 0 ? 0 : backoffMs(attempt - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random);
         const isOver = endMs - clock.monotonicMs() < Math.max(1, pauseMs);
         if (error.code === 'operation-forgotten' && error.outcome === 'not-applied' && !isRepeated) {
           // No node has seen this id, but it is older than all that the key remembers. A newer one is needed.
@@ -118,23 +122,9 @@ export class SerialOperations {
         if (isLost) isRepeated = true;
         if (!isLost && !(isRepeated && error.retryable)) throw withId(error, isRepeated, id, ask);
         if (isOver || error.code === 'aborted') throw withId(error, isRepeated, id, ask);
-        if (pauseMs !== 0) await this.#pause(pauseMs, signal);
+        if (pauseMs !== 0) await pause(timers, pauseMs, signal);
       }
     }
-  }
-
-  /** Ends early when the operation is aborted; the next copy fails then. */
-  #pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const { timers } = this.#ports;
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timers.stop(timer);
-        signal?.removeEventListener('abort', end);
-        resolve();
-      };
-      const timer = timers.start(delayMs, end);
-      signal?.addEventListener('abort', end);
-    });
   }
 
   #nextId(): OperationId {
@@ -145,26 +135,8 @@ export class SerialOperations {
   }
 }
 
-function requestOf(
-  ask: SerialAsk,
-  id: OperationId,
-  isRepeated: boolean,
-  copy: number,
-  read: PreparedRequest['read'],
-): PreparedRequest {
-  const { opcode } = ask;
-  return {
-    opcode,
-    acts: true,
-    hasId: true,
-    body: ask.encode(id, isRepeated),
-    target: { kind: 'owners', name: ask, skip: copy },
-    read,
-  };
-}
-
 /** Asks whether an operation was applied. It does not change the key's value, so it may be retried. */
-export function resolveRequest({ id, namespace, key }: NamedOperation): PreparedRequest {
+export function resolveRequest({ id, namespace, key }: NamedOperation): PreparedRequest<Settlement> {
   const request: SerialRequest = {
     namespace,
     key,
@@ -178,11 +150,12 @@ export function resolveRequest({ id, namespace, key }: NamedOperation): Prepared
     opcode: Opcode.resolve,
     body: encodeSerialRequest(request, false),
     target: { kind: 'owners', name: { namespace, key }, skip: 0 },
-    read: decodeResolveReply,
+    read: readSettlement,
   };
 }
 
-export function settlementOf({ resolution }: ResolveReply): Settlement {
+function readSettlement(bytes: Uint8Array, view: DataView, start: number, end: number): Settlement {
+  const { resolution } = decodeResolveReply(bytes, view, start, end);
   if (resolution === Resolution.applied) return 'applied';
   return resolution === Resolution.notApplied ? 'not-applied' : 'unknown';
 }
@@ -218,10 +191,6 @@ export function parseOperation(text: string): NamedOperation {
   return { id, namespace, key: Uint8Array.from(bytes.subarray(NAME_BYTES)) };
 }
 
-export function bytesOf(text: Key | Value): Uint8Array {
-  return typeof text === 'string' ? Buffer.from(text, 'utf8') : text;
-}
-
 /** Adds the id to an error. If an earlier attempt may have been applied, the outcome becomes `unknown`. */
 function withId(error: MemDbError, isRepeated: boolean, id: OperationId, name: SerialName): MemDbError {
   // Every attempt of an add that overflows is refused, so none can have been applied.
@@ -229,7 +198,7 @@ function withId(error: MemDbError, isRepeated: boolean, id: OperationId, name: S
   const message =
     outcome === error.outcome
       ? error.message
-      : `An earlier copy of the operation may have been applied, or may yet be: \`resolve\` tells. The last one: ${error.message}`;
+      : `An earlier attempt may have been applied, or may yet be: ask \`db.resolve(error.operationId)\`. The last attempt: ${error.message}`;
   return new MemDbError(error.code, message, {
     outcome,
     retryable: error.retryable,

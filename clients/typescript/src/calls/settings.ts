@@ -99,8 +99,8 @@ export function checkTimeoutMs(timeoutMs: number): number {
   return within('timeoutMs', timeoutMs, TIMEOUT_MS, 1, MS_MAX);
 }
 
-/** Checks a time to live. Throws MemDbError `bad-request`. */
-export function checkTtlMs(ttlMs: number): number {
+/** Checks a time to live, and returns 0 for none. Throws MemDbError `bad-request`. */
+export function checkTtlMs(ttlMs: number | undefined): number {
   return within('ttlMs', ttlMs, 0, 1, TTL_MS_MAX);
 }
 

@@ -1,7 +1,7 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import type { WatchNews } from '@memdb/protocol';
 import type { Stamp } from '../request/quorum-result.js';
-import { readText } from '../request/text.js';
+import { textOf } from '../request/text.js';
 
 /** A key has a new value. `key` and `value` are `keyBytes` and `bytes` decoded as UTF-8. */
 export interface PutEvent {
@@ -38,10 +38,10 @@ export type WatchEvent = PutEvent | DeleteEvent | MarkEvent;
 export function eventOf(news: WatchNews): WatchEvent {
   if (!('key' in news)) return news;
   const { key: keyBytes, value: bytes, stamp, expiresAtMs, token } = news;
-  const key = readText(keyBytes, 0, keyBytes.length);
+  const key = textOf(keyBytes);
   const expiresAt = expiresAtMs === 0 ? undefined : new Date(expiresAtMs);
   if (bytes === undefined) return { kind: 'delete', key, keyBytes, value: undefined, bytes, stamp, expiresAt, token };
-  return { kind: 'put', key, keyBytes, value: readText(bytes, 0, bytes.length), bytes, stamp, expiresAt, token };
+  return { kind: 'put', key, keyBytes, value: textOf(bytes), bytes, stamp, expiresAt, token };
 }
 
 /** An event in the JSON of `memdb watch --json` and `/v1/watch`. Binary data goes in `keyBase64` and `valueBase64`. */

@@ -1,10 +1,11 @@
-import { formatUuid, type MemDbError, parseSeed, type WireTopology } from '@memdb/protocol';
+import { formatSeed, formatUuid, type MemDbError, parseSeed, type WireTopology } from '@memdb/protocol';
+import { Alarm } from '../connection/alarm.js';
 import type { Link, LinkContext, LinkOwner } from '../connection/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { NodeEntry, Routes } from '../dispatch/routes.js';
 import type { Statistics } from '../dispatch/statistics.js';
-import type { Address, Timer } from '../ports.js';
-import { formatAddress, isLasting } from '../request/failures.js';
+import type { Address } from '../ports.js';
+import { isLasting } from '../request/failures.js';
 import { ContactCheck, type Verdict } from './contact-check.js';
 import { Dialer, type DialerEvents } from './dialer.js';
 import type { Events } from './events.js';
@@ -36,11 +37,6 @@ export interface NodeEvent {
   readonly error: MemDbError | undefined;
 }
 
-type Opening =
-  | { readonly kind: 'searching' }
-  | { readonly kind: 'settling'; readonly timer: Timer }
-  | { readonly kind: 'open' };
-
 /** Finds a node through the seeds, learns the topology from it, and keeps connections to every node that it names. */
 export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   readonly #context: LinkContext;
@@ -58,7 +54,9 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   #topology: TopologyDescription | undefined = undefined;
   /** Connections to seeds that no dialer owns yet, because the topology has not identified their nodes. */
   readonly #guests: Set<Link> = new Set();
-  #opening: Opening = { kind: 'searching' };
+  /** `settling`: the topology is known, and `#settleTimer` limits the wait for the other nodes. */
+  #opening: 'searching' | 'settling' | 'open' = 'searching';
+  readonly #settleTimer: Alarm;
   #whenOpen: ((error?: MemDbError) => void) | undefined;
   /** Why the last dial to a node failed; undefined once one succeeded. */
   #dialError: MemDbError | undefined = undefined;
@@ -74,6 +72,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     whenOpen: (error?: MemDbError) => void,
   ) {
     this.#context = context;
+    this.#settleTimer = new Alarm(context.ports.timers);
     this.#dispatcher = dispatcher;
     this.#statistics = statistics;
     this.#events = events;
@@ -124,14 +123,14 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#check?.stop();
     this.#heartbeat.stop();
     this.#request.stop();
-    if (this.#opening.kind === 'settling') this.#context.ports.timers.stop(this.#opening.timer);
+    this.#settleTimer.stop();
     for (const dialers of this.#dialers.values()) for (const dialer of dialers) dialer.stop();
     for (const link of this.#guests) link.drain();
   }
 
   isDialled(seed: Address): boolean {
-    const wanted = formatAddress(seed);
-    for (const { address } of this.#nodes.values()) if (formatAddress(address) === wanted) return true;
+    const wanted = formatSeed(seed);
+    for (const { address } of this.#nodes.values()) if (formatSeed(address) === wanted) return true;
     return false;
   }
 
@@ -147,7 +146,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   }
 
   onHopeless(error: MemDbError): void {
-    if (this.#opening.kind === 'searching') this.#open(error);
+    if (this.#opening === 'searching') this.#open(error);
     else this.#events.emit('error', error);
   }
 
@@ -216,7 +215,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     for (const { number, address } of topology.nodes) {
       const target = parseSeed(address);
       const node = former.get(number) ?? new NodeEntry(number, target);
-      if (formatAddress(node.address) !== formatAddress(target)) moved.add(node);
+      if (formatSeed(node.address) !== formatSeed(target)) moved.add(node);
       node.address = target;
       this.#nodes.set(number, node);
     }
@@ -234,9 +233,9 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
       this.#topology = describeTopology(topology);
       this.#events.emit('topology', this.#topology);
     }
-    if (this.#opening.kind === 'searching') {
-      const timer = this.#context.ports.timers.start(SETTLE_MS, () => this.#open());
-      this.#opening = { kind: 'settling', timer };
+    if (this.#opening === 'searching') {
+      this.#settleTimer.start(SETTLE_MS, () => this.#open());
+      this.#opening = 'settling';
       this.#openIfSettled();
     }
   }
@@ -280,7 +279,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   /** The client is open once a node is connected, and each other node is connected or has failed once. */
   #openIfSettled(): void {
-    if (this.#opening.kind !== 'settling' || this.up === 0) return;
+    if (this.#opening !== 'settling' || this.up === 0) return;
     for (const node of this.#nodes.values()) {
       if (this.#dialersOf(node).some(({ isUp, failures }) => !isUp && failures === 0)) return;
     }
@@ -288,14 +287,14 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   }
 
   #open(error?: MemDbError): void {
-    if (this.#opening.kind === 'settling') this.#context.ports.timers.stop(this.#opening.timer);
-    if (error === undefined) this.#opening = { kind: 'open' };
+    this.#settleTimer.stop();
+    if (error === undefined) this.#opening = 'open';
     const callback = this.#whenOpen;
     this.#whenOpen = undefined;
     callback?.(error);
   }
 
   #tell(node: NodeEntry, state: 'up' | 'down', error: MemDbError | undefined): void {
-    this.#events.emit('node', { node: node.number, address: formatAddress(node.address), state, error });
+    this.#events.emit('node', { node: node.number, address: formatSeed(node.address), state, error });
   }
 }

@@ -1,7 +1,7 @@
-import { formatUuid, MemDbError, type WireTopology } from '@memdb/protocol';
+import { formatSeed, formatUuid, MemDbError, type WireTopology } from '@memdb/protocol';
+import { Alarm } from '../connection/alarm.js';
 import { Link, type LinkContext, type LinkOwner } from '../connection/link.js';
-import type { Address, Timer } from '../ports.js';
-import { formatAddress } from '../request/failures.js';
+import type { Address } from '../ports.js';
 
 /** Contacts that take longer to answer do not count. */
 const ANSWER_MS = 300;
@@ -23,8 +23,7 @@ export class ContactCheck implements LinkOwner {
   readonly #done: (verdict: Verdict) => void;
   readonly #dialling: Set<Link> = new Set();
   readonly #answered: Set<Link> = new Set();
-  readonly #context: LinkContext;
-  #timer: Timer | undefined = undefined;
+  readonly #timeout: Alarm;
 
   constructor(
     context: LinkContext,
@@ -33,22 +32,21 @@ export class ContactCheck implements LinkOwner {
     contacts: readonly Address[],
     done: (verdict: Verdict) => void,
   ) {
-    this.#context = context;
+    this.#timeout = new Alarm(context.ports.timers);
     this.#first = first;
     this.#own = topology.clusterId;
     this.#done = done;
-    const known = new Set([...topology.nodes.map(({ address }) => address), formatAddress(first.address)]);
-    this.#listed = contacts.filter((contact) => known.has(formatAddress(contact)));
-    const others = contacts.filter((contact) => !known.has(formatAddress(contact)));
+    const known = new Set([...topology.nodes.map(({ address }) => address), formatSeed(first.address)]);
+    this.#listed = contacts.filter((contact) => known.has(formatSeed(contact)));
+    const others = contacts.filter((contact) => !known.has(formatSeed(contact)));
     for (const contact of others) this.#dialling.add(new Link(context, contact, this));
-    if (others.length > 0) this.#timer = context.ports.timers.start(ANSWER_MS, () => this.#end());
+    if (others.length > 0) this.#timeout.start(ANSWER_MS, () => this.#end());
     else this.#end();
   }
 
   /** Ends the check without a verdict. */
   stop(): void {
-    if (this.#timer !== undefined) this.#context.ports.timers.stop(this.#timer);
-    this.#timer = undefined;
+    this.#timeout.stop();
     for (const link of [...this.#dialling, ...this.#answered]) link.drain();
   }
 
@@ -66,7 +64,7 @@ export class ContactCheck implements LinkOwner {
   }
 
   #forget(link: Link): void {
-    if (this.#dialling.delete(link) && this.#dialling.size === 0 && this.#timer !== undefined) this.#end();
+    if (this.#dialling.delete(link) && this.#dialling.size === 0 && this.#timeout.isRunning) this.#end();
   }
 
   #end(): void {
@@ -93,16 +91,16 @@ export class ContactCheck implements LinkOwner {
 }
 
 function mixedError(clusters: readonly (readonly [string, { readonly at: readonly Address[] }])[]): MemDbError {
-  const who = clusters.map(([name, { at }]) => `${at.map(formatAddress).join(', ')} to ${name}`).join('; ');
+  const who = clusters.map(([name, { at }]) => `${at.map(formatSeed).join(', ')} to ${name}`).join('; ');
   return new MemDbError(
     'wrong-cluster',
-    `The addresses belong to different clusters: ${who}. Leave out those that are not of yours.`,
+    `The addresses belong to different clusters: ${who}. Remove those of the other clusters.`,
   );
 }
 
 /** The error for an address at which a node of another cluster now answers. */
 export function takenOverError(address: Address, refusal: MemDbError): MemDbError {
-  const where = formatAddress(address);
+  const where = formatSeed(address);
   const message = `The node at ${where} is of another cluster, and is left alone: nothing is read or written there. ${refusal.message}`;
   return new MemDbError('wrong-cluster', message, { outcome: 'not-applied', node: where, cause: refusal });
 }

@@ -1,7 +1,7 @@
 import type { MemDbError } from '@memdb/protocol';
+import { Alarm } from '../connection/alarm.js';
 import { Link, type LinkContext, type LinkOwner } from '../connection/link.js';
 import type { NodeEntry } from '../dispatch/routes.js';
-import type { Timer } from '../ports.js';
 import { backoffMs } from '../request/retry.js';
 import { takenOverError } from './contact-check.js';
 
@@ -25,13 +25,14 @@ export class Dialer implements LinkOwner {
   #upLink: Link | undefined = undefined;
   /** Set from the time the link is ready until it is closed, so also while it drains. */
   #servedLink: Link | undefined = undefined;
-  #timer: Timer | undefined = undefined;
+  readonly #redial: Alarm;
   #failures = 0;
   #wasEverUp = false;
   #isStopped = false;
 
   constructor(context: LinkContext, node: NodeEntry, events: DialerEvents) {
     this.#context = context;
+    this.#redial = new Alarm(context.ports.timers);
     this.#node = node;
     this.#events = events;
   }
@@ -47,7 +48,7 @@ export class Dialer implements LinkOwner {
 
   /** Takes over a connection that is ready. */
   adopt(link: Link): void {
-    this.#stopTimer();
+    this.#redial.stop();
     const former = this.#link;
     this.#link = link;
     link.owner = this;
@@ -58,14 +59,14 @@ export class Dialer implements LinkOwner {
   /** Dials at once, unless a connection exists or is being made. */
   dial(): void {
     if (this.#isStopped || this.#link !== undefined) return;
-    this.#stopTimer();
+    this.#redial.stop();
     this.#link = new Link(this.#context, this.#node.address, this);
   }
 
   /** Stops dialling. The connection closes once its outstanding replies have arrived. */
   stop(): void {
     this.#isStopped = true;
-    this.#stopTimer();
+    this.#redial.stop();
     this.#link?.drain();
   }
 
@@ -94,9 +95,8 @@ export class Dialer implements LinkOwner {
     if (wasUp && heldMs >= GOOD_AFTER_MS) this.#failures = 0;
     else this.#failures++;
     if (!this.#isStopped) {
-      const { timers, random } = this.#context.ports;
-      const delayMs = backoffMs(this.#failures, REDIAL_FIRST_MS, REDIAL_MAX_MS, random);
-      this.#timer = timers.start(delayMs, () => this.dial());
+      const delayMs = backoffMs(this.#failures, REDIAL_FIRST_MS, REDIAL_MAX_MS, this.#context.ports.random);
+      this.#redial.start(delayMs, () => this.dial());
     }
     const isOther = error.code === 'wrong-cluster';
     this.#events.onDown(this.#node, isOther ? takenOverError(link.address, error) : error, wasUp);
@@ -109,10 +109,5 @@ export class Dialer implements LinkOwner {
     this.#servedLink = link;
     this.#node.add(link);
     this.#events.onUp(this.#node, link, isFirst);
-  }
-
-  #stopTimer(): void {
-    if (this.#timer !== undefined) this.#context.ports.timers.stop(this.#timer);
-    this.#timer = undefined;
   }
 }

@@ -1,10 +1,9 @@
 import { Opcode } from '@memdb/protocol';
+import { Alarm } from '../connection/alarm.js';
 import type { Link, LinkContext } from '../connection/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
-import type { Timer } from '../ports.js';
 import { connectionLostError } from '../request/failures.js';
-import type { PreparedRequest } from '../request/prepared-request.js';
-import { readNothing } from '../request/prepared-request.js';
+import { type PreparedRequest, readNothing } from '../request/prepared-request.js';
 
 const BEAT_MS = 1000;
 /** After so many beats without an answer to a ping the connection is closed. */
@@ -33,20 +32,20 @@ export class Heartbeat {
   readonly #context: LinkContext;
   readonly #dispatcher: Dispatcher;
   readonly #pulses: WeakMap<Link, Pulse> = new WeakMap();
-  #timer: Timer | undefined = undefined;
+  readonly #nextBeat: Alarm;
 
   constructor(context: LinkContext, dispatcher: Dispatcher) {
     this.#context = context;
+    this.#nextBeat = new Alarm(context.ports.timers);
     this.#dispatcher = dispatcher;
   }
 
   start(): void {
-    this.#timer = this.#context.ports.timers.start(BEAT_MS, () => this.#beat());
+    this.#nextBeat.start(BEAT_MS, () => this.#beat());
   }
 
   stop(): void {
-    if (this.#timer !== undefined) this.#context.ports.timers.stop(this.#timer);
-    this.#timer = undefined;
+    this.#nextBeat.stop();
   }
 
   #beat(): void {

@@ -1,6 +1,7 @@
 import type { MemDbError } from '@memdb/protocol';
+import { Alarm } from '../connection/alarm.js';
 import { Link, type LinkContext, type LinkOwner } from '../connection/link.js';
-import type { Address, Timer } from '../ports.js';
+import type { Address } from '../ports.js';
 import { isLasting } from '../request/failures.js';
 import { backoffMs } from '../request/retry.js';
 import { takenOverError } from './contact-check.js';
@@ -43,10 +44,11 @@ export class SeedSearch implements LinkOwner {
   #refusedInRound = 0;
   /** Consecutive rounds in which all seeds that answered refused this client. */
   #refusedRounds = 0;
-  #timer: Timer | undefined = undefined;
+  readonly #nextDial: Alarm;
 
   constructor(context: LinkContext, seeds: readonly Address[], events: SeedSearchEvents) {
     this.#context = context;
+    this.#nextDial = new Alarm(context.ports.timers);
     this.#seeds = seeds;
     this.#events = events;
   }
@@ -69,7 +71,7 @@ export class SeedSearch implements LinkOwner {
 
   stop(): void {
     this.#isRunning = false;
-    this.#stopTimer();
+    this.#nextDial.stop();
     const links = [...this.#dialling];
     this.#dialling.clear();
     for (const link of links) link.drain();
@@ -97,7 +99,7 @@ export class SeedSearch implements LinkOwner {
   }
 
   #dialNext(): void {
-    this.#stopTimer();
+    this.#nextDial.stop();
     const seed = this.#nextSeed();
     if (seed === undefined) {
       if (this.#dialling.size === 0) this.#endRound();
@@ -105,7 +107,7 @@ export class SeedSearch implements LinkOwner {
     }
     this.#dialling.add(new Link(this.#context, seed, this));
     if (this.#tried < this.#seeds.length) {
-      this.#timer = this.#context.ports.timers.start(NEXT_SEED_MS, () => this.#dialNext());
+      this.#nextDial.start(NEXT_SEED_MS, () => this.#dialNext());
     }
   }
 
@@ -124,12 +126,7 @@ export class SeedSearch implements LinkOwner {
     this.#tried = 0;
     this.#refusedInRound = 0;
     const delayMs = backoffMs(this.#rounds++, ROUND_FIRST_MS, ROUND_MAX_MS, this.#context.ports.random);
-    this.#timer = this.#context.ports.timers.start(delayMs, () => this.#dialNext());
+    this.#nextDial.start(delayMs, () => this.#dialNext());
     if (isHopeless && this.#refusal !== undefined) this.#events.onHopeless(this.#refusal);
-  }
-
-  #stopTimer(): void {
-    if (this.#timer !== undefined) this.#context.ports.timers.stop(this.#timer);
-    this.#timer = undefined;
   }
 }

@@ -1,7 +1,8 @@
 import { decodeTopology, type MemDbError, Opcode, parseSeed, type WireTopology } from '@memdb/protocol';
+import { Alarm } from '../connection/alarm.js';
 import type { Link } from '../connection/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
-import type { Timer, Timers } from '../ports.js';
+import type { Timers } from '../ports.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 
 const TIMEOUT_MS = 1000;
@@ -25,24 +26,23 @@ export class TopologyRequest {
   /** Why the last request failed; undefined once one succeeded. */
   lastError: MemDbError | undefined = undefined;
   readonly #dispatcher: Dispatcher;
-  readonly #timers: Timers;
   readonly #onTopology: (topology: WireTopology, link: Link) => void;
   #isUnderWay = false;
   #isStopped = false;
-  #pause: Timer | undefined = undefined;
+  readonly #pause: Alarm;
   /** The connection to ask after the pause. */
   #wanted: Link | undefined = undefined;
 
   constructor(dispatcher: Dispatcher, timers: Timers, onTopology: (topology: WireTopology, link: Link) => void) {
     this.#dispatcher = dispatcher;
-    this.#timers = timers;
+    this.#pause = new Alarm(timers);
     this.#onTopology = onTopology;
   }
 
   /** Asks at once, or after the request that is under way and a short pause. */
   send(link: Link): void {
     if (this.#isStopped || !link.isReady) return;
-    if (this.#isUnderWay || this.#pause !== undefined) {
+    if (this.#isUnderWay || this.#pause.isRunning) {
       this.#wanted = link;
       return;
     }
@@ -65,16 +65,14 @@ export class TopologyRequest {
    */
   stop(): void {
     this.#isStopped = true;
-    if (this.#pause !== undefined) this.#timers.stop(this.#pause);
-    this.#pause = undefined;
+    this.#pause.stop();
   }
 
   #end(link: Link, error: MemDbError | undefined): void {
     this.#isUnderWay = false;
     this.lastError = error;
     if (this.#isStopped) return;
-    this.#pause = this.#timers.start(PAUSE_MS, () => {
-      this.#pause = undefined;
+    this.#pause.start(PAUSE_MS, () => {
       // Nothing can be routed without a topology. Closing the link makes the search try another seed.
       if (error !== undefined && this.#dispatcher.routes === undefined) link.destroy(error);
       const wanted = this.#wanted;

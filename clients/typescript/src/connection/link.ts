@@ -8,6 +8,7 @@ import {
   type FrameHeader,
   FrameReader,
   flushTo,
+  formatSeed,
   frameCorrelation,
   frameCounter,
   frameEpoch,
@@ -29,14 +30,15 @@ import {
   writeSetRequest,
 } from '@memdb/protocol';
 import type { Key, Settings, Value } from '../options.js';
-import type { Address, ClientPorts, Connection, ConnectionHandler, Timer } from '../ports.js';
+import type { Address, ClientPorts, Connection, ConnectionHandler } from '../ports.js';
 import type { BatchPart } from '../request/batch.js';
-import { connectionLostError, dialFailedError, formatAddress } from '../request/failures.js';
+import { connectionLostError, dialFailedError, malformedReplyError } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { type Carrier, Form, type Operation, OperationList } from '../request/operation.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
+import { Alarm } from './alarm.js';
 import type { Patience } from './patience.js';
-import { ABANDONED_MAX, PendingReplies, Unmatched } from './pending-replies.js';
+import { ABANDONED_MAX, PendingReplies } from './pending-replies.js';
 import { SendWindow } from './send-window.js';
 import type { Session } from './session.js';
 import type { Turn } from './turn.js';
@@ -127,14 +129,14 @@ export class Link implements ConnectionHandler, Carrier {
   readonly #out: OutgoingBuffer = new OutgoingBuffer();
   readonly #reader: FrameReader;
   readonly #connection: Connection;
-  #dialTimer: Timer;
+  readonly #dialTimer: Alarm;
   #isReached = false;
-  #closeTimer: Timer | undefined = undefined;
+  readonly #closeTimer: Alarm;
   #state: LinkState = 'dialling';
   #handshake: ClientHandshake | undefined = undefined;
   #isCongested = false;
   /** Runs while nothing is sent because the node is overloaded. */
-  #restTimer: Timer | undefined = undefined;
+  readonly #restTimer: Alarm;
   /** How often the node refused a request as `overloaded` since its last success. */
   #refusals = 0;
   #isFlushPlanned = false;
@@ -149,8 +151,11 @@ export class Link implements ConnectionHandler, Carrier {
     this.#maxInFlight = context.settings.maxInFlight;
     this.address = address;
     this.owner = owner;
+    this.#dialTimer = new Alarm(context.ports.timers);
+    this.#restTimer = new Alarm(context.ports.timers);
+    this.#closeTimer = new Alarm(context.ports.timers);
     this.#reader = new FrameReader({ maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX, onFrame: this.#onFrame });
-    this.#dialTimer = this.#giveUpAfter(DIAL_MS);
+    this.#giveUpAfter(DIAL_MS);
     context.links.add(this);
     this.#connection = context.ports.transport.connect(address, this);
   }
@@ -161,7 +166,7 @@ export class Link implements ConnectionHandler, Carrier {
 
   /** The node's number, or its address before it is known; for errors. */
   get node(): number | string {
-    return this.peer === undefined || this.peer.nodeNumber === 0 ? formatAddress(this.address) : this.peer.nodeNumber;
+    return this.peer === undefined || this.peer.nodeNumber === 0 ? formatSeed(this.address) : this.peer.nodeNumber;
   }
 
   /** Whether both sides know a feature. False until the connection is ready. */
@@ -171,7 +176,7 @@ export class Link implements ConnectionHandler, Carrier {
 
   /** Whether a request can be sent now. */
   get hasRoom(): boolean {
-    if (this.#state !== 'ready' || this.#isCongested || this.#restTimer !== undefined) return false;
+    if (this.#state !== 'ready' || this.#isCongested || this.#restTimer.isRunning) return false;
     return this.window.hasRoom && this.pending.inFlight < this.#maxInFlight;
   }
 
@@ -181,8 +186,8 @@ export class Link implements ConnectionHandler, Carrier {
   }
 
   /**
-   * Total bytes that the kernel has taken, or 0 while no bytes wait for it. Growth shows that the node is receiving only
-   * while bytes wait, because the kernel fills its free buffer space even for a dead machine.
+   * Total bytes that the kernel has taken, or 0 while no bytes wait for it. Growth shows that the node is receiving
+   * only while bytes wait, because the kernel fills its free buffer space even for a dead machine.
    */
   get pushedBytes(): number {
     return this.#connection.retainedBytes() === 0 ? 0 : this.#connection.takenBytes();
@@ -239,12 +244,9 @@ export class Link implements ConnectionHandler, Carrier {
   onOverloaded(): void {
     const { inFlight } = this.pending;
     this.window.onOverloaded(inFlight);
-    if (inFlight > 0 || this.#restTimer !== undefined) return;
-    const { timers, random } = this.#context.ports;
-    this.#restTimer = timers.start(backoffMs(this.#refusals++, RETRY_FIRST_MS, RETRY_MAX_MS, random), () => {
-      this.#restTimer = undefined;
-      this.#context.dispatcher.pump(this);
-    });
+    if (inFlight > 0 || this.#restTimer.isRunning) return;
+    const restMs = backoffMs(this.#refusals++, RETRY_FIRST_MS, RETRY_MAX_MS, this.#context.ports.random);
+    this.#restTimer.start(restMs, () => this.#context.dispatcher.pump(this));
   }
 
   /** The caller does not wait for the reply to this operation any more. */
@@ -279,8 +281,7 @@ export class Link implements ConnectionHandler, Carrier {
   onReached(): void {
     if (this.#state !== 'dialling' || this.#isReached) return;
     this.#isReached = true;
-    this.#context.ports.timers.stop(this.#dialTimer);
-    this.#dialTimer = this.#giveUpAfter(this.#context.patience.with(this.address));
+    this.#giveUpAfter(this.#context.patience.with(this.address));
   }
 
   onOpen(): void {
@@ -301,7 +302,7 @@ export class Link implements ConnectionHandler, Carrier {
       this.#reader.push(bytes, view, start, end);
     } catch (error) {
       if (!(error instanceof ProtocolError) && !(error instanceof MemDbError)) throw error;
-      this.destroy(error instanceof MemDbError ? error : this.#notUnderstood(error));
+      this.destroy(error instanceof MemDbError ? error : malformedReplyError(this.address, error));
       return;
     }
     if (this.queue.length > 0) this.#context.dispatcher.pump(this);
@@ -317,7 +318,7 @@ export class Link implements ConnectionHandler, Carrier {
     const describe = this.#state === 'dialling' ? dialFailedError : connectionLostError;
     const failure = this.#failure ?? describe(this.address, error);
     this.#lose(failure);
-    this.#stopCloseTimer();
+    this.#closeTimer.stop();
     this.#context.links.delete(this);
     this.owner.onClosed(this, failure);
     if (this.#context.links.size === 0) this.#context.onAllClosed();
@@ -341,7 +342,7 @@ export class Link implements ConnectionHandler, Carrier {
     const operation = this.pending.match(frameCorrelation(view, frame));
     this.window.onAnswer(this.pending.cost, this.queue.length > 0);
     if (operation === undefined) {
-      if (this.pending.unmatched === Unmatched.abandoned) return;
+      if (this.pending.wasAbandoned) return;
       throw new ProtocolError('bad-request', frame, 'a reply to nothing that was asked');
     }
     this.#replying = operation;
@@ -370,7 +371,7 @@ export class Link implements ConnectionHandler, Carrier {
         this.#state = 'ready';
         this.readyAtMs = this.#context.ports.clock.monotonicMs();
         this.#reader.setMaxFrameBytes(maxReplyFrameBytes(VALUE_BYTES_HARD_MAX));
-        this.#context.ports.timers.stop(this.#dialTimer);
+        this.#dialTimer.stop();
         this.#context.patience.reset(this.address);
         this.owner.onReady(this);
     }
@@ -401,10 +402,10 @@ export class Link implements ConnectionHandler, Carrier {
     }
   }
 
-  #giveUpAfter(ms: number): Timer {
-    return this.#context.ports.timers.start(ms, () => {
+  #giveUpAfter(ms: number): void {
+    this.#dialTimer.start(ms, () => {
       if (this.#isReached) this.#context.patience.grow(this.address);
-      this.destroy(new MemDbError('unavailable', `${formatAddress(this.address)} did not answer within ${ms} ms.`));
+      this.destroy(new MemDbError('unavailable', `${formatSeed(this.address)} did not answer within ${ms} ms.`));
     });
   }
 
@@ -415,37 +416,20 @@ export class Link implements ConnectionHandler, Carrier {
   }
 
   #endWhenIdle(): void {
-    if (this.pending.inFlight > 0 || this.#closeTimer !== undefined) return;
+    if (this.pending.inFlight > 0 || this.#closeTimer.isRunning) return;
     this.flush();
     this.#connection.end();
-    const give = (): void => this.destroy(connectionLostError(this.address, undefined));
-    this.#closeTimer = this.#context.ports.timers.start(CLOSE_MS, give);
-  }
-
-  #stopCloseTimer(): void {
-    if (this.#closeTimer !== undefined) this.#context.ports.timers.stop(this.#closeTimer);
-    this.#closeTimer = undefined;
-  }
-
-  #notUnderstood(error: ProtocolError): MemDbError {
-    return new MemDbError(
-      'connection-lost',
-      `${formatAddress(this.address)} sent what is no MemDB reply: ${error.message}`,
-      {
-        node: formatAddress(this.address),
-        cause: error,
-      },
-    );
+    this.#closeTimer.start(CLOSE_MS, () => this.destroy(connectionLostError(this.address, undefined)));
   }
 
   /** Hands the operations that waited on this connection back to the dispatcher. */
   #lose(error: MemDbError): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
-    if (this.#restTimer !== undefined) this.#context.ports.timers.stop(this.#restTimer);
+    this.#restTimer.stop();
     this.#handshake = undefined;
     this.#reader.stop();
-    this.#context.ports.timers.stop(this.#dialTimer);
+    this.#dialTimer.stop();
     this.owner.onDraining(this);
     const sent: Operation[] = [];
     if (this.#replying !== undefined) sent.push(this.#replying);

@@ -1,5 +1,5 @@
+import { formatSeed } from '@memdb/protocol';
 import type { Address } from '../ports.js';
-import { formatAddress } from '../request/failures.js';
 
 const FIRST_MS = 3000;
 const MOST_MS = 30_000;
@@ -13,15 +13,15 @@ export class Patience {
   readonly #grown: Map<string, number> = new Map();
 
   with(address: Address): number {
-    return this.#grown.get(formatAddress(address)) ?? FIRST_MS;
+    return this.#grown.get(formatSeed(address)) ?? FIRST_MS;
   }
 
   grow(address: Address): void {
-    this.#grown.set(formatAddress(address), Math.min(MOST_MS, 2 * this.with(address)));
+    this.#grown.set(formatSeed(address), Math.min(MOST_MS, 2 * this.with(address)));
   }
 
   /** A handshake succeeded. */
   reset(address: Address): void {
-    this.#grown.delete(formatAddress(address));
+    this.#grown.delete(formatSeed(address));
   }
 }

@@ -8,9 +8,6 @@ export const ABANDONED_MAX: number = SLOTS_MAX / 2;
 /** The most requests one connection may have waiting for replies. */
 export const IN_FLIGHT_MAX: number = SLOTS_MAX / 2;
 
-/** Why a reply has no operation: the request was never sent on this connection, or its caller gave up. */
-export const Unmatched = { unknown: 0, abandoned: 1 } as const;
-
 /**
  * The requests of one connection that wait for replies. A correlation id is `slot | generation << 16`. A slot is reused
  * only after its reply, so a late reply never reaches another request, and the generation exposes a duplicate reply.
@@ -32,8 +29,8 @@ export class PendingReplies {
   abandoned = 0;
   /** Cost of the request that the last `match` found, even if it was abandoned. */
   cost = 0;
-  /** Why the last `match` returned undefined. */
-  unmatched: number = Unmatched.unknown;
+  /** After `match` returned undefined: true if the request was abandoned, false if it was never sent. */
+  wasAbandoned = false;
 
   /** Takes a slot for `operation`; returns its correlation id, which is never 0 (the handshake's). */
   take(operation: Operation): number {
@@ -56,11 +53,11 @@ export class PendingReplies {
     this.#costs[correlation & 0xffff] = cost;
   }
 
-  /** Frees the slot of a reply and returns its operation; if there is none, `unmatched` says why. */
+  /** Frees the slot of a reply and returns its operation; if there is none, `wasAbandoned` says why. */
   match(correlation: number): Operation | undefined {
     const slot = correlation & 0xffff;
     if (slot >= this.#used || this.#generations[slot] !== correlation >>> 16 || this.#owed[slot] === 0) {
-      this.unmatched = Unmatched.unknown;
+      this.wasAbandoned = false;
       this.cost = 0;
       return undefined;
     }
@@ -73,7 +70,7 @@ export class PendingReplies {
     this.#free[this.#freeCount++] = slot;
     if (operation === undefined) {
       this.abandoned--;
-      this.unmatched = Unmatched.abandoned;
+      this.wasAbandoned = true;
     } else this.inFlight--;
     return operation;
   }

@@ -48,10 +48,10 @@ export class SendWindow {
   }
 
   /** Accounts for an answer. `hasQueue`: operations are waiting for room. */
-  onAnswer(cost: number, isWaited: boolean): void {
+  onAnswer(cost: number, hasQueue: boolean): void {
     this.#unanswered -= cost;
     if (this.#outdated > 0) this.#outdated--;
-    if (!isWaited || this.#bytes >= MOST_BYTES) return;
+    if (!hasQueue || this.#bytes >= MOST_BYTES) return;
     this.#bytes += cost * (STEP_PART + STEP_BYTES / this.#bytes);
   }
 

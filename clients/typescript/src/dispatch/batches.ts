@@ -1,9 +1,13 @@
 import {
   BATCH_ITEMS_MAX,
+  decodeBatchReply,
   FRAME_BYTES_FLOOR,
   FRAME_HEADER_BYTES,
+  frameFlags,
   type MemDbError,
   Opcode,
+  ownCopy,
+  ProtocolError,
   TTL_BYTES,
 } from '@memdb/protocol';
 import type { Link } from '../connection/link.js';
@@ -11,10 +15,10 @@ import type { Value } from '../options.js';
 import { type Batch, BatchPart } from '../request/batch.js';
 import { keyError } from '../request/failures.js';
 import { isSoundKeyLength, type KeyScratch } from '../request/key-scratch.js';
-import type { Operation } from '../request/operation.js';
+import { Form, type Operation } from '../request/operation.js';
+import { readReply } from '../request/reply-reader.js';
 import { mayRepeat } from '../request/retry.js';
-import { byteLength } from '../request/text.js';
-import { type BatchAnswer, readBatchAnswers } from './batch-reader.js';
+import { byteLength, readText } from '../request/text.js';
 import type { Operations } from './operations.js';
 import type { Routes } from './routes.js';
 import type { WriteOrder } from './write-order.js';
@@ -23,6 +27,15 @@ import type { WriteOrder } from './write-order.js';
 const BODY_BYTES_MAX: number = FRAME_BYTES_FLOOR - FRAME_HEADER_BYTES - 4 - TTL_BYTES;
 /** The key and value lengths of a setMany entry; a getMany key needs fewer bytes. */
 const ITEM_FIXED_BYTES = 8;
+
+const FORMS = { text: Form.text, bytes: Form.bytes, set: Form.nothing } as const;
+
+/** The part of a `BatchItem` that callers get. `bytes` is the value in the form that they asked for. */
+interface Answer {
+  readonly kind: string;
+  readonly bytes?: unknown;
+  readonly error?: MemDbError;
+}
 
 /** Keys gathered for one frame on one connection. */
 interface Group {
@@ -78,14 +91,14 @@ export class Batches {
     frame: number,
     end: number,
   ): MemDbError | undefined {
-    const answers = readBatchAnswers(part, bytes, view, frame, end);
+    const answers = readAnswers(operation, part, bytes, view, frame, end);
     const { batch, indexes } = part;
     const again: number[] = [];
     const alone: number[] = [];
     let refusal: MemDbError | undefined;
     this.#operations.unbind(operation);
     for (let at = 0; at < answers.length; at++) {
-      const { value, error } = answers[at] as BatchAnswer;
+      const { bytes: value, error } = answers[at] as Answer;
       const index = indexes[at] as number;
       if (error === undefined) this.#operations.succeedKey(batch, index, value);
       else if (error.code === 'batch-too-large' && !part.isAlone) alone.push(index);
@@ -153,4 +166,21 @@ export class Batches {
     }
     this.#operations.sendOrQueue(sent, link);
   }
+}
+
+/** One answer for each key of `part`, in order. Throws ProtocolError. */
+function readAnswers(
+  { opcode }: Operation,
+  { batch, indexes, isAlone }: BatchPart,
+  bytes: Uint8Array,
+  view: DataView,
+  frame: number,
+  end: number,
+): readonly Answer[] {
+  if (isAlone) {
+    return [{ kind: 'value', bytes: readReply(FORMS[batch.kind], bytes, view, frame, end, frameFlags(view, frame)) }];
+  }
+  const items = decodeBatchReply<unknown>(bytes, view, frame, end, opcode, batch.kind === 'text' ? readText : ownCopy);
+  if (items.length === indexes.length) return items;
+  throw new ProtocolError('bad-request', frame, `${items.length} items answer a batch of ${indexes.length}`);
 }

@@ -70,7 +70,7 @@ export class Dispatcher implements OperationHandler {
     this.#batches = new Batches(this.operations, context.scratch, (operation) => this.dispatch(operation));
   }
 
-  /** `operation` comes from `operations.take()` and is filled in. */
+  /** `operation` comes from `operations.pool.take()` and is filled in. */
   start(operation: Operation): void {
     this.operations.begin(operation);
     this.dispatch(operation);
@@ -84,7 +84,7 @@ export class Dispatcher implements OperationHandler {
     resolve: (value: unknown) => void,
     reject: (error: MemDbError) => void,
   ): void {
-    const operation = this.operations.take();
+    const operation = this.operations.pool.take();
     operation.form = Form.own;
     operation.opcode = request.opcode;
     operation.prepared = request;
@@ -213,12 +213,12 @@ export class Dispatcher implements OperationHandler {
     if (delayMs === 0) this.#tryAgain(operation);
     else {
       operation.state = State.backingOff;
-      this.operations.dueTimes.at(operation, nowMs + delayMs);
+      this.operations.pool.dueAt(operation, nowMs + delayMs);
     }
   }
 
   #tryAgain(operation: Operation): void {
-    this.operations.dueTimes.follow(operation);
+    this.operations.pool.follow(operation);
     this.dispatch(operation);
   }
 
@@ -233,7 +233,7 @@ export class Dispatcher implements OperationHandler {
       this.#tryAgain(operation);
       return;
     }
-    this.operations.dueTimes.follow(operation);
+    this.operations.pool.follow(operation);
     if (link === undefined) return;
     const isQueued = state === State.queued;
     // Queued operations and long polls expect no reply now, so they rely on other requests to detect a silent node.

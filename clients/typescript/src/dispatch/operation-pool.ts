@@ -1,20 +1,37 @@
+import { Alarm } from '../connection/alarm.js';
+import type { Turn } from '../connection/turn.js';
+import type { Timers } from '../ports.js';
 import { Operation } from '../request/operation.js';
 
 const FIRST = 256;
 const NEVER: number = Number.POSITIVE_INFINITY;
+/** A node counts as silent after this long without a byte, or after a quarter of the request's time limit. */
+const SILENCE_MS = 500;
+const SILENCE_PARTS = 4;
 
 /**
- * Reuses the objects of operations, and knows when each one has to be looked at again: at its deadline, after a back-off, or
- * when its node may be silent. One pass over an array of numbers finds those that are due, which is far cheaper than a timer
- * for each.
+ * Reuses operation objects, and calls `onDue` when one needs attention: at its deadline, after a back-off, or when its
+ * node may be silent. One timer and a pass over an array of times are far cheaper than a timer for each operation.
  */
 export class OperationPool {
   readonly #operations: Operation[] = [];
   #free: Int32Array = new Int32Array(FIRST);
   #freeCount = 0;
-  #checkAt: Float64Array = new Float64Array(FIRST).fill(NEVER);
+  #dueMs: Float64Array = new Float64Array(FIRST).fill(NEVER);
+  readonly #turn: Turn;
+  readonly #alarm: Alarm;
+  /** The time for which `#alarm` is set. */
+  #alarmMs: number = NEVER;
+  readonly #onDue: (operation: Operation, nowMs: number) => void;
 
-  /** Operations under way. */
+  /** `onDue` must set the operation's next time, or give it back. */
+  constructor(turn: Turn, timers: Timers, onDue: (operation: Operation, nowMs: number) => void) {
+    this.#turn = turn;
+    this.#alarm = new Alarm(timers);
+    this.#onDue = onDue;
+  }
+
+  /** The number of operations in use. */
   get live(): number {
     return this.#operations.length - this.#freeCount;
   }
@@ -22,7 +39,7 @@ export class OperationPool {
   take(): Operation {
     if (this.#freeCount > 0) return this.#operations[this.#free[--this.#freeCount] as number] as Operation;
     const index = this.#operations.length;
-    if (index === this.#checkAt.length) this.#grow();
+    if (index === this.#dueMs.length) this.#grow();
     const operation = new Operation(index);
     this.#operations.push(operation);
     return operation;
@@ -30,37 +47,55 @@ export class OperationPool {
 
   give(operation: Operation): void {
     operation.clear();
-    this.#checkAt[operation.index] = NEVER;
+    this.#dueMs[operation.index] = NEVER;
     this.#free[this.#freeCount++] = operation.index;
   }
 
-  /** Has `operation` handed to `sweep` once `atMs` has come. */
-  checkAt(operation: Operation, atMs: number): void {
-    this.#checkAt[operation.index] = atMs;
+  /** Makes a sent or queued operation due at its deadline, or earlier when its node would count as silent. Hot. */
+  follow(operation: Operation): void {
+    const silenceMs = Math.min(SILENCE_MS, operation.timeoutMs / SILENCE_PARTS);
+    this.dueAt(operation, Math.min(operation.deadlineAt, this.#turn.nowMs() + silenceMs));
   }
 
-  /** Hands every operation that is due to `due`, which must set its next time or give it back; returns the next time. */
-  sweep(nowMs: number, due: (operation: Operation) => void): number {
+  dueAt(operation: Operation, atMs: number): void {
+    this.#dueMs[operation.index] = atMs;
+    if (atMs < this.#alarmMs) this.#arm(atMs);
+  }
+
+  /** Stops the timer, once the client is closed. */
+  stop(): void {
+    this.#alarm.stop();
+    this.#alarmMs = NEVER;
+  }
+
+  #arm(atMs: number): void {
+    this.#alarmMs = atMs;
+    this.#alarm.start(Math.max(1, Math.ceil(atMs - this.#turn.nowMs())), this.#sweep);
+  }
+
+  readonly #sweep = (): void => {
+    this.#alarmMs = NEVER;
+    const nowMs = this.#turn.nowMs();
     for (let index = 0; index < this.#operations.length; index++) {
-      if ((this.#checkAt[index] as number) <= nowMs) {
-        this.#checkAt[index] = NEVER;
-        due(this.#operations[index] as Operation);
+      if ((this.#dueMs[index] as number) <= nowMs) {
+        this.#dueMs[index] = NEVER;
+        this.#onDue(this.#operations[index] as Operation, nowMs);
       }
     }
-    // A second pass, because `due` may have moved any of them.
-    let next = NEVER;
+    // A second pass, because `onDue` may have changed any of the times.
+    let nextMs = NEVER;
     for (let index = 0; index < this.#operations.length; index++) {
-      const at = this.#checkAt[index] as number;
-      if (at < next) next = at;
+      const atMs = this.#dueMs[index] as number;
+      if (atMs < nextMs) nextMs = atMs;
     }
-    return next;
-  }
+    if (nextMs < this.#alarmMs) this.#arm(nextMs);
+  };
 
   #grow(): void {
-    const length = this.#checkAt.length * 2;
-    const checkAt = new Float64Array(length).fill(NEVER);
-    checkAt.set(this.#checkAt);
-    this.#checkAt = checkAt;
+    const length = this.#dueMs.length * 2;
+    const dueMs = new Float64Array(length).fill(NEVER);
+    dueMs.set(this.#dueMs);
+    this.#dueMs = dueMs;
     const free = new Int32Array(length);
     free.set(this.#free);
     this.#free = free;

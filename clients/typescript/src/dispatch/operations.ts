@@ -7,7 +7,6 @@ import type { Batch, BatchPart } from '../request/batch.js';
 import { crowdedError, queueFullError } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, OperationList, State } from '../request/operation.js';
-import { DueTimes } from './due-times.js';
 import { OperationPool } from './operation-pool.js';
 import { SignalWatch } from './signal-watch.js';
 import type { Statistics } from './statistics.js';
@@ -29,9 +28,8 @@ export interface OperationsContext {
  */
 export class Operations {
   readonly turn: Turn;
-  readonly dueTimes: DueTimes;
+  readonly pool: OperationPool;
   readonly order: WriteOrder = new WriteOrder();
-  readonly #pool: OperationPool = new OperationPool();
   readonly #signals: SignalWatch;
   readonly #scratch: KeyScratch;
   readonly #statistics: Statistics;
@@ -50,7 +48,7 @@ export class Operations {
     onAbort: (operation: Operation) => void,
   ) {
     this.turn = new Turn(ports.clock, ports.timers);
-    this.dueTimes = new DueTimes(this.#pool, this.turn, ports.timers, onDue);
+    this.pool = new OperationPool(this.turn, ports.timers, onDue);
     this.#signals = new SignalWatch(onAbort);
     this.#scratch = scratch;
     this.#statistics = statistics;
@@ -64,25 +62,20 @@ export class Operations {
 
   /** The number of unfinished operations, without internal ones. */
   get live(): number {
-    return this.#pool.live - this.#own;
-  }
-
-  /** An unused operation, to be filled in. */
-  take(): Operation {
-    return this.#pool.take();
+    return this.pool.live - this.#own;
   }
 
   /** Starts an operation's time limit and listens to its signal. */
   begin(operation: Operation): void {
     if (operation.form === Form.own) this.#own++;
     operation.deadlineAt = this.turn.nowMs() + operation.timeoutMs;
-    this.dueTimes.follow(operation);
+    this.pool.follow(operation);
     if (operation.signal !== undefined) this.#signals.add(operation, operation.signal);
   }
 
   /** A copy of `operation`, with the same deadline and signal, for some keys of its batch. */
   fork(operation: Operation, part: BatchPart): Operation {
-    const fork = this.#pool.take();
+    const fork = this.pool.take();
     fork.opcode = operation.opcode;
     fork.form = operation.form;
     fork.level = operation.level;
@@ -95,7 +88,7 @@ export class Operations {
     fork.signal = operation.signal;
     fork.part = part;
     if (fork.signal !== undefined) this.#signals.add(fork, fork.signal);
-    this.dueTimes.follow(fork);
+    this.pool.follow(fork);
     return fork;
   }
 
@@ -189,7 +182,7 @@ export class Operations {
     this.unbind(operation);
     if (operation.signal !== undefined) this.#signals.drop(operation, operation.signal);
     if (operation.form === Form.own) this.#own--;
-    this.#pool.give(operation);
+    this.pool.give(operation);
     if (this.#whenIdle !== undefined && this.live === 0) {
       const callback = this.#whenIdle;
       this.#whenIdle = undefined;
@@ -203,14 +196,9 @@ export class Operations {
     else this.#whenIdle = callback;
   }
 
-  /** Stops the timer, once the client is closed. */
-  stop(): void {
-    this.dueTimes.stop();
-  }
-
   /**
-   * Queues an operation if it is expected to be sent within half its time limit, and refuses it otherwise. The refusal is
-   * delayed, because a caller that retries at once would starve the event loop. By then there may be room.
+   * Queues an operation if it is expected to be sent within half its time limit, and refuses it otherwise. The refusal
+   * is delayed, because a caller that retries at once would starve the event loop. By then there may be room.
    */
   #awaitRoom(operation: Operation, link: Link): void {
     const { queue, window } = link;
@@ -224,7 +212,7 @@ export class Operations {
       this.unbind(operation);
       operation.lastError = crowdedError(link.node, queue.length);
       operation.state = State.backingOff;
-      this.dueTimes.at(operation, this.turn.nowMs() + TURNED_AWAY_MS);
+      this.pool.dueAt(operation, this.turn.nowMs() + TURNED_AWAY_MS);
     }
   }
 

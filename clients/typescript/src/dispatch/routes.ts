@@ -70,7 +70,7 @@ export class Routes {
     }
   }
 
-  /** The connection for attempt number `attempts` of a prepared request, or undefined when no such node is connected. */
+  /** The connection for a prepared request after `attempts` failures; undefined if no such node is connected. */
   find(target: Target, attempts: number): Link | undefined {
     switch (target.kind) {
       case 'any':
@@ -85,8 +85,8 @@ export class Routes {
   }
 
   /**
-   * A connection to the first responsive owner of `hash`, starting at index `skip` of the preference list. It falls back
-   * to a silent owner, and then to any node, which forwards the request.
+   * A connection to the first responsive owner of `hash`, starting at index `skip` of the preference list. It falls
+   * back to a silent owner, and then to any node, which forwards the request.
    */
   pick(hash: number, skip: number): Link | undefined {
     return this.#pickOwner(partitionOfHash(hash, this.#partitions), hash, skip);

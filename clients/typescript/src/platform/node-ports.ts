@@ -1,21 +1,17 @@
 import { randomFillSync } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { TlsOptions } from '../options.js';
-import type { ClientPorts, Clock, Random, Timer, Timers } from '../ports.js';
+import type { ClientPorts, Random, Timer, Timers } from '../ports.js';
 import { createTransport } from './node-transport.js';
 
 /** The real clock, timers, random source and sockets of a Node.js process. */
 export function createNodePorts(tls: TlsOptions | undefined): ClientPorts {
   return {
-    clock: createClock(),
+    clock: { monotonicMs: () => performance.now() },
     timers: createTimers(),
     random: createRandom(),
     transport: createTransport(tls),
   };
-}
-
-function createClock(): Clock {
-  return { monotonicMs: () => performance.now() };
 }
 
 function createTimers(): Timers {

@@ -1,8 +1,10 @@
 import {
   type ErrorCodeName,
+  formatSeed,
   KEY_BYTES_HARD_MAX,
   MemDbError,
   type Outcome,
+  type ProtocolError,
   tlsFailure,
   VALUE_BYTES_HARD_MAX,
 } from '@memdb/protocol';
@@ -73,7 +75,7 @@ export function nodeAwayError(node: number, address: Address | undefined, timeou
   const message =
     address === undefined
       ? `The cluster has no node ${node}.`
-      : `Node ${node} (${formatAddress(address)}) could not be reached within ${timeoutMs} ms: see whether it runs.`;
+      : `Node ${node} (${formatSeed(address)}) could not be reached within ${timeoutMs} ms: see whether it runs.`;
   return new MemDbError('unavailable', message, { node });
 }
 
@@ -85,13 +87,21 @@ export function olderNodeError(node: number | string, refusal: MemDbError): MemD
 
 /** The error of a failed dial. A TLS failure becomes `tls-failed`, which is not retryable. */
 export function dialFailedError(address: Address, cause: Error | undefined): MemDbError {
-  return tlsFailure(formatAddress(address), cause) ?? connectionLostError(address, cause);
+  return tlsFailure(formatSeed(address), cause) ?? connectionLostError(address, cause);
 }
 
 export function connectionLostError(address: Address, cause: Error | undefined): MemDbError {
   const why = cause === undefined ? 'it was closed' : cause.message;
-  return new MemDbError('connection-lost', `The connection to ${formatAddress(address)} was lost: ${why}.`, {
-    node: formatAddress(address),
+  return new MemDbError('connection-lost', `The connection to ${formatSeed(address)} was lost: ${why}.`, {
+    node: formatSeed(address),
+    cause,
+  });
+}
+
+export function malformedReplyError(address: Address, cause: ProtocolError): MemDbError {
+  const node = formatSeed(address);
+  return new MemDbError('connection-lost', `${node} sent something that is not a MemDB reply: ${cause.message}`, {
+    node,
     cause,
   });
 }
@@ -107,9 +117,9 @@ export function lostRequestError(operation: Operation, lost: MemDbError): MemDbE
 }
 
 export function silentNodeError(address: Address): MemDbError {
-  return new MemDbError('timeout', `The node at ${formatAddress(address)} has gone silent.`, {
+  return new MemDbError('timeout', `The node at ${formatSeed(address)} has gone silent.`, {
     outcome: 'not-applied',
-    node: formatAddress(address),
+    node: formatSeed(address),
   });
 }
 
@@ -138,7 +148,7 @@ export function connectFailedError(
   seeds: readonly Address[],
   last: MemDbError | undefined,
 ): MemDbError {
-  const where = seeds.map(formatAddress).join(', ');
+  const where = seeds.map(formatSeed).join(', ');
   // Messages from nodes may lack a full stop.
   const why = (last?.message ?? 'nothing answered').replace(/\.?$/, '.');
   const advice = 'Check the addresses in the URL, and that the cluster is running.';
@@ -178,8 +188,4 @@ const lasting: ReadonlySet<ErrorCodeName> = new Set<ErrorCodeName>([
 
 export function isLasting(error: Error | undefined): error is MemDbError {
   return error instanceof MemDbError && lasting.has(error.code);
-}
-
-export function formatAddress(address: Address): string {
-  return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }

@@ -9,6 +9,7 @@ import {
   PARTITIONS_MAX,
   ProtocolError,
   type ScanPlace,
+  type ScanReply,
   type SerialName,
   type SerialState,
   STORED_KEY_BYTES_MAX,
@@ -24,8 +25,11 @@ export type Target =
   /** The owners of a key or counter. The first `skip` of them were already asked. */
   | { readonly kind: 'owners'; readonly name: SerialName; readonly skip: number };
 
+/** Reads the body `bytes[start, end)` of a reply. Throws ProtocolError. */
+export type ReadBody<Result> = (bytes: Uint8Array, view: DataView, start: number, end: number) => Result;
+
 /** A request with an encoded body. All requests use this except plain operations on keys, which have a faster path. */
-export interface PreparedRequest {
+export interface PreparedRequest<Result = unknown> {
   readonly opcode: Opcode;
   readonly body: Uint8Array;
   readonly target: Target;
@@ -35,17 +39,16 @@ export interface PreparedRequest {
   readonly hasId?: boolean;
   /** True for a long poll. Waiting for it does not count as silence, and it uses none of the send window. */
   readonly isHeld?: boolean;
-  /** Reads the body `bytes[start, end)` of the reply. Throws ProtocolError. */
-  readonly read: (bytes: Uint8Array, view: DataView, start: number, end: number) => unknown;
+  readonly read: ReadBody<Result>;
 }
 
 /** A request to one node, or to any node if `node` is undefined. */
-export function nodeRequest(
+export function nodeRequest<Result>(
   node: number | undefined,
   opcode: Opcode,
   body: Uint8Array,
-  read: PreparedRequest['read'],
-): PreparedRequest {
+  read: ReadBody<Result>,
+): PreparedRequest<Result> {
   return { opcode, body, target: node === undefined ? { kind: 'any' } : { kind: 'node', node }, read };
 }
 
@@ -53,7 +56,7 @@ export function nodeRequest(
  * Asks an owner of `place.partition` for one page of keys or counters; an owner can read one replica locally. Throws
  * MemDbError for a cursor that is out of range, since a node would close the connection on it.
  */
-export function scanRequest(opcode: Opcode, place: ScanPlace, prefix: Uint8Array): PreparedRequest {
+export function scanRequest(opcode: Opcode, place: ScanPlace, prefix: Uint8Array): PreparedRequest<ScanReply> {
   const { partition, position, after } = place;
   if (!isBelow(partition, PARTITIONS_MAX) || !isBelow(position, 2 ** 32) || after.length > STORED_KEY_BYTES_MAX) {
     throw new MemDbError('bad-request', 'The scan cannot go on from there: no page came with this cursor.');
@@ -67,17 +70,15 @@ function isBelow(number: number, end: number): boolean {
 }
 
 /** Asks one node for its acceptor state of a key. Changes nothing. */
-export function inspectRequest(node: number, key: Uint8Array): PreparedRequest {
+export function inspectRequest(node: number, key: Uint8Array): PreparedRequest<SerialState> {
   return nodeRequest(node, Opcode.serialRead, encodeSerialRead({ namespace: Namespace.key, key }), readState);
 }
 
 function readState(bytes: Uint8Array, view: DataView, start: number, end: number): SerialState {
   const answer = decodeSerialAnswer(bytes, view, start, end, true);
-  if (answer.kind !== 'state') throw new ProtocolError('bad-request', start, 'a reading is refused');
+  if (answer.kind !== 'state') throw new ProtocolError('bad-request', start, 'the node refused a serialRead');
   return answer.state;
 }
 
 /** For replies that only confirm. */
-export function readNothing(): null {
-  return null;
-}
+export function readNothing(): void {}

@@ -4,6 +4,7 @@ import {
   decodeQuorumGetReply,
   Flag,
   type MemDbError,
+  ownCopy,
   ProtocolError,
   type QuorumGetResponse,
   readCounter,
@@ -12,7 +13,7 @@ import {
   replyValueStart,
   type WireStamp,
 } from '@memdb/protocol';
-import { ownCopy, readText } from './text.js';
+import { textOf } from './text.js';
 
 /** Identifies and orders the versions of a key: by `counter`, then by `node`. Counter 0 means never written. */
 export type Stamp = WireStamp;
@@ -96,5 +97,5 @@ function versionOf(bytes: Uint8Array | undefined, stamp: Stamp, expiresAtMs: num
 }
 
 function contentOf(bytes: Uint8Array | undefined): Pick<Version, 'value' | 'bytes'> {
-  return { value: bytes === undefined ? undefined : readText(bytes, 0, bytes.length), bytes };
+  return { value: bytes === undefined ? undefined : textOf(bytes), bytes };
 }

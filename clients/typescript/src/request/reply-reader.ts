@@ -1,7 +1,7 @@
-import { checkStampReply, Flag, replyValueStart } from '@memdb/protocol';
+import { checkStampReply, Flag, ownCopy, replyValueStart } from '@memdb/protocol';
 import { Form } from './operation.js';
 import { readQuorumResult, readVersion } from './quorum-result.js';
-import { ownCopy, readText } from './text.js';
+import { readText } from './text.js';
 
 /**
  * Turns the reply `bytes[frame, end)` into the result that `form` asks for. Throws ProtocolError or MemDbError for a

@@ -1,10 +1,10 @@
 import type { MemDbError } from '@memdb/protocol';
-import type { Random } from '../ports.js';
+import type { Random, Timers } from '../ports.js';
 import { Form, type Operation } from './operation.js';
 
 export const RETRY_FIRST_MS = 4;
 export const RETRY_MAX_MS = 200;
-/** `unavailable` is reported after this many passes over the replicas, so that the caller need not await the deadline. */
+/** `unavailable` is reported after this many passes over the replicas, without waiting for the deadline. */
 const UNAVAILABLE_ROUNDS = 2;
 
 /** Whether another attempt is safe and may help. It is not safe for a write that may have been applied. */
@@ -35,4 +35,17 @@ export function retryDelayMs(
 export function backoffMs(failures: number, firstMs: number, maxMs: number, random: Random): number {
   const full = Math.min(maxMs, firstMs * 2 ** Math.min(failures, 16));
   return full / 2 + (full / 2) * (random.uint32() / 4294967296);
+}
+
+/** Resolves after `delayMs`, or as soon as `signal` fires. */
+export function pause(timers: Timers, delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      timers.stop(timer);
+      signal?.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = timers.start(delayMs, end);
+    signal?.addEventListener('abort', end);
+  });
 }

@@ -20,13 +20,16 @@ export function readText(bytes: Uint8Array, start: number, end: number): string 
   return native.utf8Slice.call(bytes, start, end);
 }
 
-/** A copy of `bytes[start, end)` in memory of its own. */
-export function ownCopy(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  // Not `bytes.slice`: that of a Buffer shares its memory.
-  return Uint8Array.prototype.slice.call(bytes, start, end);
+/** All of `bytes` as text. */
+export function textOf(bytes: Uint8Array): string {
+  return readText(bytes, 0, bytes.length);
 }
 
 /** Bytes of a key or value on the wire. */
 export function byteLength(content: string | Uint8Array): number {
   return typeof content === 'string' ? Buffer.byteLength(content) : content.length;
+}
+
+export function bytesOf(text: string | Uint8Array): Uint8Array {
+  return typeof text === 'string' ? Buffer.from(text, 'utf8') : text;
 }
