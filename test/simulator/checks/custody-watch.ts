@@ -68,7 +68,6 @@ export class CustodyWatch {
   readonly #cluster: SimCluster;
   readonly #broken: BrokenPromises;
   readonly #options: CustodyOptions;
-  readonly #keys: Map<string, HashedKey> = new Map();
   /** By key: the newest one at quorum. */
   readonly #promised: Map<string, Promised> = new Map();
   #change: Change | undefined;
@@ -298,22 +297,18 @@ export class CustodyWatch {
   /** Whether a node holds a version durably, or a newer one. */
   #holds(version: OwnerVersion, { stamp, isAbsent }: Promised): boolean {
     if (version === 'down' || this.#world.disk(version.node).isDamaged) return true;
+    const order = orderOf(version.stamp, stamp);
+    if (order > 0 || (order === 0 && version.durable)) return true;
     const hasNone = version.text() === undefined;
     // The stamp may be a floor.
     if (isAbsent && (version.expires || hasNone)) return true;
-    const order = orderOf(version.stamp, stamp);
     // Only what is durable is evicted, and at the stamp that it has.
-    return order > 0 || (order === 0 && (version.durable || (this.#options.evicts && hasNone)));
+    return order === 0 && this.#options.evicts && hasNone;
   }
 
   #hashed(key: string): HashedKey | undefined {
-    let hashed = this.#keys.get(key);
     const { topology } = this.#cluster;
-    if (hashed === undefined && topology !== undefined) {
-      hashed = hashedKey(key, topology);
-      this.#keys.set(key, hashed);
-    }
-    return hashed;
+    return topology === undefined ? undefined : hashedKey(key, topology);
   }
 }
 

@@ -54,7 +54,10 @@ export class EpochWatch {
     this.#enter(name, node);
     const learn = epochs.learn.bind(epochs);
     epochs.learn = (encoded) => {
-      this.#note(name, decodeTopology(encoded, viewOf(encoded), 0, encoded.length));
+      // Nodes hear of the newest epoch very often, and decoding it is expensive.
+      const newest = this.#values.get(this.highest);
+      const isKnown = newest !== undefined && Buffer.compare(encoded, newest) === 0;
+      if (!isKnown) this.#note(name, decodeTopology(encoded, viewOf(encoded), 0, encoded.length));
       learn(encoded);
     };
   }

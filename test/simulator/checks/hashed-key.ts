@@ -9,12 +9,19 @@ export interface HashedKey {
   readonly view: DataView;
 }
 
+/** The checks ask for the same few keys very often. */
+const known: Map<string, HashedKey & { readonly hashSeed: number; readonly partitions: number }> = new Map();
+
 export function hashedKey(
   key: string,
   { hashSeed, partitions }: { readonly hashSeed: number; readonly partitions: number },
 ): HashedKey {
+  const last = known.get(key);
+  if (last?.hashSeed === hashSeed && last.partitions === partitions) return last;
   const bytes = new Uint8Array(Buffer.from(key));
   const view = new DataView(bytes.buffer);
   const hash = keyHash(bytes, view, 0, bytes.length, hashSeed);
-  return { key, hash, partition: partitionOfHash(hash, partitions), bytes, view };
+  const hashed = { key, hash, partition: partitionOfHash(hash, partitions), bytes, view, hashSeed, partitions };
+  known.set(key, hashed);
+  return hashed;
 }

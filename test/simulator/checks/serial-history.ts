@@ -27,6 +27,7 @@ export class SerialHistory {
   readonly events: SerialEvent[] = [];
   /** When each moment was, in the time of the world; moments count from 1. */
   readonly momentsMs: number[] = [];
+  readonly #counts: Map<string, number> = new Map();
   readonly #world: Pick<SimWorld, 'nowMs'>;
 
   constructor(world: Pick<SimWorld, 'nowMs'>) {
@@ -34,12 +35,12 @@ export class SerialHistory {
   }
 
   get keys(): string[] {
-    return [...new Set(this.events.map(({ key }) => key))];
+    return [...this.#counts.keys()];
   }
 
   /** Events of the key so far. */
   count(key: string): number {
-    return this.events.filter((event) => event.key === key).length;
+    return this.#counts.get(key) ?? 0;
   }
 
   begin(key: string, input: RegisterRequest, ttlMs = 0): SerialEvent {
@@ -53,6 +54,7 @@ export class SerialHistory {
       isVoid: false,
     };
     this.events.push(event);
+    this.#counts.set(key, this.count(key) + 1);
     return event;
   }
 

@@ -30,13 +30,13 @@ export class LateEpochs {
 
   /** Until that moment of the world, in half of all runs. */
   run(untilMs: number): void {
-    if (this.#isOn) this.#untilMs = untilMs;
+    this.#untilMs = untilMs;
   }
 
   /** A process of the node has become a member: hears late of epochs from now on. */
   listen(name: string, node: Node): void {
     const { epochs } = node;
-    if (epochs === undefined) return;
+    if (epochs === undefined || !this.#isOn) return;
     const world = this.#world;
     const learn = epochs.learn.bind(epochs);
     const dueMs = new Map<number, number>();

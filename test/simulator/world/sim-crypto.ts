@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { KeyAgreement } from '@memdb/protocol';
 import nacl from 'tweetnacl';
 
@@ -32,10 +32,8 @@ export function simKeyAgreement(compute: () => void): KeyAgreement {
   };
 }
 
-function sha512(...parts: readonly Uint8Array[]): Uint8Array {
-  const hash = createHash('sha512');
-  for (const part of parts) hash.update(part);
-  return new Uint8Array(hash.digest());
+function sha512(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(hash('sha512', bytes, 'buffer'));
 }
 
 function publicKeyOf(secretKey: Uint8Array): Uint8Array {
@@ -43,6 +41,5 @@ function publicKeyOf(secretKey: Uint8Array): Uint8Array {
 }
 
 function agree(own: Uint8Array, other: Uint8Array): Uint8Array {
-  const [first, second] = Buffer.compare(own, other) < 0 ? [own, other] : [other, own];
-  return sha512(first, second).slice(0, 32);
+  return sha512(Buffer.concat([own, other].sort(Buffer.compare))).slice(0, 32);
 }

@@ -59,10 +59,11 @@ export class SimFile {
     if (length === 0) return;
     const end = position + length;
     this.#reserve(end);
+    const first = Math.floor(position / SECTOR_BYTES);
     const last = Math.floor((end - 1) / SECTOR_BYTES);
-    for (let sector = Math.floor(position / SECTOR_BYTES); sector <= last; sector++) {
-      if (this.#open.before.has(sector)) continue;
-      this.#open.before.set(sector, this.#bytes.slice(sector * SECTOR_BYTES, (sector + 1) * SECTOR_BYTES));
+    const old = this.#bytes.slice(first * SECTOR_BYTES, (last + 1) * SECTOR_BYTES);
+    for (let sector = first, at = 0; sector <= last; sector++, at += SECTOR_BYTES) {
+      if (!this.#open.before.has(sector)) this.#open.before.set(sector, old.subarray(at, at + SECTOR_BYTES));
     }
     this.#bytes.set(source.subarray(offset, offset + length), position);
     if (end > this.#size) this.#size = end;

@@ -174,7 +174,7 @@ export class SimScheduler {
     const atMs = times[last];
     const sequence = sequences[last];
     const event = events[last];
-    events.length = last;
+    events.pop();
     if (last === 0) return first;
     let at = 0;
     for (;;) {
