@@ -14,13 +14,13 @@ import type { SimPorts } from '../world/sim-world.js';
 const DIRECTORY = 'backup';
 const TIMEOUT_MS = 1000;
 const INDEX_BYTES: number = 64 * 1024;
-/** Codes of failures that faults and changes explain. */
+/** Error codes that faults and changes of ownership explain. */
 const ORDINARY: readonly string[] = ['nodes-missing', 'owners-changed'];
 
 /**
- * Somebody who takes a backup into one directory over and over, while clients write and nodes die. One that succeeds is
- * looked into at once: nothing of it is damaged, and it holds what a read of every key at quorum, begun when the backup
- * was and answered when it was done, may return. One that fails leaves the one before as it was.
+ * Takes backups into one directory, over and over, while clients write and nodes die. Each successful backup is checked
+ * at once: it is undamaged, and each key counts as a quorum read that lasted as long as the backup. A failed backup
+ * leaves the previous one as it was.
  */
 export class BackupActor {
   /** Backups that succeeded. */
@@ -39,7 +39,7 @@ export class BackupActor {
     this.#ports = context.world.createPorts('backup', true);
   }
 
-  /** Takes backups until a moment of the world. */
+  /** Takes backups until the virtual time `untilMs`. */
   run(untilMs: number): void {
     const { world } = this.#context;
     const atMs = world.nowMs + this.#intervalMs * this.#random.between(0.5, 1.5);
@@ -62,7 +62,7 @@ export class BackupActor {
     const begun = workload.beginRead('', 'a backup begins');
     this.#backUp(begun)
       .catch((error: unknown) => {
-        // Too few nodes, others than before, or one that went away, is nothing; a log that does not verify would be.
+        // Missing, changed or lost nodes are expected. Any other error, such as a log that does not verify, is a bug.
         const isOrdinary = error instanceof CliError ? ORDINARY.includes(error.code) : error instanceof MemDbError;
         if (!isOrdinary) {
           broken.add(`a backup threw: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
@@ -137,7 +137,7 @@ function collector(client: Client, into: Map<string, string>): Client {
     for (const [key, value] of all) await set(key, value);
     return all.map(([key]) => ({ key, error: undefined }));
   };
-  // What counters of a backup hold is not looked at here.
+  // The counters of a backup are not checked here.
   const counter = (): object => ({ get: () => Promise.resolve(0n), add: (amount: bigint) => Promise.resolve(amount) });
   const methods = { set: { value: set }, setMany: { value: setMany }, counter: { value: counter } };
   return Object.create(client, methods) as Client;

@@ -7,9 +7,9 @@ import type { SimPorts } from '../world/sim-world.js';
 import { BareClient, type BareReply, LEVEL } from './bare-client.js';
 
 const TIMEOUT_MS = 1000;
-/** Requests of one client that have no answer. */
+/** The most unanswered requests of one client. */
 const PENDING_MAX = 8;
-/** Who waited in vain does not go on asking at full speed. */
+/** The client pauses this long after an unknown outcome. */
 const REST_MS = 200;
 const REPLIES_ALL = 255;
 /** A node that could not be reached is dialled again after this time. */
@@ -18,7 +18,7 @@ const UNKNOWN_OPCODE = 0x7e;
 
 interface Asked {
   readonly connection: BareClient;
-  /** Whom the connection leads to, and the process that ran there then. */
+  /** The node at the other end, and the process that ran there when the request was sent. */
   readonly name: string;
   readonly node: Node;
   readonly what: string;
@@ -38,7 +38,7 @@ export class BareActor implements Actor {
   readonly #ports: SimPorts;
   readonly #connections: Map<string, BareClient> = new Map();
   readonly #dialledMs: Map<string, number> = new Map();
-  /** Carries its session token from node to node; the others have one token for each connection. */
+  /** Whether the client carries its session token from node to node. Otherwise each connection has its own. */
   readonly #session: boolean;
   readonly #asked: Asked[] = [];
   #token = 0;
@@ -138,7 +138,7 @@ export class BareActor implements Actor {
     else connection.quorumGet(key, replies, done, timeoutMs);
   }
 
-  /** What a quorumGet returns is the newest of what its replicas answered, and it says truly whether they agreed. */
+  /** A quorumGet returns the newest answer of its replicas, and reports correctly whether they agreed. */
   #checkAnswers(key: string, reply: BareReply, replies: number): void {
     const { broken } = this.#context;
     const responses = reply.quorum?.responses ?? [];
@@ -152,7 +152,7 @@ export class BareActor implements Actor {
       if (counter > reply.counter || (counter === reply.counter && node > reply.node)) {
         broken.add(`quorumGet returned @${reply.counter} although a replica answered @${counter}`, key);
       }
-      // An expired value here, its deletion there, at one stamp: that may be called either.
+      // An expired value and its deletion have the same stamp. They may count as agreeing or not.
       if (counter === reply.counter && node === reply.node) return;
       agree = false;
     }
@@ -179,7 +179,7 @@ export class BareActor implements Actor {
     };
   }
 
-  /** Nobody knows where the next frame would begin: the connection is of no use any more, whatever the node does. */
+  /** Sends random bytes. The frame boundaries are lost then, so the connection is given up. */
   #sendGarbage({ name, connection }: Target): void {
     const random = this.#random;
     const { world } = this.#context;
@@ -188,7 +188,7 @@ export class BareActor implements Actor {
     world.at(world.nowMs + random.between(0, 500), () => connection.close());
   }
 
-  /** What only a broken or hostile client does. The node answers with an error or hangs up, and lives on. */
+  /** Acts as a broken client would. The node must answer with an error or hang up, and keep running. */
   #oddity(target: Target): void {
     const random = this.#random;
     const { connection } = target;

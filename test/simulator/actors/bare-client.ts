@@ -40,7 +40,7 @@ import type { Address, Connection, Transport } from '../../../src/ports/transpor
 import { TEST_KEYS } from '../../support/test-keys.js';
 import { writeFrame, writeGetManyRequest, writeKeyRequest, writeSetRequest } from '../../support/wire.js';
 
-/** What became of one request. */
+/** The decoded reply to one request. */
 export interface BareReply {
   readonly error?: MemDbError;
   readonly absent: boolean;
@@ -48,12 +48,12 @@ export interface BareReply {
   readonly node: number;
   readonly value: string | undefined;
   readonly quorum?: QuorumGetReply;
-  /** Of a counter, or of its register. */
+  /** The value of a counter, or of its register. */
   readonly number?: bigint;
   readonly cas?: CasReply;
   readonly change?: ChangeReply;
   readonly resolved?: ResolveReply;
-  /** Of a getMany. */
+  /** The results of a getMany. */
   readonly items?: readonly BatchItem[];
 }
 
@@ -63,11 +63,11 @@ export class BareClient {
   counter = 0;
   closed = false;
   ready = false;
-  /** Called once when the connection is gone; what is pending then is never answered. */
+  /** Called once when the connection closes. Pending requests are then never answered. */
   onClosed: (() => void) | undefined;
   /** Why the handshake failed. */
   refused: MemDbError | undefined;
-  /** Of the node that it speaks to. */
+  /** The host of the node at the other end. */
   readonly host: string;
   readonly #out = new OutgoingBuffer();
   readonly #handshake: ClientHandshake;
@@ -146,7 +146,7 @@ export class BareClient {
     this.#flush();
   }
 
-  /** A serial add, exactly as it is given: its id is the caller's affair. */
+  /** Sends a serial add exactly as given, with the caller's operation id. */
   serialAdd(add: SerialAdd, done: (reply: BareReply) => void, timeoutMs = 2000): void {
     const body = encodeSerialAdd(add);
     writeFrame(this.#out, Opcode.counterAdd, 0, this.#expect(done), timeoutMs, this.counter, 0, body);
@@ -157,7 +157,7 @@ export class BareClient {
     this.#ask(Opcode.counterGet, name, level, done, timeoutMs);
   }
 
-  /** A serial operation, exactly as it is given: its id is the caller's affair. */
+  /** Sends a serial operation exactly as given, with the caller's operation id. */
   serial(opcode: number, request: SerialRequest, done: (reply: BareReply) => void, timeoutMs = 2000): void {
     const body = encodeSerialRequest(request, opcode === Opcode.cas);
     writeFrame(this.#out, opcode, 0, this.#expect(done), timeoutMs, this.counter, 0, body);
@@ -169,7 +169,7 @@ export class BareClient {
     this.#ask(opcode, key, 2, done, 2000);
   }
 
-  /** What `ask` asks for leaves in one write. */
+  /** Sends all requests that `ask` makes in one write. */
   together(ask: () => void): void {
     this.#isGathering = true;
     ask();
@@ -177,7 +177,7 @@ export class BareClient {
     this.#flush();
   }
 
-  /** Sends bytes as they are. What is answered to them belongs to no request. */
+  /** Sends bytes as they are. From then on, replies that match no request are ignored. */
   sendRaw(bytes: Uint8Array): void {
     this.#sentRaw = true;
     this.#connection.write(bytes, 0, bytes.length);

@@ -8,16 +8,16 @@ import { LEVEL } from './bare-client.js';
 import { readScan } from './read-scan.js';
 
 const TIMEOUT_MS = 1000;
-/** Operations of one program that have not ended. */
+/** The most unfinished operations of one program. */
 const PENDING_MAX = 16;
-/** Who waited in vain does not go on asking at full speed. */
+/** The program pauses this long after an unknown outcome. */
 const REST_MS = 200;
 const BATCH_KEYS_MAX = 12;
-/** The client's clock is right and its process runs: it keeps its own time limits. */
+/** Allowed delay after a timeout. It is small, because no fault affects a client's clock or process. */
 const LATE_MS_MAX = 100;
-/** Operations end by their time limit, connections by the lingering of their sockets. */
+/** Allowed time for `close`, which waits for operations to time out and for sockets to linger. */
 const CLOSE_MS_MAX = 10_000;
-/** The last is over within no run, unless a clock that is wrong has a say. */
+/** The last one outlasts every run, unless a wrong clock makes it expire. */
 const TTLS_MS = [20, 300, 1000, 3000, 150_000];
 const LEVEL_OF: Readonly<Record<ConsistencyLevel, number>> = LEVEL;
 const READ_LEVELS: readonly ConsistencyLevel[] = ['quorum', 'quorum', 'quorum', 'all', 'one'];
@@ -28,7 +28,7 @@ export interface SharedToken {
   counter: number;
 }
 
-/** A program that uses the client library as its documentation says, and now and then starts anew with its token. */
+/** A program that uses the client library as documented, and sometimes restarts with its session token. */
 export class ClientActor implements Actor {
   readonly #context: WorkloadContext;
   readonly #name: string;
@@ -79,7 +79,7 @@ export class ClientActor implements Actor {
     });
   }
 
-  /** Another program goes on with this one's token. What is under way ends first. */
+  /** Starts a new program with this one's token. The old client finishes its operations and closes. */
   #startAnew(): void {
     const old = this.#db;
     const host = `${this.#name}.${this.#programs}`;
@@ -109,7 +109,7 @@ export class ClientActor implements Actor {
     const value = write.value ?? '';
     const token = this.#tokenNow();
     const bytes = random.chance(0.3) ? new TextEncoder().encode(value) : value;
-    // Giving up: what became of it is then unknown, unless it was never sent.
+    // After an abort the outcome is unknown, unless the write was never sent.
     const signal = random.chance(0.02) ? this.#abortSoon() : undefined;
     const options = {
       consistency,
@@ -170,7 +170,7 @@ export class ClientActor implements Actor {
     const replies = this.#random.pick(['quorum', 'quorum', 'all', 1, 2, cluster.replicationFactor] as const);
     const begun = workload.beginRead(key, `${this.#name}: quorumGet of ${replies} replies`);
     const line = this.#db;
-    // One reply is what `one` promises; two are a majority of three. How many there are may change meanwhile.
+    // Fewer replies than a majority promise only what `one` does. The number of copies may change meanwhile.
     const isMajority = (): boolean => {
       const copies = Math.max(cluster.replicationFactor, cluster.topology?.pending?.replicas ?? 0);
       return typeof replies === 'string' || replies >= Math.floor(copies / 2) + 1;
@@ -279,7 +279,6 @@ export class ClientActor implements Actor {
 
   #readFails(key: string): (error: MemDbError) => void {
     return (error) => {
-      // A caller who gives up is told so, whatever it was.
       this.#context.workload.failRead(key, error.outcome, error.message);
     };
   }

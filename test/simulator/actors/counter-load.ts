@@ -18,9 +18,9 @@ import { type SerialAddEnd, SerialAdder } from './serial-adder.js';
 
 const TIMEOUT_MS = 1000;
 const REDIAL_MS = 50;
-/** Part of the requests that list all counters. */
+/** Share of the requests that also scan all counters. */
 const SCAN_SHARE = 0.03;
-/** Requests of one connection that have no answer. */
+/** The most unanswered requests of one connection. */
 const PENDING_MAX = 8;
 
 interface Add {
@@ -29,7 +29,7 @@ interface Add {
   readonly begun: number;
   answered: number;
   outcome: 'acknowledged' | 'unknown' | 'not-applied';
-  /** Of a serial one: what the register was said to hold right after it. */
+  /** For a serial add: the register's value right after it, from the answer. */
   value: bigint | undefined;
 }
 
@@ -39,12 +39,12 @@ interface Read {
   readonly answered: number;
 }
 
-/** One counter, and all that was asked of it. */
+/** One counter with its adds and quorum reads. */
 interface Ledger {
   readonly name: string;
-  /** Of some counters no read may ever see less than an earlier one: nothing is subtracted. */
+  /** Nothing is subtracted, so no read may see less than an earlier one. */
   readonly rises: boolean;
-  /** Large amounts, so that several nodes at once may lead it out of the range. */
+  /** Amounts are so large that concurrent adds at several nodes may overflow the counter. */
   readonly brims: boolean;
   readonly adds: Add[];
   readonly reads: Read[];
@@ -52,20 +52,20 @@ interface Ledger {
 
 export interface CounterLoadOptions {
   readonly counters: number;
-  /** Their names have so many bytes, or as few as can be. */
+  /** Counter names are padded to this length. */
   readonly nameBytes: number;
   /** Mean time between two requests. */
   readonly intervalMs: number;
-  /** Only what holds although replicas may have lost what they acknowledged is checked while faults happen. */
+  /** Power cuts may lose acknowledged adds, so reads during the faults are not checked. */
   readonly forgets: boolean;
   readonly watch: SerialWatch;
 }
 
 /**
- * Clients that count, at nodes of their choice and through the library, beside whatever else goes on. What they are told
- * is judged: every read at quorum lies between what must count and what may, and in the end every owner holds the same
- * entries, and they are all acknowledged adds, some of those of unknown outcome, and no other. Serial adds are in one order,
- * and what each returned is the sum up to it; those of one counter have one sign. Lists of all counters are whole.
+ * Clients that use counters, at nodes of their choice and through the library, and the checks on them. Every quorum
+ * read lies between the sum of the adds that must count and of those that may. In the end all owners hold the same
+ * entries: all acknowledged adds, some of unknown outcome, and no others. Serial adds, which have one sign per counter,
+ * are in one order, and each returns the sum so far. Scans of counters are complete.
  */
 export class CounterLoad {
   readonly #world: SimWorld;
@@ -105,13 +105,13 @@ export class CounterLoad {
       connection: () => this.#connection(this.#random.pick(cluster.names)),
     });
     this.#ledgers = Array.from({ length: options.counters }, (_, index) => {
-      // A key has the name of the first.
+      // The first counter shares its name with a key.
       const name = (index === 0 ? 'key-0' : `counter-${index}`).padEnd(options.nameBytes, '.');
       return { name, rises: index % 2 === 0, brims: index === 3, adds: [], reads: [] };
     });
   }
 
-  /** Counts until a moment of the world. */
+  /** Sends requests until the virtual time `untilMs`. */
   run(untilMs: number): void {
     if (this.#ledgers.length === 0) return;
     this.#client ??= createClient({
@@ -173,7 +173,7 @@ export class CounterLoad {
 
   #addSerially(ledger: Ledger, byLibrary: boolean): void {
     const { name } = ledger;
-    // Of amounts like these hardly any two sums are equal: what a register holds says which of them it counts.
+    // Such amounts have almost unique sums, so the register's value tells which adds it contains.
     const size = ledger.brims
       ? 2n ** 62n
       : BigInt(1 + this.#random.below(2 ** 32)) * 2n ** 16n + BigInt(ledger.adds.length);
@@ -247,7 +247,7 @@ export class CounterLoad {
     );
   }
 
-  /** No request is malformed: whatever fails does so for a fault, or for the range. */
+  /** No request is malformed, so only a fault or an overflow may make one fail. */
   #checkRefusal({ code, message }: MemDbError, name: string): void {
     if (code === 'bad-request' || code === 'not-supported' || code.startsWith('key-')) this.#broken.add(message, name);
   }
@@ -262,9 +262,9 @@ export class CounterLoad {
     return undefined;
   }
 
-  /** What each owner of a counter holds: its register and its entries, or undefined where it cannot be looked at. */
+  /** The register and the entries of a counter at each owner, as text. Undefined for an owner that is down. */
   #held(name: string): (readonly string[] | undefined)[] {
-    // Not as any node places it: one that was removed stays in the epoch of its removal.
+    // Uses the newest epoch, because a removed node stays in the epoch of its removal.
     const { topology } = this.#cluster;
     if (topology === undefined) return [];
     const nodes = this.#cluster.names.map((host) => ({ host, node: this.#cluster.node(host) }));
@@ -291,7 +291,7 @@ export class CounterLoad {
     });
   }
 
-  /** Everything has healed. `keepsOne`: no node was removed, with what it alone had acknowledged at consistency `one`. */
+  /** Call after healing. `keepsOne`: no dead node was removed, so adds acknowledged at `one` must survive too. */
   judge(keepsOne: boolean): void {
     for (const ledger of this.#ledgers) {
       if (!this.#options.forgets) this.#judgeReads(ledger);
@@ -303,7 +303,7 @@ export class CounterLoad {
     return this.#ledgers.map(({ name }) => name);
   }
 
-  /** What the first owner makes of a counter, in digits; undefined where that is out of range. */
+  /** The counter's value at its first owner, in decimal; undefined if it is out of range. */
   valueOf(name: string): string | undefined {
     const [held] = this.#held(name);
     const value = held && sumOf(held);
@@ -361,7 +361,7 @@ export class CounterLoad {
     }
   }
 
-  /** Serial adds of one counter have one sign: of what it holds, and of all amounts, the size is looked at. */
+  /** The serial adds of one counter have one sign, so the check uses absolute values. */
   #judgeRegister(name: string, adds: readonly Add[], register: bigint): void {
     const chained = adds
       .filter(({ level, outcome }) => level === LEVEL.serial && outcome !== 'not-applied')
@@ -379,7 +379,7 @@ function sizeOf(value: bigint): bigint {
   return value < 0n ? -value : value;
 }
 
-/** Of the register and the entries that one owner holds. */
+/** The sum of the register and the entries of one owner. */
 function sumOf(held: readonly string[]): bigint {
   let value = BigInt(held[0].slice('register '.length));
   for (const entry of held) {

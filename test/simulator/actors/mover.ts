@@ -17,40 +17,41 @@ import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
 
-/** Owners of fewer nodes than this would be the same for all partitions. */
+/** With fewer members, all partitions would have the same owners. */
 const MEMBERS_MIN = 3;
-/** A proposal that was not decided by then is made again, or another one. */
+/** A proposal that is not decided within this time is followed by another one. */
 const AGAIN_MS = 400;
-/** How long a node that is to be removed is dead: the change may be over by then, or not. */
+/** Downtime of a node that is to be removed. The change may be over by then, or not. */
 const DEAD_MS = 2500;
-/** Numbers of copies: what is usual more often. */
+/** Replication factors to draw from; the usual one has more weight. */
 const COPIES: readonly number[] = [2, 3, 3, 4, 5];
-/** How often it looks whether a change has come to its end. */
+/** Interval at which the mover checks the progress of a change. */
 const LOOK_MS = 50;
 
-/** What a mover sees of the node through which it acts. */
+/** The node through which the mover proposes an epoch. */
 interface Door {
   readonly name: string;
   readonly epochs: Epochs;
 }
 
 export interface MoverOptions {
-  /** Numbers of copies that an operator may want; undefined: any. */
+  /** Replication factors to draw from; undefined: `COPIES`. */
   readonly copies?: readonly number[] | undefined;
   /** Mean time between the end of one change and the beginning of the next. */
   readonly intervalMs: number;
-  /** The first so many nodes are the first processes of all servers, and stay; undefined: each node is a server. */
+  /** Number of servers. Their first processes have the lowest numbers, and stay. Undefined: each node is a server. */
   readonly servers?: number | undefined;
-  /** The disk of a node was emptied: it comes back as another one. */
+  /** Called when the disk of a removed node was wiped. */
   readonly onWiped: (name: string) => void;
 }
 
 /**
- * Moves partitions while the cluster works, as an operator does who sees all nodes at once: nodes join, leave, are removed
- * when they are dead, and replaced; weights, places and the number of copies change; changes are paused, and aborted. Several at once now and then.
+ * Moves partitions under load, like an operator who sees all nodes at once. Nodes join, leave, are removed when dead,
+ * and are replaced. Weights, locations and the replication factor change. Changes are paused, aborted, and sometimes
+ * combined.
  */
 export class Mover {
-  /** A dead node was removed: what it alone had acknowledged, at consistency `one`, is lost with it. */
+  /** A dead node was removed. Writes that only it had acknowledged, at consistency `one`, are lost. */
   hasRemovedDead = false;
   committed = 0;
   aborted = 0;
@@ -61,7 +62,7 @@ export class Mover {
   readonly #options: MoverOptions;
   #untilMs = 0;
   #nextMs = 0;
-  /** Nodes that it killed and that are to come back. */
+  /** Number of nodes that the mover has killed and not restarted yet. */
   #away = 0;
 
   constructor(world: SimWorld, cluster: SimCluster, journal: Journal, options: MoverOptions) {
@@ -74,24 +75,21 @@ export class Mover {
 
   run(untilMs: number): void {
     this.#untilMs = untilMs;
-    // Transfers that take their time have more happen meanwhile.
+    // Slow transfers let more events happen during a change.
     const rate = this.#random.pick([undefined, undefined, '16KiB', '64KiB']);
     const door = rate === undefined ? undefined : this.#door();
     if (door !== undefined) this.#propose(door, withSetting(door.epochs.current, 'transfer.rate', rate));
     this.#world.at(this.#world.nowMs + LOOK_MS, this.#look);
   }
 
-  /**
-   * Whether nothing is pending or being decided, nobody is on its way out, and nobody is about to join: whoever runs asks
-   * for that.
-   */
+  /** Whether no change is pending or proposed, no node is leaving, and no running node still waits to join. */
   get isAtRest(): boolean {
     const { topology } = this.#cluster;
     if (topology === undefined || topology.pending !== undefined || this.#away > 0 || this.#isDeciding) return false;
     return topology.nodes.every(({ standing }) => standing === 'member') && this.#spares(topology).length === 0;
   }
 
-  /** Whether an epoch is proposed, or may have been decided without anybody knowing: that is found out by and by. */
+  /** Whether an epoch is proposed, or may have been decided without any node knowing it yet. */
   get #isDeciding(): boolean {
     return this.#cluster.members.some((name) => {
       const { epochs } = this.#cluster.node(name);
@@ -99,12 +97,12 @@ export class Mover {
     });
   }
 
-  /** Whether a change waits for an operator: its joiners do not serve before it goes on. */
+  /** Whether a change is paused. Its joining nodes do not serve until an operator resumes it. */
   get isPaused(): boolean {
     return this.#cluster.topology?.pending?.isPaused === true;
   }
 
-  /** Begins nothing any more, and brings to its end what has begun. */
+  /** Takes one step towards finishing the pending change, and begins no new one. */
   finish(): void {
     const door = this.#door();
     if (door === undefined) return;
@@ -128,7 +126,7 @@ export class Mover {
     this.#world.at(this.#world.nowMs + LOOK_MS, this.#look);
   };
 
-  /** A node that is in the newest epoch, and may propose the next. */
+  /** Picks a node that is in the newest epoch and may propose the next. */
   #door(): Door | undefined {
     const cluster = this.#cluster;
     const { topology } = cluster;
@@ -169,7 +167,7 @@ export class Mover {
     }
   }
 
-  /** What an operator may want; nothing when there is nobody to do it to. */
+  /** Draws the requests for one change; none if it is not possible now. Adds the node to remove to `doomed`. */
   #draw(topology: WireTopology, doomed: string[], going: number): ChangeRequest[] {
     const random = this.#random;
     const members = topology.nodes.filter(({ standing }) => standing === 'member');
@@ -177,12 +175,12 @@ export class Mover {
     const spare = this.#spares(topology);
     const { servers } = this.#options;
     const mayGo = servers === undefined ? members.length - going > MEMBERS_MIN : node > servers;
-    // What a single server loses, nobody else has.
+    // With a single server no other copy exists, so none of its processes may die.
     const mayDie = servers === undefined || (mayGo && servers > 1);
     const wishes: ChangeRequest[][] = [
       [{ kind: 'weigh', node, weight: random.pick([0.5, 1, 2, 4]) }],
       [{ kind: 'move', node, zone: random.pick(['', 'a', 'b']), host: random.pick(['x', 'y', 'z', 'w']) }],
-      // With one copy only a node that is removed takes what was acknowledged with it.
+      // `COPIES` has no 1, because removing the only owner would lose acknowledged writes.
       [{ kind: 'replicate', replicationFactor: random.pick(this.#options.copies ?? COPIES) }],
     ];
     const join = spare.length === 0 ? undefined : this.#joinOf(random.pick(spare));
@@ -255,7 +253,7 @@ export class Mover {
     });
   }
 
-  /** A node dies, and comes back after a while: removed by then, or not. */
+  /** Kills a node and restarts it after a while, whether it was removed by then or not. */
   #kill(name: string): void {
     const world = this.#world;
     if (!world.isRunning(name)) return;
@@ -268,7 +266,7 @@ export class Mover {
     });
   }
 
-  /** One of those that own less after a change dies before it has handed over what it had. */
+  /** Kills a node that loses partitions in the change, before it has handed them over. */
   #killFormer({ nodes, owners, pending }: WireTopology): void {
     const count = (table: Uint16Array | undefined, node: number): number =>
       table?.reduce((sum, owner) => sum + (owner === node ? 1 : 0), 0) ?? 0;
@@ -301,7 +299,7 @@ export class Mover {
     return this.#cluster.names.find((name) => this.#cluster.node(name).uuid === uuid);
   }
 
-  /** A node that was removed for good comes back with an empty disk, as another one. */
+  /** Now and then restarts a removed node, which `onStarting` turns into a new one. */
   #wipeGone(): void {
     const { topology } = this.#cluster;
     for (const { uuid } of topology?.removed ?? []) {
@@ -312,7 +310,7 @@ export class Mover {
     }
   }
 
-  /** A process is to be started: with an empty disk, if its node was removed. */
+  /** Call before a process starts. Wipes its disk if its node was removed. */
   onStarting(name: string): void {
     const { topology, names } = this.#cluster;
     if (topology === undefined || !names.includes(name)) return;

@@ -10,7 +10,7 @@ interface Acknowledged {
 export class PipelineOrder {
   readonly #lines: WeakMap<object, Map<string, Acknowledged[]>> = new WeakMap();
 
-  /** `line`: what carries the writes to one key one after the other. */
+  /** Checks an acknowledged write. `line`: the connection or client that keeps writes to one key in order. */
   acknowledged(line: object, write: WriteEvent, stamp: SeenStamp, broken: BrokenPromises): void {
     let keys = this.#lines.get(line);
     if (keys === undefined) {
@@ -29,5 +29,5 @@ export class PipelineOrder {
   }
 }
 
-/** More than can be under way at once. */
+/** More writes than can be in flight at once. */
 const RECENT = 40;

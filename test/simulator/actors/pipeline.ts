@@ -16,8 +16,8 @@ const MOST = 2n ** 62n;
 const TIMEOUT_MS = 20_000;
 
 /**
- * Sends operations on keys of its own over one connection, without waiting for answers, and compares each answer with that of a
- * map which does the same one after the other (docs/client.md#order-and-sessions).
+ * Sends operations on its own keys over one connection without waiting for answers. Compares each answer with that of a
+ * map which runs the operations in order (docs/client.md#order-and-sessions).
  */
 export class Pipeline {
   readonly wrong: string[] = [];
@@ -27,7 +27,7 @@ export class Pipeline {
   readonly #random: SimRandom;
   readonly #connection: BareClient;
   readonly #keys: readonly string[];
-  /** Serial operations among all. */
+  /** Share of serial operations. */
   readonly #serialShare: number;
   readonly #values: Map<string, string> = new Map();
 
@@ -39,7 +39,7 @@ export class Pipeline {
     this.#serialShare = serialShare;
   }
 
-  /** So many operations in one write. */
+  /** Sends `count` operations in one write. */
   send(count: number): void {
     this.#connection.together(() => {
       for (let index = 0; index < count; index++) this.#ask(this.#random.pick(this.#keys));
@@ -149,7 +149,7 @@ export class Pipeline {
     line.serial(opcode, { ...asked, key: Buffer.from(key), id, ...request }, done, TIMEOUT_MS);
   }
 
-  /** `toldBy` takes out of a reply what is compared with `expected`. */
+  /** `toldBy` extracts the part of a reply that is compared with `expected`. */
   #expect(what: string, expected: unknown, toldBy: (reply: BareReply) => unknown): (reply: BareReply) => void {
     const number = ++this.asked;
     return (reply) => {

@@ -1,10 +1,10 @@
 import type { Journal } from '../checks/journal.js';
 import type { SimWorld } from '../world/sim-world.js';
 
-/** A scan is given up after so many errors. */
+/** A scan is given up after this many errors. */
 const FAILURES_MAX = 3;
 
-/** The names that a scan gives, in their order. After an error it goes on where it stood; undefined: there were too many. */
+/** Collects the names of a scan in order, resuming after errors. Undefined after too many errors. */
 export async function readScan(
   scan: AsyncIterator<string>,
   world: SimWorld,

@@ -18,13 +18,13 @@ import type { SimPorts } from '../world/sim-world.js';
 import { BareClient, type BareReply, LEVEL } from './bare-client.js';
 
 const TIMEOUT_MS = 600;
-/** Copies of one operation, each at a node drawn anew. */
+/** The most attempts (copies) of one operation. Each goes to a random node. */
 const COPIES_MAX = 4;
 const REDIAL_MS = 50;
-/** Serial writes that are made by `change`. */
+/** Share of serial writes that use the operation `change`. */
 const CHANGE_SHARE = 0.3;
 const PLAIN_SET = 'plain set';
-/** Shorter than a retry takes, and longer than a few operations. */
+/** From shorter than a retry to longer than a run. */
 const TTLS_MS = [5, 50, 200, 1000, 150_000];
 const NO_REQUEST = {
   namespace: Namespace.key,
@@ -36,18 +36,18 @@ const NO_REQUEST = {
 };
 
 /**
- * A client of serial keys that mixes serial and plain operations on them, one at a time, and sends every serial one
- * again and again to other nodes until it has an answer (docs/design/serial-keys.md#an-operation-has-its-effect-once).
+ * A client that mixes serial and plain operations on serial keys, one at a time. It resends each serial operation to
+ * other nodes until it has an answer (docs/design/serial-keys.md#an-operation-has-its-effect-once).
  */
 export class SerialActor implements Actor {
   readonly #context: WorkloadContext;
   readonly #name: string;
   readonly #random: SimRandom;
-  /** For times to live, for strays, and for changes, alone: what else happens does not depend on them. */
+  /** Separate generators for times to live, stray copies and `change`, so that they do not shift the other draws. */
   readonly #ttls: SimRandom;
   readonly #strays: SimRandom;
   readonly #changes: SimRandom;
-  /** Its writes on serial keys, with their ids. The first copy of some is on its way all the time, until it comes as a stray. */
+  /** The serial writes so far. `isFirstLate`: the first copy counts as delayed, and may still arrive as a stray. */
   readonly #written: { readonly event: SerialEvent; readonly id: OperationId; isFirstLate: boolean }[] = [];
   readonly #ports: SimPorts;
   readonly #connections: Map<string, BareClient> = new Map();
@@ -87,13 +87,13 @@ export class SerialActor implements Actor {
     return [];
   }
 
-  /** The first operation on a key: a plain write under which a CAS makes the key serial, or that CAS alone. */
+  /** The first operation on a key: a plain write, which a later CAS makes serial, or the CAS itself. */
   #bear(connection: BareClient, key: string): void {
     if (this.#random.chance(0.6)) this.#plainSet(connection, key);
     else this.#serialOp(connection, key, { kind: 'cas', expected: undefined, next: this.#value() });
   }
 
-  /** A key with one operation under way: serial ones only, so that no plain write is stamped twice for another. */
+  /** The key may not be serial yet. Uses only serial operations, so that no plain write is stamped twice. */
   #young(connection: BareClient, key: string): void {
     const random = this.#random;
     const expected = random.chance(0.5) ? undefined : this.#context.workload.lastSerialValue(key);
@@ -156,8 +156,8 @@ export class SerialActor implements Actor {
   }
 
   /**
-   * A copy of an old write arrives, which was on its way all the time; nobody waits for its answer. One that had its effect has
-   * no other, and one of unknown outcome may still have it. A comparison that failed was not kept: of it there is no copy.
+   * Sends a delayed copy of an old write, and ignores the answer. An applied write must not be applied again; one of
+   * unknown outcome may be applied now. Failed comparisons are not resent, since the key does not remember them.
    */
   #stray(key: string): void {
     const sent = this.#written.filter(({ event }) => event.key === key && !event.isVoid && !hasFailed(event));
@@ -167,18 +167,18 @@ export class SerialActor implements Actor {
     const { event, id } = stray;
     this.#note(event, () => `a stray copy arrives at ${connection.host}`);
     connection.counter = Math.max(connection.counter, this.#counter);
-    // There is one first copy: all others say that they are not.
+    // Only one copy is the first; all others are marked as repeated.
     const isFirst = stray.isFirstLate && this.#strays.chance(0.5);
     if (isFirst) stray.isFirstLate = false;
     const request = requestOf(event, id, !isFirst);
     connection.serial(opcodeOf(event.input), request, () => undefined, TIMEOUT_MS);
   }
 
-  /** One copy of an operation; further ones follow while there is no answer. `maySent`: an earlier one was sent. */
+  /** Sends one copy of an operation, and more until one is answered. `maySent`: an earlier copy may be in flight. */
   #copy(connection: BareClient, event: SerialEvent, id: OperationId | undefined, copy: number, maySent: boolean): void {
     const { input } = event;
     const opcode = opcodeOf(input);
-    // Now and then another copy goes out first, whose answer nobody waits for any more.
+    // Sometimes another copy goes out first, whose answer is ignored.
     const other =
       id !== undefined && this.#random.chance(0.1)
         ? this.#connection(this.#random.pick(this.#context.cluster.names))
@@ -234,7 +234,7 @@ export class SerialActor implements Actor {
     });
   }
 
-  /** Settles an unknown outcome for good: what is told to be not applied is never seen. */
+  /** Resolves an unknown outcome. A write that is reported as not applied must never be seen. */
   #resolve(event: SerialEvent, id: OperationId): void {
     const connection = this.#connection(this.#random.pick(this.#context.cluster.names));
     if (connection === undefined) {
@@ -271,7 +271,7 @@ export class SerialActor implements Actor {
     return event;
   }
 
-  /** For how long the value is there. Of a plain key answers may alternate while clocks differ: there it stays. */
+  /** Draws a time to live. A plain key gets none while clocks are wrong, since its answers could then alternate. */
   #ttlOf(key: string, input: RegisterRequest, how: string): number {
     const { options, workload } = this.#context;
     if (writtenBy(input) === undefined || !this.#ttls.chance(options.serialTtlShare)) return 0;
@@ -279,7 +279,7 @@ export class SerialActor implements Actor {
     return options.movesClocks && how === PLAIN_SET && !workload.isSerial(key) ? 0 : ttlMs;
   }
 
-  /** `stamp`: of the version that the answer speaks of, if it says so. */
+  /** `stamp`: the version that the answer names, if any. */
   #answer(event: SerialEvent, output: RegisterOutput, stamp?: SeenStamp): void {
     const { workload } = this.#context;
     if (stamp !== undefined) workload.serialWatch?.onAnswered(event.key, stamp, isAbsence(output));
@@ -360,7 +360,7 @@ export class SerialActor implements Actor {
   }
 }
 
-/** The same by the operation `change`, which tells what the key held. */
+/** The equivalent request that uses the operation `change`, which returns the old value. */
 function byChange(input: RegisterRequest): RegisterRequest {
   if (input.kind === 'set') return { kind: 'swap', value: input.value };
   return input.kind === 'cas' ? { ...input, kind: 'changeIf' } : input;
@@ -406,7 +406,7 @@ function isAbsence(output: RegisterOutput): boolean {
   return output.kind === 'compared' && !output.applied && output.actual === undefined;
 }
 
-/** It compared in vain. */
+/** Whether the operation was a comparison that failed. */
 function hasFailed({ output }: SerialEvent): boolean {
   return output?.kind === 'compared' && !output.applied;
 }

@@ -6,7 +6,7 @@ import type { BareClient, BareReply } from './bare-client.js';
 
 const COPIES_MAX = 3;
 
-/** What became of a serial add: with the value that was answered, or none. */
+/** The outcome of a serial add, with the register's value if the answer told it. */
 export interface SerialAddEnd {
   readonly outcome: 'acknowledged' | 'unknown' | 'not-applied';
   readonly value?: bigint;
@@ -17,11 +17,11 @@ export interface SerialAdderOptions {
   readonly world: SimWorld;
   readonly random: SimRandom;
   readonly timeoutMs: number;
-  /** A connection to a node drawn anew; undefined when there is none just now. */
+  /** Returns a connection to a random node; undefined if that is not ready. */
   readonly connection: () => BareClient | undefined;
 }
 
-/** Adds to registers: through the library, or in copies under one id to nodes drawn anew, some of them at once. */
+/** Makes serial adds through the library, or as copies with one id to random nodes, some of them at once. */
 export class SerialAdder {
   readonly #options: SerialAdderOptions;
   readonly #session: number;

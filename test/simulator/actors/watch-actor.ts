@@ -8,40 +8,40 @@ import { SIM_PORT } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { CounterLoad } from './counter-load.js';
 
-/** Mean time for which a program runs before it ends, and times after which the next one begins. */
+/** The mean lifetime of a watching program, and the possible pauses before the next one starts. */
 const LIFE_MS = 2500;
 const AWAY_MS = [0, 0, 50, 1000, 6000];
 /** How long a slow program takes for an event. */
 const SLOW_MS = [5, 100, 3000];
-/** Share of the events whose token is held against the logs. */
+/** Share of the events whose token is checked for missed keys. */
 const CHECKED_SHARE = 0.1;
 
 /**
- * A program that keeps a copy of the keys, or of the counters, with a prefix, made of events alone. It saves the token of each event
- * with the copy, ends at any moment, and goes on from there. Judged are:
+ * A program that builds a copy of the keys or counters with a prefix from events alone. It saves each event's token
+ * with the copy, ends at random times, and resumes from the token. The checks:
  *
- * - each event, as a quorum read that began after the program had asked for it;
- * - the stamps of each key, which never fall;
- * - the keys that were not named between `gap` and `synced`, as quorum reads that found nothing;
- * - tokens, which pass no change that the program has not heard of, and no record that it could not hear of;
- * - the copy, once all is quiet.
+ * - Each event counts as a quorum read that began when the program asked for it.
+ * - The stamps of a key never fall.
+ * - Each key that was not named between `gap` and `synced` counts as a quorum read that found nothing.
+ * - No token passes a change that the program has not received, or a record that it could not receive.
+ * - Once the cluster is quiet, the copy equals the owners' data.
  */
 export class WatchActor {
   readonly #context: WorkloadContext;
   readonly #name: string;
   readonly #random: SimRandom;
   readonly #prefix: string;
-  /** Undefined where it watches keys. */
+  /** Undefined if the program watches keys. */
   readonly #counters: CounterLoad | undefined;
   readonly #slowShare: number;
   readonly #db: Client;
   readonly #logs: WatchedLogs;
   readonly #copy: Map<string, Heard> = new Map();
   #token: string | undefined;
-  /** From a gap on: the keys that were named since. */
+  /** Between `gap` and `synced`: the keys named so far. */
   #listing: { readonly begun: Begun; readonly named: Set<string> } | undefined;
   #watch: KeyWatch | undefined;
-  /** When the reply was asked for whose events come now. */
+  /** When the program asked for the reply whose events arrive now. */
   #begun: Begun = { moment: 0, ms: 0 };
   #untilMs = 0;
   #isStopped = false;
@@ -65,7 +65,7 @@ export class WatchActor {
     });
   }
 
-  /** Programs end and are slow until this moment of the world; the last one goes on until `stop`. */
+  /** Programs end and are slow until the virtual time `untilMs`. The last one runs until `stop`. */
   run(untilMs: number): void {
     const { world } = this.#context;
     this.#untilMs = untilMs;
@@ -79,7 +79,7 @@ export class WatchActor {
     void this.#watch?.return();
   }
 
-  /** How its copy differs from what the owners hold. */
+  /** Describes how the copy differs from what the owners hold. */
   differences(): string[] {
     const { cluster } = this.#context;
     if (this.#token === undefined || this.#listing !== undefined) return [`${this.#name} has not been told synced`];
@@ -150,7 +150,7 @@ export class WatchActor {
         else this.#ask(watch, isNew);
       },
       (error: MemDbError) => {
-        // While a node of an older release is there.
+        // `not-supported` is expected while a node of an older release runs.
         if (error.code !== 'not-supported') broken.add(`${this.#name}: ${error.stack}`);
         world.at(world.nowMs + 100, () => this.#ask(watch));
       },
@@ -198,7 +198,7 @@ export class WatchActor {
     }
   }
 
-  /** Whether its tokens are held against the logs. */
+  /** Whether the tokens are checked against the logs. */
   get #isJudged(): boolean {
     return this.#counters === undefined && !this.#context.options.forgets;
   }

@@ -1,18 +1,18 @@
 import type { SimWorld } from '../world/sim-world.js';
 
-/** A promise that did not hold: a sentence, and the key it is about, for the trace around it. */
+/** A promise that did not hold. `key` selects the lines of the trace that are shown with it. */
 export interface BrokenPromise {
   readonly text: string;
   readonly key: string | undefined;
-  /** Time of the world at which it was found out. */
+  /** Virtual time at which it was detected. */
   readonly atMs: number;
 }
 
-/** Collects broken promises; the first ones matter, a broken run may break thousands. */
+/** Collects broken promises. Only the first ones are kept, since a failed run may break thousands. */
 export class BrokenPromises {
   readonly all: BrokenPromise[] = [];
   readonly #world: SimWorld;
-  /** How many there were, also those not kept. */
+  /** The total number, including those not kept. */
   count = 0;
 
   constructor(world: SimWorld) {
@@ -32,7 +32,7 @@ export class BrokenPromises {
 
 const KEPT_MAX = 100;
 
-/** One key is as long as keys may be. */
+/** Shortens a key for messages, since one key of each run has the maximum length. */
 function nameOf(key: string): string {
   return key.length > NAME_MAX ? `${key.slice(0, NAME_MAX)}…` : key;
 }

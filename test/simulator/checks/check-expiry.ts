@@ -1,26 +1,26 @@
 import type { BrokenPromises } from './broken-promise.js';
 import { byKey, type History, valueText } from './history.js';
 
-/** Where clocks agree what is left is the rounding of a deadline to a millisecond. */
+/** Tolerance for the rounding of deadlines to milliseconds. */
 export const ROUNDING_MS = 2;
 
-/** How far a value may be over too soon, and too late, in true time. */
+/** How much too early, and too late, wrong clocks may make a value expire. */
 export interface ClockErrors {
   readonly soonMs: number;
   readonly lateMs: number;
 }
 
 /**
- * An expired value does not come back: the deadline was fixed by the coordinator while the write ran, so a read that
- * began later than the latest such deadline does not return it (docs/design/quorum.md#expiry-and-eviction). That a
- * value is not away too early is what `checkRegular` finds.
+ * No read returns an expired value. The coordinator fixes the deadline while the write runs, so a read that began after
+ * the latest possible deadline must not return it (docs/design/quorum.md#expiry-and-eviction). `checkRegular` detects
+ * values that expire too early.
  */
 export function checkExpiry(history: History, { lateMs }: ClockErrors, broken: BrokenPromises): void {
   const expiring = byKey(history.writes.filter(({ ttlMs }) => ttlMs > 0));
   for (const { key, content, begunMs } of history.reads) {
     if (content.kind !== 'value' || content.value === '') continue;
     const write = expiring.get(key)?.find(({ value }) => value === content.value);
-    // Not acknowledged, it may have been late on its way to the coordinator.
+    // An unacknowledged write may have reached its coordinator at any later time.
     if (write?.outcome !== 'acknowledged') continue;
     const latestMs = write.answeredMs + write.ttlMs + ROUNDING_MS + lateMs;
     if (begunMs > latestMs) {

@@ -22,8 +22,8 @@ const NEVER: SeenStamp = { counter: 0, node: 0 };
 type Stamped<T> = T & { readonly stamp: SeenStamp };
 
 /**
- * Judges what clients saw (docs/design/quorum.md#stamps): real-time order against stamps, O(n log n) per key.
- * `lasting`: no power cut may have lost anything acknowledged, at any level. `evicts`: values may go at any time.
+ * Checks the stamps that clients saw against real-time order (docs/design/quorum.md#stamps), in O(n log n) per key.
+ * `lasting`: no acknowledged write may be lost, at any level. `evicts`: values may be evicted at any time.
  */
 export function checkHistory(
   history: History,
@@ -40,7 +40,7 @@ export function checkHistory(
   });
 }
 
-/** What holds of stamps whatever was lost: each is given once, by a node that never goes back, to one content. */
+/** The rules that hold even if writes are lost: a node's stamps only grow, and each stamp has one content. */
 export function checkStamps(
   history: History,
   final: ReadonlyMap<string, FinalVersion>,
@@ -88,7 +88,7 @@ function checkContents(
   for (const write of writes.filter(isStamped)) {
     if (write.outcome === 'acknowledged') note(write.stamp, write.value, 'write');
   }
-  // An expired value is absent under its own stamp, and one that was evicted.
+  // An expired or evicted value is absent under its own stamp.
   const vanishes = evicts || writes.some(({ ttlMs }) => ttlMs > 0);
   for (const { stamp, content } of reads) {
     if (content.kind === 'value' || (content.kind === 'absent' && !vanishes))
@@ -102,8 +102,8 @@ function checkShadowing(key: string, writes: readonly WriteEvent[], broken: Brok
   const quorum = quorumWrites(writes);
   forEachWithHighestBefore(quorum, quorum, (write, highest) => {
     if (orderOf(write.stamp, highest) > 0) return;
-    // Overtaken by another write that ran at the same coordinator: it was answered with that one, whose own answer its
-    // client may have missed.
+    // The write may have been overtaken by a concurrent write at the same coordinator, and been answered together with
+    // that one. The other write's client may have missed its answer.
     const overtaken = writes.some(
       (other) =>
         other.begun < write.answered &&
@@ -122,8 +122,8 @@ function checkShadowing(key: string, writes: readonly WriteEvent[], broken: Brok
 
 /**
  * A quorum read is not older than any quorum write acknowledged, or quorum read answered, before it began. The stamp of
- * an absent key is a bound: no version at or below it comes back. It may be lower at the next replica, where less was
- * purged, so an absent read is held against what was there only.
+ * an absent key is a bound: no version at or below it comes back. It may be lower at a replica that has purged less, so
+ * an absent read is compared only with reads that found a value.
  */
 function checkReads(
   key: string,
@@ -149,7 +149,7 @@ function checkReads(
       }
     });
   }
-  // Expired or not: that is judged anew by each read.
+  // Each read decides anew whether a value has expired.
   if (writes.some(({ ttlMs }) => ttlMs > 0)) return;
   forEachWithHighestBefore(absent, there, (read, highest) => {
     if (orderOf(read.stamp, highest) === 0) {
@@ -158,7 +158,7 @@ function checkReads(
   });
 }
 
-/** What was read at quorum goes only by a deletion that is newer, or may be. */
+/** A value that was read at quorum disappears only through a deletion that is, or may be, newer. */
 function checkAbsences(
   key: string,
   writes: readonly WriteEvent[],
@@ -181,8 +181,8 @@ function checkAbsences(
 }
 
 /**
- * At the end stands the acknowledged write with the highest stamp, or one that may surface with a higher one. What was
- * acknowledged at `one`, or read at any level, was durable somewhere: it is not lost either.
+ * The final version is the acknowledged write with the highest stamp, or a write that may surface with a higher one. A
+ * version that was acknowledged at `one`, or read at any level, was durable somewhere and must not be lost either.
  */
 function checkFinal(
   key: string,
@@ -201,7 +201,7 @@ function checkFinal(
     events.reduce((top, { stamp }) => (orderOf(stamp, top) > 0 ? stamp : top), NEVER);
   const acknowledged = writes.filter(isStamped).filter(({ outcome }) => outcome === 'acknowledged');
   const highest = highestOf(quorumWrites(writes));
-  // The stamp of an absent key may be the floor of one replica.
+  // The stamp of an absent key may be the purge watermark of one replica.
   const seen = reads.filter(({ content }) => content.kind !== 'absent');
   const spoken = highestOf(lasting ? [...acknowledged, ...seen] : seen.filter(({ quorum }) => quorum));
   const there = `@${stampText(final.stamp)} is there`;
@@ -211,7 +211,7 @@ function checkFinal(
     broken.add(`the version @${stampText(spoken)}, acknowledged at one or read, is lost, ${there}`, key);
   }
   if (orderOf(final.stamp, highest) <= 0 || (evicts && final.value === undefined)) return;
-  // Purged: the floor stands for the newest acknowledged write, a deletion or a value that expired, or for nothing at all.
+  // The key may be purged. Its stamp is then the watermark, which stands for a deletion, an expired value or nothing.
   const newest = quorumWrites(writes).find(({ stamp }) => orderOf(stamp, highest) === 0);
   if (final.value === undefined && (newest?.value === undefined || newest.ttlMs > 0)) return;
   const possible = writes.some(
@@ -221,7 +221,7 @@ function checkFinal(
       (write.outcome === 'unknown' ||
         write.level === LEVEL.one ||
         write.stamp === undefined ||
-        // An absent key answers with the floor below which deletions were purged.
+        // An absent key answers with the purge watermark.
         (final.value === undefined ? orderOf(write.stamp, final.stamp) <= 0 : orderOf(write.stamp, final.stamp) === 0)),
   );
   if (!possible) broken.add(`nothing explains ${valueText(final.value)}@${stampText(final.stamp)} at the end`, key);

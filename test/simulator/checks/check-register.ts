@@ -4,18 +4,18 @@ import { comparedBy, type RegisterInput, type RegisterOutput, registerModel, wri
 export type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 
 /**
- * Whether the history of one key is linearizable. Each write of unknown outcome doubles the search, and a cut leaves dozens
- * of them; so first of all is settled what became of those whose value nobody else wrote.
+ * Whether the history of one key is linearizable. Each write of unknown outcome doubles the search, and a cut leaves
+ * dozens of them. So the outcome of the writes with a unique value is deduced first.
  */
 export function checkRegister(history: readonly RegisterOperation[]): Verdict {
   return checkLinearizable(registerModel, settled(history));
 }
 
 /**
- * The same history, as far as linearizability goes, with fewer operations of unknown outcome:
+ * Returns a history that is equivalent for linearizability, with fewer operations of unknown outcome:
  *
  * - A value that was seen was written before the first answer that shows it, so its write has an outcome and an end.
- * - One that nobody saw might as well never have been written: what ran while it stood there only wrote over it.
+ * - The write of a value that no operation saw can be left out, since later operations only overwrote it.
  */
 export function settled(history: readonly RegisterOperation[]): RegisterOperation[] {
   const writers = writersOf(history);
@@ -26,7 +26,7 @@ export function settled(history: readonly RegisterOperation[]): RegisterOperatio
     if (value !== undefined) seen.set(value, Math.min(answered, seen.get(value) ?? Number.POSITIVE_INFINITY));
   };
   for (const operation of operations) look(operation);
-  // A comparison that turns out to have applied shows what it compared with.
+  // A comparison that turns out to have applied has seen its expected value.
   for (let isNew = true; isNew; ) {
     isNew = false;
     for (const [value, at] of writers) {
@@ -44,11 +44,11 @@ export function settled(history: readonly RegisterOperation[]): RegisterOperatio
     const value = writtenBy(operation.input);
     return isOpen(operation) && value !== undefined && writers.get(value) === at && !seen.has(value);
   };
-  // What stays open may have found such a value there, and so may the write of that value.
+  // An operation that stays open may have seen an unseen value, so the write of that value stays too.
   const kept = new Set(operations.filter((operation, at) => !isUnseen(operation, at)));
   for (const operation of kept) {
     const { input } = operation;
-    // That a value expired does not say that it was there.
+    // An expiry does not prove that its value was there.
     const compared = isOpen(operation) ? comparedBy(input)?.expected : undefined;
     const found = input.kind === 'expire' ? input.value : compared;
     if (found === undefined) continue;
@@ -58,7 +58,7 @@ export function settled(history: readonly RegisterOperation[]): RegisterOperatio
   return operations.filter((operation) => kept.has(operation));
 }
 
-/** Which operation wrote a value, for those that one alone can have written. */
+/** By value: the index of the operation that wrote it. Values with several writers are left out. */
 function writersOf(history: readonly RegisterOperation[]): Map<string, number> {
   const writers = new Map<string, number>();
   const several = new Set<string>();
@@ -72,7 +72,7 @@ function writersOf(history: readonly RegisterOperation[]): Map<string, number> {
   return writers;
 }
 
-/** Of a write that had its effect. */
+/** The output of a write that is known to have been applied. */
 function outputOf(input: RegisterInput): RegisterOutput {
   const compared = comparedBy(input);
   return compared === undefined ? { kind: 'done' } : { kind: 'compared', applied: true, actual: compared.expected };

@@ -3,11 +3,10 @@ import type { BrokenPromises } from './broken-promise.js';
 import { byKey, type Content, type History, type ReadEvent, valueText, type WriteEvent } from './history.js';
 
 /**
- * Plain keys at quorum are regular (docs/design/quorum.md#reads), judged by when operations ran and by nothing else:
- * what a quorum read returned was written by a write that no acknowledged quorum write had followed entirely before the
- * read began. A value that expires is a deletion from its deadline on, or `soonMs` before it where clocks were wrong;
- * with eviction (`evicts`) any value may be one at any time. Stamps are not looked at, so that a cluster which lies
- * about them is found out too. O(n log n).
+ * Plain keys at quorum are regular registers (docs/design/quorum.md#reads): a quorum read must not return a write that
+ * an acknowledged quorum write had entirely followed before the read began. An expiring value counts as a deletion from
+ * its deadline on, or `soonMs` earlier if clocks were wrong. With `evicts`, any value may count as one. The check uses
+ * only real-time order, not stamps, so it also catches a cluster that reports wrong stamps. O(n log n).
  */
 export function checkRegular(
   history: History,
@@ -46,7 +45,7 @@ function checkKey(
   for (const write of acknowledged.sort((a, b) => a.answered - b.answered)) answered.add(write.answered, write.begun);
   const expiring = possible.filter(({ ttlMs }) => ttlMs > 0);
   for (const read of reads) {
-    // Absent is what a key is before anything is written.
+    // A key is absent before its first write.
     let latestEnd = sources.get(sourceName(read.content))?.highestBefore(read.answered) ?? 0;
     if (latestEnd === 0 && read.content.kind !== 'absent') {
       broken.add(`a read returned ${contentText(read.content)}, which nobody wrote or which was refused`, key);
@@ -64,7 +63,7 @@ function checkKey(
   }
 }
 
-/** Until when a value that had expired by the time of the read may have been the newest version. */
+/** The latest end among the writes whose value may have expired by the time of the read. */
 function expiredEnd(expiring: readonly WriteEvent[], read: ReadEvent, soonMs: number): number {
   let latest = 0;
   for (const write of expiring) {
@@ -74,7 +73,7 @@ function expiredEnd(expiring: readonly WriteEvent[], read: ReadEvent, soonMs: nu
   return latest;
 }
 
-/** From then on a write of this kind cannot surface any more; at `one`, or unknown, it may at any time. */
+/** The moment by which a write has had its effect. A write at `one`, or of unknown outcome, may surface at any time. */
 function endOf(write: WriteEvent): number {
   if (write.outcome === 'unknown' || write.level === LEVEL.one) return Number.POSITIVE_INFINITY;
   return write.answered;
@@ -88,7 +87,7 @@ function contentText(content: Content): string {
   return content.kind === 'value' ? valueText(content.value) : content.kind;
 }
 
-/** Pairs in ascending order of the first number; answers the highest second one among those before a moment. */
+/** A prefix maximum over pairs that are added in ascending order of their first number. */
 class Sources {
   readonly #firsts: number[] = [];
   readonly #highest: number[] = [];

@@ -3,9 +3,9 @@ import type { BrokenPromises } from './broken-promise.js';
 import { byKey, type History, type ScanEvent, type WriteEvent } from './history.js';
 
 /**
- * A key that is there from the beginning of a scan to its end comes at least once (docs/design/quorum.md#reads). One
- * that is surely away all the time does not come. What is written, deleted or expires meanwhile may come or not, and
- * with eviction (`evicts`) anything may be gone. Serial keys have a history of their own.
+ * A scan returns every key that exists throughout the scan, and none that is surely absent throughout
+ * (docs/design/quorum.md#reads). Keys that are written, deleted or expire meanwhile may appear or not. With `evicts`,
+ * any key may be missing. Serial keys have their own history.
  */
 export function checkScans(
   history: History,
@@ -32,7 +32,7 @@ export function checkScans(
   }
 }
 
-/** One counter, and what was asked of it, in the order of the moments when that began and was answered. */
+/** One counter with its adds and reads. `begun` and `answered` are moments of its history. */
 export interface CountedName {
   readonly name: string;
   readonly adds: readonly {
@@ -41,13 +41,13 @@ export interface CountedName {
     readonly answered: number;
     readonly outcome: string;
   }[];
-  /** At quorum. */
+  /** Quorum reads only. */
   readonly reads: readonly { readonly value: bigint; readonly answered: number }[];
 }
 
 /**
- * A scan names each counter once that a majority held when it began: one that somebody had added to above consistency `one`,
- * or that a read had counted. It names none that nobody added to. `forgets`: what was acknowledged may be lost.
+ * A scan returns each counter exactly once that a majority held when it began: one with an add acknowledged above
+ * `one`, or with a nonzero quorum read. It returns no counter without adds. `forgets`: acknowledged adds may be lost.
  */
 export function checkCounterScan(
   names: readonly string[],
@@ -73,7 +73,7 @@ function stateThroughout(scan: ScanEvent, writes: readonly WriteEvent[]): 'there
   const settled = writes.filter(
     (write) => write.outcome === 'acknowledged' && write.level !== LEVEL.one && write.answered < scan.begun,
   );
-  // The latest acknowledged beginning: whatever ended before it was overwritten.
+  // A write that ended before the latest acknowledged write began was overwritten.
   const newest = settled.reduce((latest, { begun }) => Math.max(latest, begun), 0);
   const effective = writes.filter((write) => write.begun < scan.ended && endOf(write) >= newest);
   if (newest === 0 && effective.length > 0) return 'unclear';

@@ -16,12 +16,12 @@ interface OwnerState {
   readonly state: SerialState;
 }
 
-/** Whether all owners of all these keys hold the same by now: one accepted ballot, with one content. */
+/** Whether all owners of each key hold the same accepted ballot and content. */
 export function serialIsConverged(cluster: SimCluster, keys: readonly string[]): boolean {
   return keys.every((key) => areSame(statesOf(cluster, key)));
 }
 
-/** Every owner of every serial key has accepted the same, byte for byte; what each promised since is its own affair. */
+/** All owners of a serial key have accepted the same state, byte for byte. Their later promises may differ. */
 export function checkSerialStates(cluster: SimCluster, keys: readonly string[], broken: BrokenPromises): void {
   for (const key of keys) {
     const states = statesOf(cluster, key);
@@ -39,14 +39,14 @@ function areSame(states: readonly OwnerState[]): boolean {
   return first !== undefined && others.every((content) => Buffer.compare(content, first) === 0);
 }
 
-/** All that was accepted; of a key without consensus state its plain version: of one that is absent no stamp, a floor. */
+/** Encodes a state for comparison, without its promise. An absent key's stamp is a watermark, and is left out. */
 function contentOf(state: SerialState): Uint8Array {
   const { accepted, content } = state;
   const stamp = content === SerialContent.never ? { counter: 0, node: 0 } : state.stamp;
   return encodeSerialState({ ...state, stamp, promised: accepted, isVote: true });
 }
 
-/** Of each owner in the newest epoch. */
+/** The state at each owner of the newest epoch. */
 function statesOf(cluster: SimCluster, key: string): OwnerState[] {
   const { topology } = cluster;
   if (topology === undefined) return [];

@@ -19,7 +19,7 @@ import { type History, orderOf, stampText, valueText, type WriteEvent } from './
 import type { OwedWatch } from './owed-watch.js';
 import { type HeldVersion, ownersOf } from './owner-versions.js';
 
-/** What the nodes hold, looked at from outside: nothing here is an operation of a client. */
+/** Checks that inspect the nodes' stores directly, without client operations. */
 
 /** Whether all owners of all keys hold the same by now. */
 export function isConverged(world: SimWorld, cluster: SimCluster, keys: readonly string[]): boolean {
@@ -52,7 +52,7 @@ export function checkConverged(
   }
 }
 
-/** A purged tombstone counts as one: the floor of who purged it is at or above it. */
+/** A purged tombstone equals one that is still there if the purge watermark is at or above it. */
 function isSame(one: HeldVersion, other: HeldVersion): boolean {
   if (one.absent && other.absent) return true;
   if (one.absent) return (other.expires || other.text() === undefined) && orderOf(other.stamp, one.stamp) <= 0;
@@ -61,10 +61,9 @@ function isSame(one: HeldVersion, other: HeldVersion): boolean {
 }
 
 /**
- * Over the logs of all nodes, one stamp of one key has one content (docs/design/quorum.md#stamps), and no value stands
- * there whose write was answered not-applied, or was never made. No plain write has stamps of two coordinators: one
- * that was sent is not sent again, unless it was refused before it was stored. `evicts`: a deletion may have the stamp
- * of the value that it evicted.
+ * Checks the logs of all nodes. One stamp of a key has one content (docs/design/quorum.md#stamps). No log has a value
+ * whose write was answered not-applied, or was never made. No plain write has stamps of two coordinators, since a write
+ * is resent only if it was refused before it was stored. `evicts`: a deletion may carry the stamp of the evicted value.
  */
 export function checkLogs(
   cluster: SimCluster,
@@ -81,9 +80,9 @@ export function checkLogs(
   for (const name of cluster.names) {
     const cursor = cluster.node(name).store?.logCursor(0);
     while (cursor?.next() === true) {
-      // What counters hold is judged by `CounterLoad`.
+      // `CounterLoad` checks the counters.
       if (cursor.counter === 0 || cursor.kind === RecordKind.counterEntry) continue;
-      // And serial keys, and registers, have histories of their own.
+      // Serial keys and registers have their own histories.
       if (isConsensus(cursor.kind)) continue;
       const { bytes, view } = cursor.segment;
       const buffer = Buffer.from(bytes.buffer, bytes.byteOffset);
@@ -104,7 +103,7 @@ export function checkLogs(
         contents.set(version, content);
         if (cursor.kind !== RecordKind.value || value === '') continue;
         const write = writes.get(`${key} ${value}`);
-        // Its clients keep a history of their own.
+        // The clients of serial keys keep their own history.
         if (write === undefined && isSerial(key)) continue;
         if (write === undefined) broken.add(`${name} logged ${valueText(value)}, which nobody wrote`, key);
         else if (write.outcome === 'not-applied') {
@@ -122,10 +121,10 @@ export function checkLogs(
 }
 
 /**
- * A cursor is below every LSN that its peer has not acknowledged (docs/design/copies.md#streams): what a node
- * coordinated for a peer up to there stands in the peer's log, or something newer does. Peers that are down, and
- * records whose owner has not recovered what it had, are left out, and peers whose bits flip. `evicts`: a deletion with
- * its very stamp may stand in the place of a value.
+ * A stream's cursor never passes a record that its peer has not acknowledged (docs/design/copies.md#streams): the peer
+ * holds each record up to the cursor that the node coordinated for it, or a newer version. Skips nodes that are down or
+ * have flipped bits, and records that the peer is not owed. `evicts`: a deletion may replace a value under the same
+ * stamp.
  */
 export function checkCursors(
   world: SimWorld,
@@ -145,7 +144,7 @@ export function checkCursors(
       const { bytes, view } = cursor.segment;
       const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, replication.hashSeed);
       const partition = partitionOfHash(hash, replication.sets.partitions);
-      // Owners of a change that is pending come to hold it by and by.
+      // Only current owners count, since those of a pending change get the record later.
       for (const member of replication.sets.preference(partition)) {
         if (member === node.number || cursor.lsn > (replication.streams[member]?.acknowledgedLsn ?? 0)) continue;
         if (cursor.lsn <= replication.owedFrom(member, partition)) continue;
@@ -154,7 +153,7 @@ export function checkCursors(
           return other.number === member && other.replication?.sets.epoch === replication.sets.epoch;
         });
         if (peer === undefined || holds(peer, hash, cursor, evicts)) continue;
-        // Purged somewhere, on evidence about all owners that there were: whoever became one since may never have had it.
+        // The record was purged on evidence about the owners of that time. A later owner may never have had it.
         if (running.some((other) => isPurged(other, hash, cursor))) continue;
         const key = Buffer.from(bytes.subarray(cursor.keyStart, cursor.keyStart + cursor.keyLength)).toString();
         broken.add(
@@ -167,7 +166,7 @@ export function checkCursors(
   }
 }
 
-/** Whether a node knows a record only as one that it has purged. */
+/** Whether a node lacks the key, and its purge watermark covers the record. */
 function isPurged({ store }: Node, hash: number, record: Record): boolean {
   if (store === undefined) return false;
   const { view } = record.segment;
@@ -196,11 +195,11 @@ function holds({ store }: Node, hash: number, record: Record, evicts: boolean): 
     return index !== -1 && list.counter(index) >= record.counter;
   }
   const held = unlessEnded(() => store.lookup(hash, view, record.keyStart, record.keyLength));
-  // Its log has what its memory has lost.
+  // The node's memory is damaged, but its log has the record.
   if (held === 'ended') return true;
   const order = orderOf(store.found, record);
   if (held && store.found.serial) return true;
-  // What lies at or below the floor was purged, or never counted.
+  // A record at or below the purge watermark was purged, or never took effect.
   if (!held) return order >= 0;
   // Only what is durable is evicted.
   const evicted = evicts && store.found.kind === RecordKind.tombstone;

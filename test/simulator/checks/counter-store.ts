@@ -3,15 +3,15 @@ import { CounterSum, raise } from '../../../src/counters/sum.js';
 import { RecordKind } from '../../../src/model/record.js';
 import { bytesOf, type StorageSettings, StorageWorld, viewOf } from '../../support/storage-world.js';
 
-/** The state of one entry, for people and for comparison: node and generation, then stamp and sums. */
+/** One counter entry as text, for messages and comparisons: node/generation, stamp and sums. */
 export type EntryText = string;
 
-/** A store as the member `self` that counts: what a node does with its counters, without the node. */
+/** A store that adds to counters as the member `self` would, without a node around it. */
 export class CounterStore {
   readonly world: StorageWorld;
   readonly self: number;
   #starts = 1;
-  /** Lamport counter of the stamps that it gives. */
+  /** The Lamport counter for its stamps. */
   clock = 0;
 
   constructor(seed: number, self: number, settings: StorageSettings = {}) {
@@ -20,7 +20,7 @@ export class CounterStore {
     this.world.store.entries.begin(self, this.#starts);
   }
 
-  /** The process died, or was stopped, and starts again. */
+  /** Crashes the store and opens it again. */
   restart(powerLoss: boolean): void {
     this.world.crash({ powerLoss });
     this.world.open();
@@ -69,7 +69,7 @@ export class CounterStore {
     store.entries.append(this.hashOf(name), bytes, 0, bytes.length, list, index);
   }
 
-  /** Stores everything that stands in the log of `from`, as a stream brings it. Returns how many records were refused. */
+  /** Ingests the log of `from`, as a stream would deliver it. Returns the number of refused records. */
   catchUp(from: CounterStore, skipHeld: boolean, afterLsn: number = 0): number {
     const cursor = from.world.store.logCursor(afterLsn);
     let refused = 0;

@@ -9,34 +9,31 @@ import { type HashedKey, hashedKey } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import { type HeldVersion, nextOwnersOf, type OwnerVersion, ownersOf, versionAt } from './owner-versions.js';
 
-/** A version that somebody was told of: it was acknowledged, or read. */
+/** A version that a client was told of, in an acknowledgement or a read. */
 export interface Promised {
   readonly stamp: SeenStamp;
-  /** A deletion, something that expires, or a key that was found absent: having no value is enough then. */
+  /** The version is a deletion, may expire, or was read as absent. An owner without a value then counts as a holder. */
   readonly isAbsent: boolean;
 }
 
 export interface CustodyOptions {
-  /** Values may go at any time. */
+  /** Values may be evicted at any time. */
   readonly evicts: boolean;
-  /** Owners may have lost what they acknowledged by the time that the client hears of it. */
+  /** Power cuts may lose acknowledged writes. */
   readonly forgets: boolean;
 }
 
-/** A change of owners that is pending, as far as nodes have entered it. */
+/** A pending change of owners, and how far the nodes have entered it. */
 interface Change {
   /** The epoch that began it. */
   readonly begun: number;
-  /**
-   * By partition, once so many of its owners are in the change that no majority is outside: what stood on majorities of them
-   * when none could answer in the change alone.
-   */
+  /** By partition: the promised versions at the moment when the owners outside the change stopped being a majority. */
   readonly before: Map<number, ReadonlyMap<string, Promised>>;
-  /** By partition, once there is no majority of its owners that is not in the change, and every quorum is of both. */
+  /** By partition: the time of that moment. From then on every quorum needs both the old and the next owners. */
   readonly rulesSinceMs: Map<number, number>;
 }
 
-/** What a node held of a partition that it owned once, as its epoch says, when it was last looked at. */
+/** The versions that a former owner held of a partition at the last look. */
 interface Leaving {
   readonly name: string;
   readonly partition: number;
@@ -44,34 +41,33 @@ interface Leaving {
 }
 
 const LOOK_MS = 5;
-/** Versions are compared each so many looks. */
+/** Versions are compared only at every n-th look. */
 const LOOKS_FEW = 20;
 
 /**
- * Who holds what, watched from outside while owners change (docs/design/owners.md#epochs):
+ * Checks which nodes hold which versions while owners change (docs/design/owners.md#epochs):
  *
- * - what was acknowledged or read at quorum stands durably on a majority of the owners in the newest epoch, at that moment and
- *   ever after; and on a majority of the next ones, once quorums are of both;
- * - a next owner that says that it has filled a partition holds all of it that had been acknowledged before the change, and
- *   does not say so while a majority of the owners is not in it: that goes on acknowledging without the next ones;
- * - a former owner that says that it is rid of a partition is, and every owner holds what it held;
- * - who is to become an owner, and never was one, begins with nothing.
+ * - A version that was acknowledged or read at quorum is durable on a majority of the owners in the newest epoch, from
+ *   that moment on. Once quorums need the next owners too, it is also on a majority of those.
+ * - A next owner that reports a partition as filled holds all that was acknowledged before the change. It does not
+ *   report so while a majority of the owners is outside the change, since that majority still acknowledges without it.
+ * - A former owner that reports a partition as released holds none of it, and every owner holds what it held.
+ * - A node that is to become an owner for the first time starts empty.
  *
- * The newest epoch is the newest one that was decided, in force at somebody or not: once it has been decided that a change
- * is aborted, its next owners drop what they took for it before they enter that epoch, and owe it to nobody. Whatever was
- * acknowledged stands on the owners that stay.
+ * The newest epoch is the newest decided one, even if no node has entered it: once an abort is decided, the next owners
+ * drop their data before they enter its epoch. The acknowledged versions are on the owners that stay.
  *
- * A node that is down, or whose bits flip, is given the benefit of the doubt.
+ * A node that is down, or has flipped bits, is given the benefit of the doubt.
  */
 export class CustodyWatch {
   readonly #world: SimWorld;
   readonly #cluster: SimCluster;
   readonly #broken: BrokenPromises;
   readonly #options: CustodyOptions;
-  /** By key: the newest one at quorum. */
+  /** By key: the newest version promised at quorum. */
   readonly #promised: Map<string, Promised> = new Map();
   #change: Change | undefined;
-  /** By node: the partitions that it counts as full, for the change that is pending. */
+  /** By node: the partitions that it reports as filled for the pending change. */
   readonly #full: Map<string, Set<number>> = new Map();
   readonly #leaving: Map<string, Leaving> = new Map();
   readonly #epochs: EpochWatch;
@@ -94,18 +90,18 @@ export class CustodyWatch {
     epochs.onEntered = (name, from) => this.#onEntered(name, from);
   }
 
-  /** Looks at every epoch, and now and then. */
+  /** Checks at every new epoch, and periodically until `untilMs`. */
   run(untilMs: number): void {
     this.#untilMs = untilMs;
     this.#world.at(this.#world.nowMs + LOOK_MS, this.#step);
   }
 
-  /** A process ended: what the next one says of itself is looked at anew. */
+  /** A process has ended. The reports of its successor are checked anew. */
   onEnd(name: string): void {
     this.#full.delete(name);
   }
 
-  /** Something at quorum was acknowledged or read at this very moment; it had begun at `begunMs`. */
+  /** Checks a quorum operation that has just been answered, and had begun at `begunMs`. */
   onPromised(key: string, promised: Promised, begunMs: number, needsAll: boolean, what: string): void {
     if (this.#options.forgets) return;
     const { newest } = this.#epochs;
@@ -128,8 +124,8 @@ export class CustodyWatch {
   }
 
   /**
-   * Something was read at one replica at this very moment: no reply speaks of anything that is not durable there. By then
-   * it may own the key no longer.
+   * Checks a read at `one` that has just been answered: the version is durable on some node. That node may no longer
+   * own the key.
    */
   onRead(key: string, promised: Promised, what: string): void {
     const hashed = this.#hashed(key);
@@ -154,14 +150,14 @@ export class CustodyWatch {
     const { pending } = topology;
     if (pending !== undefined && from < pending.begun) this.#checkEmpty(name, topology, number);
     if (pending !== undefined && pending.begun >= (this.#change?.begun ?? 0)) this.#advance(topology, pending.begun);
-    // Its transfers hear of the epoch right after this.
+    // The node's transfers learn of the epoch right after this call.
     this.#world.at(this.#world.nowMs, () => this.#lookAtHoldings(true));
     if (topology.epoch <= this.#highest) return;
     this.#highest = topology.epoch;
     this.#lookAtPromises();
   }
 
-  /** One more node is in a change. */
+  /** Updates `#change` after one more node has entered it. */
   #advance({ owners, replicas, partitions }: WireTopology, begun: number): void {
     if (this.#change?.begun !== begun) {
       this.#change = { begun, before: new Map(), rulesSinceMs: new Map() };
@@ -179,7 +175,7 @@ export class CustodyWatch {
     }
   }
 
-  /** A node enters the epoch that begins a change. */
+  /** A node that enters a change must hold no keys of the partitions that are new to it. */
   #checkEmpty(name: string, topology: WireTopology, number: number): void {
     const { store } = this.#cluster.node(name);
     for (const { partition, isOwner } of fillPlans(topology, number)) {
@@ -198,7 +194,7 @@ export class CustodyWatch {
     }
   }
 
-  /** Partitions that next owners have filled since the last look. */
+  /** Checks the partitions that next owners have filled since the last look. */
   #lookAtFull(): void {
     const change = this.#change;
     if (change === undefined || this.#epochs.wasAborted(change.begun)) return;
@@ -232,7 +228,7 @@ export class CustodyWatch {
     }
   }
 
-  /** What nodes hold of partitions that they do not own; `compares`: their versions are remembered. */
+  /** Checks the partitions that nodes hold without owning them. `compares`: also records their versions. */
   #lookAtHoldings(compares: boolean): void {
     for (const name of this.#cluster.names) {
       const { topology, transfers, store, number } = this.#cluster.node(name);
@@ -250,7 +246,7 @@ export class CustodyWatch {
         if (keys > 0 && former.has(partition) && transfers.isReleased({ partition, node: number })) {
           this.#broken.add(`${name} says that it is rid of partition ${partition}, and holds ${keys} keys of it`);
         } else if (keys === 0) this.#checkHandedOver(place, topology);
-        // Whoever never was an owner has nothing to hand over.
+        // A node that never was an owner has nothing to hand over.
         else if (compares && former.has(partition)) this.#remember(name, partition, place);
       }
     }
@@ -267,7 +263,7 @@ export class CustodyWatch {
     this.#leaving.set(place, { name, partition, versions });
   }
 
-  /** A former owner has dropped what it held: every owner holds it, or something newer. */
+  /** A former owner has dropped a partition. Every owner must hold its versions, or newer ones. */
   #checkHandedOver(place: string, topology: WireTopology): void {
     const leaving = this.#leaving.get(place);
     this.#leaving.delete(place);
@@ -300,9 +296,9 @@ export class CustodyWatch {
     const order = orderOf(version.stamp, stamp);
     if (order > 0 || (order === 0 && version.durable)) return true;
     const hasNone = version.text() === undefined;
-    // The stamp may be a floor.
+    // The stamp may be a purge watermark.
     if (isAbsent && (version.expires || hasNone)) return true;
-    // Only what is durable is evicted, and at the stamp that it has.
+    // Only durable values are evicted, and the deletion keeps their stamp.
     return order === 0 && this.#options.evicts && hasNone;
   }
 

@@ -5,16 +5,15 @@ import type { SimCluster } from '../world/sim-cluster.js';
 import type { BrokenPromises } from './broken-promise.js';
 
 /**
- * Which epochs were decided, seen from outside: one value per epoch, over all nodes and all their restarts
- * (docs/design/owners.md#epochs). A node may know for long that an epoch was decided, and act on that, before it is in
- * it.
+ * Records the decided epochs, and checks that each has one value over all nodes and restarts
+ * (docs/design/owners.md#epochs). A node may know of a decided epoch, and act on it, long before it enters it.
  */
 export class EpochWatch {
   readonly #values: Map<number, Uint8Array> = new Map();
   readonly #topologies: Map<number, WireTopology> = new Map();
   /** By node number: the highest epoch that it was in. */
   readonly #entered: Map<number, number> = new Map();
-  /** A node has entered the epoch that it is in; `from` is the highest one that it was in before, 0: none. */
+  /** Called when a node enters an epoch. `from` is its highest epoch before, or 0. */
   onEntered: (name: string, from: number) => void = () => {};
   readonly #broken: BrokenPromises;
   #newest: WireTopology | undefined;
@@ -23,17 +22,17 @@ export class EpochWatch {
     this.#broken = broken;
   }
 
-  /** The highest epoch that somebody knows to be decided. */
+  /** The number of the highest epoch that any node knows to be decided. */
   get highest(): number {
     return this.#newest?.epoch ?? 0;
   }
 
-  /** That epoch; undefined before there is one. */
+  /** The topology of that epoch; undefined before the first one. */
   get newest(): WireTopology | undefined {
     return this.#newest;
   }
 
-  /** Whether the change that an epoch began is known to have come to nothing: it is not pending any more, nor in force. */
+  /** Whether the change that epoch `begun` started is known to have been aborted. */
   wasAborted(begun: number): boolean {
     let epoch = begun;
     while (this.#topologies.get(epoch)?.pending?.begun === begun) epoch++;
@@ -42,12 +41,12 @@ export class EpochWatch {
     return last !== undefined && next !== undefined && !isCommitOf(last, next);
   }
 
-  /** Whether a node was ever in that epoch, or a later one. It logs them, and never goes back. */
+  /** Whether a node has ever entered this epoch or a later one. Nodes log their epoch, and never go back. */
   hasEntered(node: number, epoch: number): boolean {
     return (this.#entered.get(node) ?? 0) >= epoch;
   }
 
-  /** A process of a node has become a member: hears what it hears of epochs from now on, its own proposals included. */
+  /** Hooks into a process that has become a member, to see every epoch that it learns of, its own included. */
   listen(name: string, node: Node): void {
     const { epochs } = node;
     if (epochs === undefined) throw new Error(`${name} is in no cluster`);
@@ -62,7 +61,7 @@ export class EpochWatch {
     };
   }
 
-  /** A node says that an epoch is in force. */
+  /** Call when a node logs that it has entered an epoch. */
   onEpoch(cluster: SimCluster, name: string): void {
     this.#enter(name, cluster.node(name));
   }

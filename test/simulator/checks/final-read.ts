@@ -10,8 +10,8 @@ const REPLIES_ALL = 255;
 const DEADLINE_MS = 10_000;
 
 /**
- * Reads every key from all its owners, which repairs what no log could bring, and once more from a majority.
- * `alternating`: keys whose values expire while clocks were moved, so that one node finds them absent and another not.
+ * Reads every key from all its owners, which repairs them, and once more from a majority. `alternating`: keys whose
+ * values expire while clocks were wrong, so that nodes may disagree on whether they are absent.
  */
 export function readAll(
   cluster: SimCluster,
@@ -45,7 +45,7 @@ export function readAll(
       broken.add(`it cannot be read at the end: ${error?.message ?? 'no answer'}`, key);
       continue;
     }
-    // An absent key answers with the floor of whoever is asked, and a value may expire in between.
+    // An absent key answers with the coordinator's purge watermark, and a value may expire between the reads.
     const restamped = two.value !== undefined && two.counter !== one.counter;
     const differs = restamped || (two.value ?? one.value) !== one.value;
     if (differs && !alternating.has(key)) broken.add('two reads at the end differ', key);
@@ -54,7 +54,7 @@ export function readAll(
   return final;
 }
 
-/** Reads every serial key once more: what all clients saw ends in that. */
+/** Reads every serial key once more, as the last operation of its history. */
 export function readSerial(cluster: SimCluster, history: SerialHistory, broken: BrokenPromises): void {
   const { world } = cluster;
   const session = new SimSession(cluster, 'serial-judge');

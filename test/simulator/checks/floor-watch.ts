@@ -15,14 +15,14 @@ interface Held {
 }
 
 const LOOK_MS = 20;
-/** All floors are looked at each so many looks: what lies below one may come later. */
+/** At every n-th look all watermarks are checked again, since an old version may turn up later. */
 const LOOKS_FEW = 10;
 
 /**
- * A node that has a floor knows what became of everything at or below it (decisions: Purging on own evidence): of each
- * value that was acknowledged, or read at quorum, and stands there on another owner, it holds that version or a newer
- * one. Looked at whenever a floor has risen, which is the moment at which a purge without evidence shows; and now and then,
- * since what was deleted and purged may come back from a log, or with data that moves.
+ * Checks purge watermarks, `floor` in the code (docs/design/copies.md#purging-deletions). If another owner holds a
+ * value at or below a node's watermark that was acknowledged or read at quorum, the node must hold that version or a
+ * newer one. Checked whenever a watermark rises, which exposes a purge without evidence. Also checked periodically,
+ * since a purged value may come back from a log or with a moving partition.
  */
 export class FloorWatch {
   readonly #world: SimWorld;
@@ -30,9 +30,9 @@ export class FloorWatch {
   readonly #history: History;
   readonly #broken: BrokenPromises;
   readonly #keys: readonly string[];
-  /** By partition, once the cluster is founded. */
+  /** The keys by partition, once the cluster is founded. */
   #partitions: HashedKey[][] = [];
-  /** By node and partition: the floor that was looked at, of which run of the node. */
+  /** By node and partition: the watermark that was checked last. */
   readonly #seen: Map<string, SeenStamp> = new Map();
   #untilMs = 0;
   #looks = 0;
@@ -50,7 +50,7 @@ export class FloorWatch {
     this.#world.at(this.#world.nowMs + LOOK_MS, this.#step);
   }
 
-  /** Looks at all floors that have risen since the last time. */
+  /** Checks all watermarks that have risen since the last call. */
   look(): void {
     for (const name of this.#cluster.names) {
       const store = this.#storeOf(name);
@@ -74,7 +74,7 @@ export class FloorWatch {
     if (this.#world.nowMs < this.#untilMs) this.run(this.#untilMs);
   };
 
-  /** A node that lost keys to damage knows less than it did when its floor rose. */
+  /** Forgets the checked watermarks, except on damaged nodes, which may have lost keys since theirs rose. */
   #lookAgain(): void {
     for (const name of this.#cluster.names) {
       if (this.#world.disk(name).isDamaged) continue;
@@ -99,8 +99,8 @@ export class FloorWatch {
   }
 
   /**
-   * The owners beside this one, those to come, and those who were, as it sees them, that are in its epoch. Nobody else's version counts:
-   * it was taken for a change that was aborted.
+   * The other current, next and former owners of the partition in this node's view, if they are in its epoch. Any other
+   * node holds only versions that it took for an aborted change.
    */
   #othersOf(name: string, partition: number): string[] {
     const { topology, number, replication } = this.#cluster.node(name);
@@ -114,7 +114,7 @@ export class FloorWatch {
     });
   }
 
-  /** A value that does not expire and is durable, at a node whose bits do not flip. */
+  /** The node's value, if it is durable and does not expire, and the node has no flipped bits. */
   #valueAt(name: string, { hash, bytes, view }: HashedKey): Held | undefined {
     const store = this.#world.disk(name).isDamaged ? undefined : this.#storeOf(name);
     if (store?.lookup(hash, view, 0, bytes.length) !== true) return undefined;
@@ -124,7 +124,7 @@ export class FloorWatch {
     return { name, stamp: { counter, node }, value };
   }
 
-  /** Whether somebody was told that it is there. */
+  /** Whether a client was told of this value. */
   #isPromised(key: string, { stamp, value }: Held): boolean {
     const { writes, reads } = this.#history;
     return (
@@ -144,7 +144,7 @@ function placeOf(name: string, partition: number): string {
   return `${name}/${partition}`;
 }
 
-/** Whether a version, or a newer one, is held. */
+/** Whether the store holds this version or a newer one. */
 function knows(store: Store, { hash, bytes, view }: HashedKey, stamp: SeenStamp): boolean {
   const isThere = unlessEnded(() => {
     const isFound = store.lookup(hash, view, 0, bytes.length);
@@ -152,7 +152,7 @@ function knows(store: Store, { hash, bytes, view }: HashedKey, stamp: SeenStamp)
     if (isFound) store.found.verify();
     return isFound;
   });
-  // Its log has what its memory has lost.
+  // The node's memory is damaged, but its log has the record.
   return isThere === 'ended' || (isThere && order(store.found, stamp) >= 0);
 }
 

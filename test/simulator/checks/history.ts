@@ -6,7 +6,7 @@ export interface SeenStamp {
 
 export type WriteOutcome = 'acknowledged' | 'not-applied' | 'unknown';
 
-/** One set or delete of a client. `begun` and `answered` number all beginnings and answers of a run in their order. */
+/** One set or delete of a client. `begun` and `answered` are moments, see `History.moment`. */
 export interface WriteEvent {
   readonly id: number;
   readonly key: string;
@@ -16,17 +16,17 @@ export interface WriteEvent {
   /** 0: it never expires. */
   readonly ttlMs: number;
   readonly begun: number;
-  /** World time of `begun` and `answered`. */
+  /** Virtual time of `begun` and `answered`. */
   readonly begunMs: number;
   answeredMs: number;
-  /** Infinity while nobody answered. */
+  /** Infinity while there is no answer. */
   answered: number;
   outcome: WriteOutcome;
-  /** Undefined where the client does not tell and no replica could be asked: the real client gives no stamps. */
+  /** Undefined if the reply had no stamp, as with the client library, and none was found on a replica. */
   stamp: SeenStamp | undefined;
 }
 
-/** What a read said of a key: its value, that it has one, or that it has none. */
+/** The result of a read: the value, or only whether the key has one. */
 export type Content = { readonly kind: 'value'; readonly value: string } | { readonly kind: 'present' | 'absent' };
 
 /** One read that was answered. */
@@ -42,7 +42,7 @@ export interface ReadEvent {
   readonly content: Content;
 }
 
-/** One scan that came to its end. */
+/** One scan that was completed. */
 export interface ScanEvent {
   readonly prefix: string;
   readonly begun: number;
@@ -70,14 +70,14 @@ export function valueText(value: string | undefined): string {
   return value === undefined ? 'nothing' : `"${value.slice(0, 24)}" (${value.length})`;
 }
 
-/** What clients saw of a cluster: kept by a workload, judged by the checkers. */
+/** What the clients saw. A workload records it, and the checks judge it. */
 export class History {
   readonly writes: WriteEvent[] = [];
   readonly reads: ReadEvent[] = [];
   readonly scans: ScanEvent[] = [];
   #moment = 0;
 
-  /** The next moment of the run. */
+  /** The next moment: a sequence number that orders all beginnings and answers of a run. */
   moment(): number {
     return ++this.#moment;
   }

@@ -2,18 +2,18 @@ import type { SimWorld } from '../world/sim-world.js';
 
 export interface JournalLine {
   readonly atMs: number;
-  /** Undefined for what concerns all keys: a fault, a line that a node logged. */
+  /** Undefined for lines that concern all keys, such as faults and the log lines of nodes. */
   readonly key: string | undefined;
   readonly text: string;
 }
 
-/** Lines shown around a broken promise, and of those about one key. */
+/** The most lines shown around a broken promise: general ones, and ones about its key. */
 const FAULT_LINES_MAX = 60;
 const KEY_LINES_MAX = 80;
 const BEYOND_MS = 5;
 const NAME_MAX = 40;
 
-/** What happened in a run, in words. Off unless somebody wants to read it: texts are made in functions. */
+/** A readable record of a run. It is off by default, so texts are passed as functions that then never run. */
 export class Journal {
   readonly lines: JournalLine[] = [];
   readonly #world: SimWorld;
@@ -32,7 +32,7 @@ export class Journal {
     if (this.#on) this.lines.push({ atMs: this.#world.nowMs, key, text: text() });
   }
 
-  /** All lines, or those about one key up to a moment and a little beyond, with the faults and node events in between. */
+  /** The last lines about a key until shortly after `atMs`, merged with the faults and node events of that time. */
   print(key?: string, atMs: number = Number.POSITIVE_INFINITY): string[] {
     const untilMs = atMs + BEYOND_MS;
     const before = this.lines.filter((line) => line.atMs <= untilMs);

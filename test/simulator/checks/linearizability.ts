@@ -16,11 +16,11 @@ export interface Operation<Input, Output> {
   /** Undefined when the outcome is unknown: it may take effect at any time after it began, or never. */
   readonly output: Output | undefined;
   readonly begun: number;
-  /** Infinity when nobody answered. */
+  /** Infinity when there was no answer. */
   readonly answered: number;
 }
 
-/** What one object does when nothing runs at the same time. */
+/** The behaviour of one object when operations run one at a time. */
 export interface SequentialModel<State, Input, Output> {
   readonly initial: State;
   /** The state after the operation; undefined when it would not have given this answer. */
@@ -31,7 +31,7 @@ export interface SequentialModel<State, Input, Output> {
 
 export type Verdict = 'linearizable' | 'not linearizable' | 'given up';
 
-/** States of the search that are looked at before it gives up: about 100 MB of names. */
+/** The search gives up after this many states, which take about 100 MB. */
 const STATES_MAX = 1_000_000;
 
 /** `given up` is a failure too: histories must be short enough (at most about 8 clients and 200 operations a key). */
@@ -43,13 +43,13 @@ export function checkLinearizable<State, Input, Output>(
   return search.run();
 }
 
-/** A call or an answer, in a list that both ends of an operation are taken out of and put back into. */
+/** A call or an answer, in a doubly linked list. The search unlinks both when it places their operation. */
 interface Entry {
   readonly operation: number;
   readonly isCall: boolean;
   previous: Entry | undefined;
   next: Entry | undefined;
-  /** Of a call: its answer, unless it has none. */
+  /** For a call: its answer, if it has one. */
   answer: Entry | undefined;
 }
 
@@ -59,7 +59,7 @@ class Search<State, Input, Output> {
   readonly #head: Entry = { operation: -1, isCall: false, previous: undefined, next: undefined, answer: undefined };
   readonly #placed: Uint32Array;
   readonly #seen: Set<string> = new Set();
-  /** Operations that were answered and are not placed yet. */
+  /** Number of answered operations that are not placed yet. */
   #missing: number;
 
   constructor(model: SequentialModel<State, Input, Output>, history: readonly Operation<Input, Output>[]) {
@@ -84,7 +84,7 @@ class Search<State, Input, Output> {
         entry = this.#head.next;
       } else if (entry?.isCall === true) entry = entry.next;
       else {
-        // An answer, or the end: whatever was called before it does not explain it.
+        // An answer, or the end of the list: no earlier call can be placed, so backtrack.
         const last = undo.pop();
         if (last === undefined) return 'not linearizable';
         state = last.state;
@@ -95,7 +95,7 @@ class Search<State, Input, Output> {
     return 'linearizable';
   }
 
-  /** The state after placing an operation next, unless its answer says otherwise or that was looked at before. */
+  /** The state after placing an operation next. Undefined if its answer does not fit, or the state was visited. */
   #tryPlace(entry: Entry, state: State): { readonly state: State } | undefined {
     const { input, output } = this.#history[entry.operation];
     const next = this.#model.apply(state, input, output);
@@ -138,7 +138,7 @@ class Search<State, Input, Output> {
       call.answer = { operation, isCall: false, previous: undefined, next: undefined, answer: undefined };
       ends.push({ at: answered, entry: call.answer });
     }
-    // At one moment calls come first: they may have overlapped.
+    // At equal moments calls come first, since the operations may have overlapped.
     ends.sort((one, two) => one.at - two.at || Number(two.entry.isCall) - Number(one.entry.isCall));
     let last = this.#head;
     for (const { entry } of ends) {

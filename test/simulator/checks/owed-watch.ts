@@ -3,7 +3,7 @@ import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
 
-/** What is asked of a node's replication. */
+/** The part of a node's `Replication` that this check reads. */
 export interface Owing {
   readonly sets: {
     readonly partitions: number;
@@ -14,20 +14,20 @@ export interface Owing {
 }
 
 interface Debt {
-  /** Up to there an owner was never owed anything. */
+  /** The owner was never owed the records up to this LSN. */
   readonly lsn: number;
-  /** How often the node had been looked at when it named that owner last. */
+  /** The number of the look at the node that last found this owner. */
   readonly look: number;
 }
 
 /**
- * From where on in a node's log an owner of a partition is to be sent what that node coordinated, remembered from outside.
- * The node itself forgets it once that owner has acknowledged more; that it never was sent what lies below remains true:
- * the owner filled the partition from a majority, and comparison brings what stood on nobody else.
+ * Remembers for each node, owner and partition the LSN above which the node must send the owner the writes it
+ * coordinated. The node forgets that LSN once the owner has acknowledged more, but it stays true that the records below
+ * were never sent. The owner got them when it filled the partition from a majority, or by replica comparison.
  *
- * A debt is for as long as the owner is one: it never shrinks, whether epochs come or the node starts again. What the log says
- * that the owner has is no debt: a node that had forgotten the place for that, when an epoch was about to come, names it again
- * when it starts without that epoch.
+ * While the owner stays one, this debt must not shrink, across epochs and restarts. Records that the log marks as
+ * acknowledged are no debt: a node that forgot the LSN just before a new epoch reports it again if it restarts without
+ * that epoch.
  */
 export class OwedWatch {
   readonly #world: SimWorld;
@@ -43,7 +43,7 @@ export class OwedWatch {
     this.#broken = broken;
   }
 
-  /** A node says that it is in an epoch, new or after a start. Its replication hears of that right after this. */
+  /** Call when a node logs its epoch. The check is deferred, since replication learns of the epoch afterwards. */
   onEpoch(name: string): void {
     this.#world.at(this.#world.nowMs, () => {
       const { replication, store, number } = this.#cluster.node(name);
@@ -53,8 +53,8 @@ export class OwedWatch {
   }
 
   /**
-   * Keeps the highest that a node said. Once it has forgotten from where on it owes an owner, it names where it dropped the
-   * partition itself, if it ever did, and that may be long before. `droppedLsn`: what it dropped, it had handed over.
+   * Checks the node's debts, and keeps the highest LSN that it has reported. A node that has forgotten the LSN reports
+   * where it last dropped the partition (`droppedLsn`), which may be far back. It had handed over all that it dropped.
    */
   note(node: number, replication: Owing, droppedLsn: (partition: number) => number): void {
     const { sets } = replication;

@@ -9,28 +9,25 @@ import type { SimWorld } from '../world/sim-world.js';
 import { type HashedKey, hashedKey } from './hashed-key.js';
 import type { SeenStamp } from './history.js';
 
-/** What one owner of a key holds. The bytes are read from its log when asked for: ask before anything else runs. */
+/** The version of a key at one owner. `text` reads the log lazily, so call it before anything else runs. */
 export interface HeldVersion {
   readonly node: string;
   readonly stamp: SeenStamp;
-  /** It has no record of the key: the stamp is the floor below which it purged tombstones. */
+  /** The owner has no record of the key, and `stamp` is its purge watermark. */
   readonly absent: boolean;
-  /** It has a deadline: it may be purged on one replica and still stand on another. */
+  /** The value has a deadline, so one replica may have purged it while another still has it. */
   readonly expires: boolean;
   /** Unix milliseconds; 0 without a deadline. */
   readonly expiresAtMs: number;
-  /** The node says so, and its disk bears it out. */
+  /** The node calls the record durable, and its simulated disk confirms that. */
   readonly durable: boolean;
-  /** The value as text; undefined for a tombstone, and for a key that it never had. */
+  /** The value as text; undefined for a tombstone or an absent key. */
   text(): string | undefined;
 }
 
 export type OwnerVersion = 'down' | HeldVersion;
 
-/**
- * What each owner of a key holds right now, in the newest epoch in force or another one; those of a change that is pending
- * are none yet.
- */
+/** The current version of a key at each owner in `topology`. The next owners of a pending change are left out. */
 export function ownersOf(
   world: SimWorld,
   cluster: SimCluster,
@@ -38,11 +35,11 @@ export function ownersOf(
   topology: WireTopology | undefined = cluster.topology,
 ): OwnerVersion[] {
   if (topology === undefined) return [];
-  // What is acknowledged in an earlier epoch stands on a majority of the owners of each later one too.
+  // A write that was acknowledged in an earlier epoch is also on a majority of the owners of each later one.
   return versionsOf(world, cluster, hashedKey(key, topology), topology);
 }
 
-/** The same of those who own it after the change that is pending; none when there is no such change. */
+/** Like `ownersOf`, for the owners after the pending change. Empty if no change is pending. */
 export function nextOwnersOf(
   world: SimWorld,
   cluster: SimCluster,
@@ -53,7 +50,7 @@ export function nextOwnersOf(
   return pending === undefined ? [] : versionsOf(world, cluster, hashedKey(key, topology), pending);
 }
 
-/** What a node holds of a key right now. */
+/** The current version of a key at one node. */
 export function versionAt(
   world: SimWorld,
   cluster: SimCluster,
@@ -63,10 +60,10 @@ export function versionAt(
   const store = world.isRunning(name) ? cluster.node(name).store : undefined;
   if (store === undefined) return 'down';
   const isThere = unlessEnded(() => store.lookup(hash, view, 0, bytes.length));
-  // A node whose memory is damaged ends once it looks.
+  // A node with damaged memory would end at this lookup.
   if (isThere === 'ended') return 'down';
   if (!isThere) {
-    // An absent key answers with the floor of its partition.
+    // An absent key answers with the purge watermark of its partition.
     const { counter, node } = store.found;
     return {
       node: name,
@@ -104,7 +101,7 @@ function versionsOf(
   });
 }
 
-/** Reads the value that a lookup found, later in the same turn. What a flipped length leads out of is no text. */
+/** Returns a reader for the found value, valid in the same turn. It gives undefined if a flipped length is invalid. */
 export function textOf({ kind, bytes, valueStart, valueLength }: FoundRecord): () => string | undefined {
   return () => {
     const start = bytes.byteOffset + valueStart;
@@ -114,9 +111,9 @@ export function textOf({ kind, bytes, valueStart, valueLength }: FoundRecord): (
 }
 
 /**
- * Whether the record stands in its file, and in mode `sync` would after any power cut: what the simulated disk knows,
- * whatever the node believes. The file of a copy that compaction makes comes later: the older one counts until then. A disk
- * whose bits were flipped is believed, and so is a node that has none.
+ * Whether the simulated disk has the record, regardless of what the node believes; with durability `sync`, whether it
+ * would survive any power cut. A segment that compaction has copied gets its file later, and the old file counts until
+ * then. Nodes with flipped bits or without a disk are trusted.
  */
 function isOnDisk(world: SimWorld, cluster: SimCluster, name: string, { segment, offset }: FoundRecord): boolean {
   const image = world.disk(name);

@@ -7,14 +7,13 @@ import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { type SeenStamp, stampText } from './history.js';
 
-/** Of a partition's table. */
+/** Buckets in the comparison table of a partition. */
 const BUCKETS = 64;
 
 /**
- * Purges, at the moment at which they happen (docs/design/copies.md#purging-deletions): of each deletion that is
- * erased, every owner that there is, or is to be, holds it or something newer, or has purged it too; and whoever was
- * one, and is not rid of the partition, holds nothing older. Who is down, or whose bits flip, is given the benefit of
- * the doubt.
+ * Checks each purge as it happens (docs/design/copies.md#purging-deletions). For each erased deletion, every current
+ * and next owner holds it or a newer version, or has purged it too. No former owner that still has the partition holds
+ * an older version. A node that is down, or has flipped bits, is given the benefit of the doubt.
  */
 export class PurgeWatch {
   readonly #world: SimWorld;
@@ -27,7 +26,7 @@ export class PurgeWatch {
     this.#broken = broken;
   }
 
-  /** A process of the node has become a member: sees what it purges from now on. */
+  /** Hooks into a process that has become a member, to see its purges. */
   listen(name: string, { store }: Node): void {
     if (store === undefined) return;
     const { audit } = store;
@@ -63,7 +62,7 @@ export class PurgeWatch {
     }
   }
 
-  /** Of a node in that very epoch: who is in another one may have another part in the partition. */
+  /** The store of a member, if that is in this epoch. In another epoch it may have another role in the partition. */
   #storeOf(number: number, epoch: number): Store | undefined {
     const name = this.#cluster.names.find((candidate) => this.#cluster.node(candidate).number === number);
     if (name === undefined || !this.#world.isRunning(name) || this.#world.disk(name).isDamaged) return undefined;
@@ -79,7 +78,7 @@ function deletionsOf({ audit }: Store, partition: number): AuditVersion[] {
     .filter(({ kind }) => kind === RecordKind.tombstone);
 }
 
-/** What is wrong with what a node holds of a key whose deletion is erased elsewhere. */
+/** Describes what is wrong with a node's version of a key whose deletion another node erases, if anything. */
 function problemOf({ audit }: Store, partition: number, deletion: AuditVersion, isOwner: boolean): string | undefined {
   const [held] = audit.likeThose(partition, [deletion]);
   if (held !== undefined) return order(held, deletion) >= 0 ? undefined : `holds what is older, @${stampText(held)}`;

@@ -7,18 +7,18 @@ import { orderOf, type SeenStamp, stampText } from './history.js';
 
 interface Remembered {
   readonly versions: ReadonlyMap<string, SeenStamp>;
-  /** Of the keys that it did not hold: the floors that it answered with. */
+  /** For the keys that the node did not hold: the purge watermarks that it answered with. */
   readonly absent: ReadonlyMap<string, SeenStamp>;
   /** The highest counter that the node stamped a version with, durable or not. */
   readonly stamped: number;
 }
 
 /**
- * What a node claims to be durable is there after the next start, whatever happened in between
- * (docs/design/log.md#torn-tail-or-damage); what it had purged does not come back, which is why compaction carries
- * purged tombstones on (docs/design/copies.md#purged-tombstones-stay-in-the-log); and it never stamps at or below
- * anything it may have stamped (docs/design/quorum.md#stamps). Looked at when a process ends and when the next one has
- * recovered.
+ * Compares a node's store at the end of a process with what the next process recovers:
+ *
+ * - Every record that the node called durable is there (docs/design/log.md#torn-tail-or-damage).
+ * - No purged value comes back (docs/design/copies.md#purged-tombstones-stay-in-the-log).
+ * - The clock is not below any stamp that the node may have issued (docs/design/quorum.md#stamps).
  */
 export class RecoveryWatch {
   readonly #keys: readonly string[];
@@ -26,19 +26,19 @@ export class RecoveryWatch {
   readonly #broken: BrokenPromises;
   readonly #remembered: Map<string, Remembered> = new Map();
 
-  /** `forgets`: only what is synced lasts, whatever may be spoken of (mode `interval`). */
+  /** `forgets`: durability is `interval`, so only synced records must survive. */
   constructor(keys: readonly string[], forgets: boolean, broken: BrokenPromises) {
     this.#keys = keys;
     this.#forgets = forgets;
     this.#broken = broken;
   }
 
-  /** The disk of a node is empty from now on: it comes back as another one. */
+  /** Call when the disk of a node is wiped. */
   forget(name: string): void {
     this.#remembered.delete(name);
   }
 
-  /** The process ends now. */
+  /** Call before a process ends. */
   onEnd(name: string, node: Node): void {
     const { store } = node;
     if (store === undefined) return;
@@ -56,7 +56,7 @@ export class RecoveryWatch {
     this.#remembered.set(name, { versions, absent, stamped });
   }
 
-  /** The next process has recovered what it found. */
+  /** Call when the next process has read its log. */
   onStart(name: string, node: Node): void {
     const remembered = this.#remembered.get(name);
     if (remembered === undefined) return;
@@ -69,7 +69,7 @@ export class RecoveryWatch {
     }
     for (const [key, floor] of remembered.absent) {
       const held = versionOf(node, key);
-      // The record of a floor may be lost, and what had expired is then back until it is purged again.
+      // The record of a watermark may be lost. An expired value is then back until it is purged again.
       if (held === undefined || !isHeld(node) || orderOf(held, floor) > 0) continue;
       const { kind, expiresAtMs } = node.store?.found ?? {};
       if (kind !== RecordKind.value || expiresAtMs !== 0) continue;
@@ -82,7 +82,7 @@ export class RecoveryWatch {
   }
 }
 
-/** Whether the last lookup found what was dropped with its partition, and is still being forgotten. */
+/** Whether the last lookup found a record of a dropped partition that is still being erased. */
 function isDropped({ store, replication }: Node): boolean {
   if (store === undefined || replication === undefined) return false;
   const { keyStart, keyLength, bytes, view, lsn } = store.found;
@@ -96,7 +96,7 @@ function isHeld({ store }: Node): boolean {
   return store !== undefined && store.found.lsn > 0;
 }
 
-/** The stamp of a key, or the floor that an absent one answers with. */
+/** The stamp of a key, or the purge watermark if the key is absent. */
 function versionOf({ store }: Node, key: string): SeenStamp | undefined {
   if (store === undefined) return undefined;
   const bytes = Buffer.from(key);

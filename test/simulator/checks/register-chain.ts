@@ -1,23 +1,23 @@
-/** One add to the register of a counter, as whoever asked for it sees it; amounts are above 0. */
+/** One add to the register of a counter, as its client sees it. Amounts are above 0. */
 export interface ChainedAdd {
   readonly amount: bigint;
   readonly begun: number;
   readonly answered: number;
-  /** What the register was said to hold right after it; undefined when nobody was told, or knows. */
+  /** The register's value right after the add, from the answer; undefined if no answer told it. */
   readonly value: bigint | undefined;
-  /** It counts: it was acknowledged, or resolved as applied. */
+  /** The add surely took effect: it was acknowledged, or resolved as applied. */
   readonly isSure: boolean;
 }
 
-/** Places for an add that are tried before it is given up: hardly more than there are adds. */
+/** The search gives up after this many steps. It usually needs hardly more than one for each add. */
 const STEPS_MAX = 3_000_000;
 
 /**
- * Whether adds to a register are linearizable: what they returned gives their order, since the register only rises. Between
- * two neighbours, and after the last up to `final`, adds nobody was told the value of must lead from one to the other, each at
- * most once and none before it began, and all that surely count must. `seen` are the values that acceptors were ever asked to
- * accept, after each single add: what an add has led to is one of them. (Sums alone would not do: of fifty amounts there are
- * more sets than there are sums.) Returns what is wrong; undefined when nothing is.
+ * Checks that the adds to a register are linearizable, and returns the problem, if any. The register only rises, so the
+ * returned values order the adds. The gaps between them, and up to `final`, must be filled by adds without a returned
+ * value: each at most once, none before it began, and all that are sure. `seen` has the value after each add that any
+ * acceptor was asked to accept, and each step must lead to one of them. Sums alone would prove too little, since fifty
+ * amounts have more subsets than there are sums.
  */
 export function problemOfChain(
   adds: readonly ChainedAdd[],
@@ -47,7 +47,7 @@ export function problemOfChain(
 interface Gap {
   readonly low: bigint;
   readonly high: bigint;
-  /** What fills it began before this moment, and did not end before `from`. */
+  /** The adds that fill the gap began before `until`, and did not end before `from`. */
   readonly until: number;
   readonly from: number;
 }
@@ -80,7 +80,7 @@ class Filling {
     return this.#fill(gap, this.#gaps[gap].low, Number.NEGATIVE_INFINITY);
   }
 
-  /** From `value` on; what comes next may not have ended before `latest`. Of two alike the one that began first is taken. */
+  /** Fills a gap from `value` on. The next add must not have ended before `latest`. Of equal adds, tries the first. */
   #fill(gap: number, value: bigint, latest: number): boolean {
     if (++this.#steps > STEPS_MAX) return false;
     const { high, from, until } = this.#gaps[gap];

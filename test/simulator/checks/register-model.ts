@@ -5,11 +5,11 @@ export type RegisterRequest =
   | { readonly kind: 'get' }
   | { readonly kind: 'set'; readonly value: string | undefined }
   | { readonly kind: 'cas'; readonly expected: string | undefined; readonly next: string | undefined }
-  /** As `cas`, and as `set` that tells what was there, by the operation `change`. */
+  /** `changeIf` is a `cas`, and `swap` a `set` that returns the old value; both use the operation `change`. */
   | { readonly kind: 'changeIf'; readonly expected: string | undefined; readonly next: string | undefined }
   | { readonly kind: 'swap'; readonly value: string | undefined };
 
-/** What happens to one key: that a value expires is nobody's request. */
+/** An operation on one key: a request, or the expiry of a value. */
 export type RegisterInput = RegisterRequest | { readonly kind: 'expire'; readonly value: string };
 
 export type RegisterOutput =
@@ -43,13 +43,13 @@ export const registerModel: SequentialModel<RegisterState, RegisterInput, Regist
       }
       case 'expire':
         if (state.value === input.value) return { value: undefined };
-        // Where nothing says that its time has come, it is looked at only where it makes a difference.
+        // An expiry that may never happen is placed only where it has an effect.
         return output === undefined ? undefined : state;
     }
   },
 };
 
-/** The value that a request gives its key, when it has its effect. */
+/** The value that a request writes if it is applied. */
 export function writtenBy(input: RegisterInput): string | undefined {
   switch (input.kind) {
     case 'set':
@@ -64,7 +64,7 @@ export function writtenBy(input: RegisterInput): string | undefined {
   }
 }
 
-/** Whether it compares first; what it expected then. */
+/** The expected value of a comparing request; undefined for other requests. */
 export function comparedBy(input: RegisterInput): { readonly expected: string | undefined } | undefined {
   return input.kind === 'cas' || input.kind === 'changeIf' ? input : undefined;
 }

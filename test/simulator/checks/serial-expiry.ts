@@ -4,19 +4,19 @@ import { writtenBy } from './register-model.js';
 import type { SerialEvent } from './serial-history.js';
 
 export interface ExpiryOptions {
-  /** By moment of the history, from the first one on: when it was. */
+  /** The virtual time of each moment of the history, starting with moment 1. */
   readonly momentsMs: readonly number[];
   readonly clocks: ClockErrors;
 }
 
 /**
- * The ends of values with a time to live, as operations of their own: each takes away its value, and no other one. The
- * deadline is fixed by a coordinator while the write runs (docs/design/quorum.md#expiry-and-eviction): so the value
- * goes no sooner than the time to live after the write began and, once that was answered, no later than the time to
- * live after its answer. Gone is gone: that two reads do not find it gone and there again is what linearizability says.
+ * Models each expiry as an operation that removes its own value and no other. The coordinator fixes the deadline while
+ * the write runs (docs/design/quorum.md#expiry-and-eviction). So the value expires no sooner than its time to live
+ * after the write began, and no later than that after the answer. Linearizability then ensures that it does not come
+ * back.
  */
 export function expiriesOf(events: readonly SerialEvent[], { momentsMs, clocks }: ExpiryOptions): RegisterOperation[] {
-  /** Between the last moment before `ms` and the next one. */
+  /** A position between the last moment before `ms` and the next one. */
   const placeOf = (ms: number): number => {
     const next = momentsMs.findIndex((momentMs) => momentMs > ms);
     return next === -1 ? Number.POSITIVE_INFINITY : next + 0.5;

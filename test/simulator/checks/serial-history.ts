@@ -8,24 +8,24 @@ import { checkRegister, type RegisterOperation } from './check-register.js';
 import type { RegisterOutput, RegisterRequest } from './register-model.js';
 import { expiriesOf } from './serial-expiry.js';
 
-/** One operation on a serial key, as its client sees it; all its copies are one. */
+/** One operation on a serial key, as its client sees it, including all its retries. */
 export interface SerialEvent {
   readonly key: string;
   readonly input: RegisterRequest;
-  /** Of the value that it writes; 0: that does not expire. */
+  /** Time to live of the written value; 0: it does not expire. */
   readonly ttlMs: number;
   readonly begun: number;
   /** Undefined while it is under way, and when its outcome stays unknown. */
   output: RegisterOutput | undefined;
   answered: number;
-  /** It surely had no effect: whatever it would have written is never to be seen. */
+  /** The operation surely had no effect, so its value must never be seen. */
   isVoid: boolean;
 }
 
-/** What all clients did on serial keys, for the checker (testing: Simulation). */
+/** The operations of all clients on serial keys, for `checkSerial`. */
 export class SerialHistory {
   readonly events: SerialEvent[] = [];
-  /** When each moment was, in the time of the world; moments count from 1. */
+  /** The virtual time of each moment. Moments count from 1. */
   readonly momentsMs: number[] = [];
   readonly #counts: Map<string, number> = new Map();
   readonly #world: Pick<SimWorld, 'nowMs'>;
@@ -38,7 +38,7 @@ export class SerialHistory {
     return [...this.#counts.keys()];
   }
 
-  /** Events of the key so far. */
+  /** Number of operations on the key so far. */
   count(key: string): number {
     return this.#counts.get(key) ?? 0;
   }
@@ -68,7 +68,7 @@ export class SerialHistory {
   }
 }
 
-/** Every key's history is linearizable, expiry included; what was answered not-applied is in none. */
+/** Checks that each key's history is linearizable, with expiries and without the operations that had no effect. */
 export function checkSerial(
   history: SerialHistory,
   cluster: SimCluster,
@@ -91,7 +91,7 @@ export function checkSerial(
   }
 }
 
-/** What the acceptors of a key went through, as their logs have it: for a person who looks into a failure. */
+/** The states of a key in the logs of all acceptors, for the failure message. */
 function acceptorLines(cluster: SimCluster, key: string): string[] {
   return cluster.names.flatMap((name) => {
     const lines: string[] = [];

@@ -36,24 +36,24 @@ import { ownersOf } from './owner-versions.js';
 interface Told {
   hash: number;
   promised: Ballot;
-  /** What it told as accepted along with that promise: between the two it accepts nothing any more. */
+  /** The accepted ballot that it reported with that promise. It must accept no ballot between the two any more. */
   acceptedBefore: Ballot;
   accepted: Ballot;
-  /** Of the content that was accepted. */
+  /** The stamp of the accepted content. */
   stamp: SeenStamp;
-  /** Where in its log that stands. */
+  /** The LSN of that state in the acceptor's log. */
   lsn: number;
 }
 
-/** In front of names of counters; no key of the loads begins so. */
+/** Prefix for the names of counters. No key of any load begins with it. */
 const COUNTER = 'counter ';
 const NO_STAMP: SeenStamp = { counter: 0, node: 0 };
 
 /**
- * Hears what every acceptor answers (docs/design/serial-keys.md#rounds): it speaks of nothing that is not on its
- * device, what it said is found again after a restart, one ballot of one key has one value, and what a client is told
- * of a serial key stands on a majority of its owners at that instant. Each value that clients write is decided at most
- * once, and never when they were told that it was not.
+ * Checks every answer of every acceptor (docs/design/serial-keys.md#rounds). An acceptor reports only synced state, and
+ * still has that state after a restart. One ballot of a key has one value. A version that a client is told of is on a
+ * majority of the owners at that instant. Each written value is decided at most once, and never if its client was told
+ * that it was not applied.
  */
 export class SerialWatch {
   readonly #world: SimWorld;
@@ -62,18 +62,18 @@ export class SerialWatch {
   readonly #journal: Journal | undefined;
   /** By node and key. */
   readonly #told: Map<string, Map<string, Told>> = new Map();
-  /** By key and ballot: what was proposed, and who has accepted it. */
+  /** By key and ballot: the proposed state, and the nodes that accepted it. */
   readonly #values: Map<string, Uint8Array> = new Map();
   readonly #voters: Map<string, Set<string>> = new Map();
   /** By epoch, key and ballot: the members that accepted it. */
   readonly #votes: Map<string, Set<number>> = new Map();
-  /** Values that a majority accepted, with their stamps, and those that clients take for never written. */
+  /** Values that a majority accepted, with their stamps; and values that were answered as not applied. */
   readonly #decided: Map<string, SeenStamp> = new Map();
   readonly #void: Set<string> = new Set();
-  /** By name of a counter: what its register held after each add in a state that an acceptor was asked to accept. */
+  /** By counter: the value of its register after each add, over all proposed states. */
   readonly #sums: Map<string, Set<bigint>> = new Map();
 
-  /** `journal`: where each answer of an acceptor is noted. */
+  /** `journal`, if given, gets a line for each answer of an acceptor. */
   constructor(world: SimWorld, cluster: SimCluster, broken: BrokenPromises, journal?: Journal) {
     this.#world = world;
     this.#cluster = cluster;
@@ -81,7 +81,7 @@ export class SerialWatch {
     this.#journal = journal;
   }
 
-  /** A process of the node has become a member: listens at its acceptor from now on. */
+  /** Hooks into the acceptor of a process that has become a member. */
   listen(name: string, node: Node): void {
     const { store, replication } = node;
     if (store === undefined || replication === undefined) return;
@@ -100,7 +100,7 @@ export class SerialWatch {
     acceptor.accept = (namespace, hash, key, proposal, answer) => {
       const text = nameOf(namespace, key);
       const { accepted, stamp } = proposal;
-      // The answer comes when the buffer in which the proposal stands may hold something else.
+      // Copied, because the proposal's buffer may be reused before the answer comes.
       const proposed = ownSerialState(proposal);
       const ballot = `${text} ${accepted.counter}/${accepted.node}/${accepted.generation}`;
       const value = encodeSerialState(proposal);
@@ -111,7 +111,7 @@ export class SerialWatch {
         this.#broken.add(`ballot ${accepted.counter}/${accepted.node} was proposed with two values`, text);
       }
       const before = this.#toldBy(name, text, store);
-      // A copy of it may have come first, from another acceptor: then this is no other acceptance, whatever it promised since.
+      // Another acceptor may have sent a copy first. This is then no new acceptance, whatever was promised since.
       const wasAccepted = hasAccepted(store.serial.read(namespace, hash, viewOf(key), 0, key.length), accepted);
       let lsn: number | undefined;
       let hasFailed = false;
@@ -145,7 +145,7 @@ export class SerialWatch {
     };
   }
 
-  /** What the register of the counter may have held after an add: no add that counts has led to another value. */
+  /** All values that the counter's register may have had after an add. */
   sumsOf(counter: string): ReadonlySet<bigint> {
     return this.#sums.get(`${COUNTER}${counter}`) ?? new Set();
   }
@@ -159,12 +159,12 @@ export class SerialWatch {
     }
   }
 
-  /** The disk of a node is empty from now on: it comes back as another one. */
+  /** Call when the disk of a node is wiped. */
   forget(name: string): void {
     this.#told.delete(name);
   }
 
-  /** The next process has recovered what it found. */
+  /** Call when the next process has read its log. */
   onStart(name: string, node: Node): void {
     const { store } = node;
     if (store === undefined || this.#world.disk(name).isDamaged) return;
@@ -173,7 +173,7 @@ export class SerialWatch {
     }
   }
 
-  /** What an acceptor has said is what it holds, or less. */
+  /** An acceptor must hold at least the ballots that it has reported. */
   #checkHeld(name: string, key: string, store: Store, { hash, promised, accepted }: Told, when: string): void {
     const isCounter = key.startsWith(COUNTER);
     const bytes = Buffer.from(isCounter ? key.slice(COUNTER.length) : key);
@@ -189,14 +189,14 @@ export class SerialWatch {
     }
   }
 
-  /** A client was told that an operation had no effect: what it would have written is never to be decided. */
+  /** A client was told that an operation had no effect, so its value must never be decided. */
   onVoid(key: string, value: string | undefined): void {
     if (value === undefined) return;
     this.#void.add(value);
     if (this.#decided.has(value)) this.#broken.add(`${value} was decided and answered as not applied`, key);
   }
 
-  /** A member accepted: what a quorum of one epoch accepts is decided. */
+  /** Counts an acceptance. A value that a quorum of one epoch accepts is decided. */
   #onVote(
     sets: ReplicaSets,
     member: number,
@@ -222,8 +222,8 @@ export class SerialWatch {
   }
 
   /**
-   * A client is told of a version of the key: a majority of its owners hold it, or a later one, durably. Of a key without a
-   * value (`isAbsent`) it may be told the floor.
+   * A client is told of a version, so a majority of the owners must hold it, or a later one, durably. For a key without
+   * a value (`isAbsent`) the stamp may be a purge watermark.
    */
   onAnswered(key: string, stamp: SeenStamp, isAbsent: boolean): void {
     if (stamp.counter === 0) return;
@@ -233,7 +233,7 @@ export class SerialWatch {
       const told = this.#told.get(owner.node)?.get(key)?.stamp ?? NO_STAMP;
       if (isAbsent && owner.text() === undefined) return true;
       const order = orderOf(owner.stamp, stamp);
-      // A deletion of a plain key may be purged: absence answers with a floor.
+      // The deletion of a plain key may be purged, and the stamp is then a watermark.
       if (owner.absent || order > 0 || (order === 0 && owner.durable) || orderOf(told, stamp) >= 0) return true;
       return order === 0 && this.#hasDurably(owner.node, key, stamp);
     });
@@ -242,7 +242,7 @@ export class SerialWatch {
     this.#broken.add(`${what} durably`, key);
   }
 
-  /** Whether the version stands in the node's log durably: a promise that was put over it since may not be yet. */
+  /** Whether the version is durable in the node's log, even if a later promise on top of it is not yet. */
   #hasDurably(name: string, key: string, stamp: SeenStamp): boolean {
     const { store } = this.#cluster.node(name);
     const cursor = store?.logCursor(0);
@@ -256,7 +256,7 @@ export class SerialWatch {
     return false;
   }
 
-  /** Passes a question on, and looks at the answer: nothing that it rests on may be lost any more. */
+  /** Passes a request on to the acceptor, and checks that the state behind its answer is synced. */
   #hear(
     name: string,
     store: Store,
@@ -274,7 +274,7 @@ export class SerialWatch {
     ask((given) => {
       if (!isReplyError(given)) {
         if (given.kind === 'state') this.#checkRemembered(name, text, before, ballot, given.state);
-        // Whatever it rests on was appended by the time that the question was dealt with, and in the same turn.
+        // The record behind the answer was appended while the request was handled, in the same turn.
         this.#checkSynced(name, text, store, lsn ?? lsnOf(store, namespace, hash, key), given);
         if (given.kind === 'state') {
           const acceptedBefore = given.state.accepted;
@@ -290,7 +290,7 @@ export class SerialWatch {
     end = store.lastLsn;
   }
 
-  /** What it has said of the key so far, and its log may still be asked about. */
+  /** The ballots that the acceptor has reported for the key, unless it has dropped the partition since. */
   #toldBy(name: string, key: string, store: Store): Pick<Told, 'promised' | 'acceptedBefore' | 'accepted'> {
     const told = this.#told.get(name)?.get(key);
     if (told !== undefined && !isDropped(store, told)) return { ...told };
@@ -298,8 +298,8 @@ export class SerialWatch {
   }
 
   /**
-   * A state that it tells is no older than what it told before, no promise goes below one that it gave, and nothing counts as
-   * its vote that it cannot have accepted since.
+   * A reported state is no older than one reported before, and no promise is below an earlier one. No vote is for a
+   * ballot that an earlier promise ruled out.
    */
   #checkRemembered(
     name: string,
@@ -328,7 +328,7 @@ export class SerialWatch {
   }
 
   #note(name: string, store: Store, key: string, hash: number, said: Omit<Told, 'hash'>): void {
-    // It was dropped with its partition since.
+    // The record was dropped with its partition since.
     if (isDropped(store, { hash, lsn: said.lsn })) return;
     const keys = this.#told.get(name) ?? new Map<string, Told>();
     this.#told.set(name, keys);
@@ -349,18 +349,18 @@ export class SerialWatch {
   }
 }
 
-/** A partition that was left, or entered anew, takes its promises with it: they were those of an earlier epoch. */
+/** Dropping a partition, on leaving or reentering it, also drops its promises, which belong to an earlier epoch. */
 function isDropped(store: Store, { hash, lsn }: Pick<Told, 'hash' | 'lsn'>): boolean {
   return lsn <= store.droppedLsn(partitionOfHash(hash, store.placement.partitions));
 }
 
-/** A counter and a key of one name do not meet. */
+/** Keeps a counter apart from a key of the same name. */
 function nameOf(namespace: number, key: Uint8Array): string {
   const name = Buffer.from(key).toString();
   return namespace === Namespace.key ? name : `${COUNTER}${name}`;
 }
 
-/** What an acceptor answers, to a Prepare of a ballot, to an Accept that promises it, or to a read, which has none. */
+/** Describes an acceptor's answer to a Prepare, an Accept or a read. A read has no ballot. */
 function answerText(ballot: Ballot, given: SerialAnswer | ReplyError): string {
   const asked = ballot.counter === 0 ? 'a read' : ballotText(ballot);
   if (isReplyError(given)) return `answers ${asked}: ${given.code}`;

@@ -7,15 +7,15 @@ import { orderOf, type SeenStamp, stampText, valueText } from './history.js';
 import { ownersOf } from './owner-versions.js';
 import { positionsIn, storeOf } from './watched-logs.js';
 
-/** What a program has made of the events about one key. */
+/** A watcher's copy of one key, built from events. */
 export interface Heard {
   readonly value: string | undefined;
   readonly stamp: SeenStamp;
-  /** Unix milliseconds; 0: the value stays. */
+  /** Unix milliseconds; 0: the value does not expire. */
   readonly expiresAtMs: number;
 }
 
-/** What one owner holds of a key, where the position of a token has passed its record. */
+/** One owner's version of a key, if its record is at or below the token's position in that owner's log. */
 interface Passed {
   readonly hasValue: boolean;
   readonly expires: boolean;
@@ -24,12 +24,12 @@ interface Passed {
   readonly version: string;
 }
 
-/** Deadlines that are nearer may be judged either way. */
+/** A value with a deadline this near may count as expired or not. */
 const NEAR_MS = 5000;
 
 /**
- * How what a program has heard of a key differs from what its owners hold now; undefined where it does not. Of a value that has
- * expired it need not hear, since it knows the deadline.
+ * Describes how a watcher's copy of a key differs from what the owners hold; undefined if it does not. The watcher
+ * needs no event for an expiry, since it knows the deadline.
  */
 export function differenceOf(cluster: SimCluster, key: string, heard: Heard | undefined): string | undefined {
   const nowMs = cluster.world.clock(cluster.names[0]).wallMs();
@@ -47,8 +47,8 @@ export function differenceOf(cluster: SimCluster, key: string, heard: Heard | un
 }
 
 /**
- * Whether a majority of the owners holds this version of a serial key, or a newer one; those that are down may. Each promise writes
- * the version again, so the newest record need not be durable: `SerialWatch` sees to it that an earlier one was.
+ * Whether a majority of the owners holds this version of a serial key or a newer one. Owners that are down count. Each
+ * promise rewrites the version, so the newest record need not be durable; `SerialWatch` checks that an earlier one was.
  */
 export function standsOnMajority(cluster: SimCluster, key: string, stamp: SeenStamp, hasValue: boolean): boolean {
   const owners = ownersOf(cluster.world, cluster, key);
@@ -59,8 +59,8 @@ export function standsOnMajority(cluster: SimCluster, key: string, stamp: SeenSt
 }
 
 /**
- * The keys that a token has passed although its program has not heard of them: a majority of the owners holds one version in
- * records at or below the positions of the token, and what the program has is older. A watch from that token would miss them.
+ * The keys that a watch from this token would miss: a majority of the owners holds one version at or below the token's
+ * positions, and the watcher's copy is older.
  */
 export function missedKeys(
   cluster: SimCluster,

@@ -3,7 +3,7 @@ import type { Store } from '../../../src/storage/store.js';
 import { UNHEARD, WatchTokens } from '../../../src/watch/watch-tokens.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 
-/** The position of a token of keys in each log that it has one in; none where the token is not for the owners of now. */
+/** By member: the token's position in its log, if it has one. Empty if the token is not for the current owners. */
 export function positionsIn({ topology }: SimCluster, prefix: string, token: string): Map<number, number> {
   if (topology === undefined) return new Map();
   const tokens = new WatchTokens(topology);
@@ -17,7 +17,7 @@ export function positionsIn({ topology }: SimCluster, prefix: string, token: str
   return new Map(all.filter(([, position]) => position !== UNHEARD));
 }
 
-/** Undefined while the member does not run, and where its disk has lost something. */
+/** The store of a member; undefined while it is down or has flipped bits. */
 export function storeOf(cluster: SimCluster, member: number): Store | undefined {
   const { world } = cluster;
   const name = cluster.names.find((one) => world.isRunning(one) && cluster.node(one).number === member);
@@ -25,16 +25,16 @@ export function storeOf(cluster: SimCluster, member: number): Store | undefined 
 }
 
 /**
- * Holds the tokens of one watch against the logs. Each change is in several logs, so that a watch which passes over records of one
- * of them hardly ever misses the change. These rules do not wait for that day:
+ * Checks the tokens of one watch against the logs. Each change is in several logs, so a watch that skips records of one
+ * log hardly ever misses a change. These rules catch the skip itself:
  *
- * - a position is on disk;
- * - a position above which its log had erased records moves by a gap only.
+ * - A position is durable.
+ * - A position above which the log has erased records moves only with a `gap` event.
  */
 export class WatchedLogs {
   readonly #cluster: SimCluster;
   readonly #prefix: string;
-  /** By member. */
+  /** By member: a position above which its log had erased records. */
   readonly #overtaken: Map<number, number> = new Map();
 
   constructor(cluster: SimCluster, prefix: string) {
@@ -49,7 +49,7 @@ export class WatchedLogs {
     );
   }
 
-  /** These were overtaken before the request began whose events come now. */
+  /** Records the positions that were overtaken before the request began whose events arrive now. */
   onRequest(overtaken: readonly [member: number, position: number][]): void {
     for (const [member, position] of overtaken) this.#overtaken.set(member, position);
   }

@@ -6,7 +6,7 @@ import type { SimWorld } from '../world/sim-world.js';
 import { flipInFile, flipInMemory, places } from './flip-bits.js';
 
 const FLIPS_MAX = 3;
-/** Whoever supervises a node that has ended starts it again after this time. */
+/** Time after which a supervisor restarts a node that has ended. */
 const START_AGAIN_MS = 200;
 
 /** A bit that was flipped in memory. */
@@ -17,8 +17,8 @@ interface Flip {
 }
 
 /**
- * Flips bits in one replica of a run, either in memory, which ends the node, or in its files: a node whose file is damaged
- * must not end before that is found.
+ * Flips bits in one replica: either in its memory, which ends the node, or in its files. A node with a damaged file
+ * must not end before it has found the damage.
  */
 export class BitRot {
   readonly #world: SimWorld;
@@ -28,7 +28,7 @@ export class BitRot {
   readonly #victim: string;
   readonly #isInFiles: boolean;
   #flips: Flip[] = [];
-  /** With a file that is damaged. */
+  /** The segment whose file is damaged. */
   #segment: Segment | undefined;
 
   constructor(world: SimWorld, cluster: SimCluster, journal: Journal) {
@@ -45,12 +45,12 @@ export class BitRot {
     return this.#flips.every(({ segment }) => segment.retired) && this.#segment?.retired !== false;
   }
 
-  /** Whether bits are flipped in the memory of this node: it may end for any reason. */
+  /** Whether this node has flipped bits in memory, which excuses any end. */
   hasStruck(name: string): boolean {
     return name === this.#victim && this.#flips.length > 0;
   }
 
-  /** Flips some bits of durable records, unless those before are still there. */
+  /** Flips some bits of durable records, unless earlier flips are not healed yet. */
   strike(): void {
     const store = this.#world.isRunning(this.#victim) ? this.#cluster.node(this.#victim).store : undefined;
     if (store === undefined || !this.isHealed) return;
@@ -76,7 +76,7 @@ export class BitRot {
     }
   }
 
-  /** A process has ended. What it held is judged as it was written; its log is read anew. */
+  /** Call before a process ends. Undoes the flips in memory for the checks, and schedules the restart. */
   onEnd(name: string): void {
     if (!this.hasStruck(name)) return;
     for (const { segment, offset, bit } of this.#flips) segment.bytes[offset] ^= 1 << bit;

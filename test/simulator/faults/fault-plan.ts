@@ -35,9 +35,9 @@ export type FaultKind =
   | 'mixed-versions';
 
 /**
- * What may happen to a cluster under load, and what shows that it bit: one of these counters rises. A run uses some of
- * the kinds only, so that each gets its chance alone (swarm testing: Groce and others, 2012). The network loses nothing
- * that a byte stream would not: a lost packet is a spike, and bytes are lost with their connection.
+ * The fault kinds, each with the counters that prove that it took effect. A run uses only some kinds, so that each also
+ * gets tested without the others (swarm testing: Groce and others, 2012). The network loses only what TCP would: a lost
+ * packet is a latency spike, and bytes are lost only with their connection.
  */
 export const FAULTS: Readonly<Record<FaultKind, readonly SimFault[]>> = {
   'power-loss': ['sector-lost', 'sector-torn'],
@@ -62,15 +62,15 @@ export const FAULTS: Readonly<Record<FaultKind, readonly SimFault[]>> = {
   'mixed-versions': ['older-member'],
 };
 /**
- * Bits flip only in runs that ask for it: a disk that loses what was synced explains too much. So are messages under way for
- * longer than it takes to compare replicas. Whether nodes are of several releases is drawn before they start (`OlderNodes`).
+ * Kinds that are never drawn here. Flipped bits excuse too many failures, so a load must ask for them, as for detours
+ * that outlast a replica comparison. `OlderNodes` draws mixed versions before the nodes start.
  */
 const APART: readonly FaultKind[] = ['bit-rot', 'detour', 'mixed-versions'];
 const DRAWN = (Object.keys(FAULTS) as FaultKind[]).filter((kind) => !APART.includes(kind));
 
 const CLOCK_KINDS: readonly FaultKind[] = ['clock-jump', 'clock-drift'];
 
-/** How fast a disk is stays with it; all else is a fault. */
+/** Resets the faults of a disk, but not its speed. */
 const HEALTHY_DISK: Partial<SimDiskBehaviour> = {
   slowChance: 0,
   failSyncs: 0,
@@ -78,28 +78,28 @@ const HEALTHY_DISK: Partial<SimDiskBehaviour> = {
   capacityBytes: Number.POSITIVE_INFINITY,
 };
 const LENGTHS_MS = [50, 300, 1000, 2500];
-/** As long as it takes until a comparison by way of others has brought what is under way (`AUDIT_CYCLE_MS`), and no session ends. */
+/** Long enough for replica comparison (`AUDIT_CYCLE_MS`) to overtake delayed messages, too short to end a session. */
 const DETOUR_MS_MIN = 1500;
 const DETOUR_MS_MAX = 4000;
 const CLOCK_JUMPS_MS = [-86_400_000, -7_200_000, -300_000, 300_000, 7_200_000, 86_400_000];
 /** How long a clock is wrong. */
 const CLOCK_WRONG_MS_MIN = 500;
 const CLOCK_WRONG_MS_MAX = 8000;
-/** By then all others know that it is right again, or do not count it: the next one may go wrong. */
+/** Pause between two wrong clocks. By then all nodes know that the first is right again, or ignore it. */
 const CLOCK_REST_MS = 6000;
 /** A clock that drifts does not gain or lose more than this share. */
 const DRIFT_MAX = 0.1;
 /** A node that could not start is started again after this time. */
 const START_AGAIN_MS = 200;
-/** How often a power cut looks for something to lose. */
+/** How often a power cut is postponed while the disk has nothing to lose. */
 const DIRTY_TRIES = 100;
 
 export interface FaultPlanOptions {
-  /** False where a power cut may lose what was acknowledged. */
+  /** Whether faults that lose unsynced data are allowed. */
   readonly powerLoss: boolean;
   /** Mean time between two faults. */
   readonly intervalMs: number;
-  /** Kinds of every run, and whether others are drawn beside them; undefined: all are drawn. */
+  /** Fault kinds that every run has, and whether more are drawn. Undefined: all kinds are drawn. */
   readonly kinds: { readonly always: readonly FaultKind[]; readonly others: boolean } | undefined;
   readonly bitRot: BitRot;
   readonly older: OlderNodes;
@@ -135,13 +135,13 @@ export class FaultPlan {
     );
   }
 
-  /** The same keeps it from starting, and so does a full disk. */
+  /** An I/O error or a full disk keeps a node from starting. */
   static isExpectedRefusal(error: Error): boolean {
     if (error instanceof DiskError) return error.kind === 'io' || error.kind === 'full';
     return error instanceof StorageError && (error.code === 'io' || error.code === 'full');
   }
 
-  /** Whether an answer may be late for no fault of the node that gives it. */
+  /** Whether a fault of this run may delay the answer of a healthy node. */
   get delaysAnswers(): boolean {
     return this.kinds.some((kind) => /cut|clog|detour|spikes|pause|down|clock/.test(kind));
   }
@@ -151,13 +151,13 @@ export class FaultPlan {
   }
 
   /**
-   * How much too soon a value may be over, or too late, in a run of `loadMs`: one clock at a time is wrong, and as long as the
-   * other nodes are there that moves nothing. With one of two clocks wrong values live longer.
+   * How much too early or too late a value may expire in a run of `loadMs`. Only one clock is wrong at a time, which
+   * has no effect while the other nodes are reachable. With only two clocks left, values live longer.
    */
   clockErrors(loadMs: number): ClockErrors {
     const driftMs = this.kinds.includes('clock-drift') ? 2 * DRIFT_MAX * loadMs : 0;
     if (!this.kinds.includes('clock-jump')) return { soonMs: driftMs, lateMs: driftMs };
-    // One difference that counts as none when the deadline is fixed, and one when it is judged.
+    // Nodes tolerate a small clock difference twice: when the deadline is fixed, and when it is judged.
     const soonMs = driftMs + 2 * CLOCKS_AGREE_MS;
     const isAlone = this.kinds.every((kind) => CLOCK_KINDS.includes(kind));
     return { soonMs, lateMs: isAlone ? soonMs : Number.POSITIVE_INFINITY };
@@ -181,7 +181,7 @@ export class FaultPlan {
     return all.length === 0 ? [random.pick(possible)] : all;
   }
 
-  /** Ends every fault: what was cut is healed, what was stopped runs. */
+  /** Ends every fault: heals links, disks and clocks, and resumes or starts all nodes. */
   heal(): void {
     const world = this.#world;
     this.#journal.note(undefined, () => 'everything heals');
@@ -310,7 +310,7 @@ export class FaultPlan {
     this.#journal.note(undefined, () => `the clock of ${wrong.name} is right again`);
   }
 
-  /** What a disk does for a while. A node that ends of it is started again when it is over. */
+  /** Makes a disk misbehave for `lengthMs`. A node that ends because of it is restarted afterwards. */
   #disk(name: string, lengthMs: number, behaviour: Partial<SimDiskBehaviour>): void {
     const world = this.#world;
     Object.assign(world.disk(name).behaviour, behaviour);
@@ -326,13 +326,13 @@ export class FaultPlan {
     this.#later(downMs, () => this.#start(name));
   }
 
-  /** A power cut at a random moment finds most disks in order: it waits for a moment at which something can be lost. */
+  /** Waits until the disk has unsynced data, because a power cut at a random moment would mostly lose nothing. */
   #whenDirty(name: string, tries: number, call: () => void): void {
     if (tries === 0 || this.#world.disk(name).isDirty) call();
     else this.#later(this.#random.between(0, 2), () => this.#whenDirty(name, tries - 1, call));
   }
 
-  /** Ends a node in order, as SIGTERM does; the process that is to take its place was started too soon. */
+  /** Restarts a node gracefully, as after SIGTERM. First a successor is started too early, and must be refused. */
   #restart(name: string, downMs: number): void {
     const world = this.#world;
     if (!world.isRunning(name)) return;
@@ -347,7 +347,7 @@ export class FaultPlan {
     });
   }
 
-  /** A node of an older release starts again as one of the newest. False when there is none. */
+  /** Restarts one node of an older release with the newest one. False if there is none. */
   #upgradeOne(downMs: number): boolean {
     const name = this.#options.older.upgradeOne();
     if (name === undefined) return false;

@@ -19,7 +19,7 @@ export function places(store: Store): Place[] {
   const found: Place[] = [];
   const cursor = store.logCursor(0);
   while (cursor.next()) {
-    // A promise over nothing has the counter 0, as the node's own records do.
+    // Counter 0 marks the node's own records, but also a promise on an absent serial key.
     if (cursor.counter === 0 && cursor.kind !== RecordKind.serial) continue;
     const { segment, offset, bytes, keyStart, keyLength, lsn } = cursor;
     found.push({
@@ -43,13 +43,13 @@ export function flipInFile(image: SimDiskImage, { segment, offset }: Place, byte
   image.file(segmentPath(segment.id))?.flipBit(offset + byte, bit);
 }
 
-/** What `ask` returns; `ended` when it met a flipped bit, which ends a node. */
+/** Returns the result of `ask`, or `ended` if it met a flipped bit, which would end the node. */
 export function unlessEnded<T>(ask: () => T): T | 'ended' {
   try {
     return ask();
   } catch (error) {
     if (error instanceof StorageError && error.code === 'damaged-memory') return 'ended';
-    // A flipped length leads out of memory.
+    // A flipped length may point outside of the buffer.
     if (error instanceof RangeError) return 'ended';
     throw error;
   }

@@ -5,14 +5,14 @@ import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
 
-/** Of the epochs that a node hears of. */
+/** Share of the epochs that a node learns late. */
 const LATE_SHARE = 0.15;
 const LATE_MS_MIN = 20;
 const LATE_MS_MAX = 800;
 
 /**
- * Nodes that hear of an epoch and go on in the one before for a while, as they do when their log has no room for it, or
- * while they drop what must be gone first: others are in the new one long since, and talk to them.
+ * Makes nodes stay in the previous epoch for a while, as they do when their log has no room or they must drop
+ * partitions first. Meanwhile their peers, already in the new epoch, talk to them.
  */
 export class LateEpochs {
   readonly #world: SimWorld;
@@ -28,12 +28,12 @@ export class LateEpochs {
     this.#isOn = this.#random.chance(0.5);
   }
 
-  /** Until that moment of the world, in half of all runs. */
+  /** Delays epochs until the virtual time `untilMs`, in half of all runs. */
   run(untilMs: number): void {
     this.#untilMs = untilMs;
   }
 
-  /** A process of the node has become a member: hears late of epochs from now on. */
+  /** Hooks into a process that has become a member, to delay the epochs that it learns. */
   listen(name: string, node: Node): void {
     const { epochs } = node;
     if (epochs === undefined || !this.#isOn) return;

@@ -4,27 +4,27 @@ import type { SimRandom } from '../world/sim-random.js';
 import type { RecordedLine } from '../world/sim-telemetry.js';
 import type { SimWorld } from '../world/sim-world.js';
 
-/** Part of the runs in which nodes may be of several releases, unless their load asks for it. */
+/** Share of the runs with mixed releases, unless the load decides it. */
 const MIXED_SHARE = 0.05;
 const OLDER_SHARE = 0.5;
-/** What a node of the first release offers. */
+/** The features of the first release. */
 const FIRST_RELEASE: number =
   FEATURES_KNOWN & ~(Feature.deadline | Feature.counterScan | Feature.watch | Feature.servers);
 
 /**
- * Nodes that offer the features of the first release until they are upgraded, which is a restart. They hang up on a peer that
- * sends them what is newer.
+ * Nodes that offer only the features of the first release until a restart upgrades them. They hang up on a peer that
+ * uses a newer feature.
  */
 export class OlderNodes {
-  /** By name of each older node. `SimCluster` looks at it whenever it starts one. */
+  /** The feature bits of each older node. `SimCluster` reads them whenever it starts a node. */
   readonly features: Map<string, number> = new Map();
-  /** Whether there were any when the run began. */
+  /** Whether the run began with older nodes. */
   readonly isMixed: boolean;
   readonly #world: SimWorld;
   readonly #random: SimRandom;
   readonly #broken: BrokenPromises;
 
-  /** `wanted`: true or false when the load says so; undefined: drawn, apart from all else that is. */
+  /** `wanted`: whether the load asks for older nodes; undefined: drawn from a separate generator. */
   constructor(world: SimWorld, names: readonly string[], wanted: boolean | undefined, broken: BrokenPromises) {
     this.#world = world;
     this.#broken = broken;
@@ -35,7 +35,7 @@ export class OlderNodes {
     for (const name of older.length === 0 ? [this.#random.pick(names)] : older) this.features.set(name, FIRST_RELEASE);
   }
 
-  /** The next process of the node is of the newest release. Returns one that was not, or undefined when all are. */
+  /** Gives one older node the newest release from its next start on. Returns its name; undefined if none is left. */
   upgradeOne(): string | undefined {
     const names = [...this.features.keys()];
     if (names.length === 0) return undefined;

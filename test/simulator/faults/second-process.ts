@@ -9,9 +9,9 @@ import { SimTrace } from '../world/sim-trace.js';
 import { SimWorld } from '../world/sim-world.js';
 
 /**
- * Starts a second process on the disk of a node that runs, at an address of its own, as a rolling update or a second container
- * does. It must be refused before it changes anything: `SimDisk` throws at the first change. The world of the node notices
- * nothing.
+ * Starts a second process on the disk of a running node, at another address, as a rolling update or a second container
+ * would. It must be refused before it changes anything; `SimDisk` throws at the first change. It runs in a separate
+ * world, so the node's own run is not affected.
  */
 export function startSecondProcess(cluster: SimCluster, name: string): void {
   const { world } = cluster;

@@ -1,4 +1,4 @@
-/** What can be injected. Each kind is counted when it really bit, so that a run can prove that it was under fire. */
+/** The injectable faults. Each is counted when it takes effect, so that a run can prove that its faults happened. */
 export type SimFault =
   | 'dial-refused'
   | 'dial-timed-out'
@@ -41,7 +41,7 @@ export class SimFaultCounters {
     return this.#counts.get(fault) ?? 0;
   }
 
-  /** All that bit so far, for reports. */
+  /** All counts, sorted by name, for reports. */
   toJSON(): Record<string, number> {
     return Object.fromEntries([...this.#counts].sort(([left], [right]) => (left < right ? -1 : 1)));
   }

@@ -2,8 +2,9 @@ import type { Timers } from '../../../src/ports/timers.js';
 import type { Store } from '../../../src/storage/store.js';
 
 /**
- * A simulated partition has a few keys and is erased in no time; a real one has a million. This delays the timer by which the store
- * begins to erase, so that epochs come while a partition is dropped in the log and still stands in the index.
+ * A simulated partition has a few keys and is erased at once; a real one has a million. This delays the timer with
+ * which the store begins to erase, so that epochs arrive while a partition is dropped in the log but still in the
+ * index.
  */
 export function slowDrops(store: Store, timers: Timers, dropMs: () => number): void {
   const drop = store.drop.bind(store);

@@ -1,6 +1,6 @@
 import type { SimCluster } from '../world/sim-cluster.js';
 
-/** Adds up what metrics of all processes of a run rose to: a process that ends takes its own with it. */
+/** Sums metrics over all processes of a run, including those that have ended. */
 export class Activity {
   readonly #metrics: readonly string[];
   readonly #ended: Map<string, number> = new Map();
@@ -9,7 +9,7 @@ export class Activity {
     this.#metrics = metrics;
   }
 
-  /** The process of a node ends now. */
+  /** Call before the process of a node ends. */
   onEnd(cluster: SimCluster, name: string): void {
     const { telemetry } = cluster.ports(name);
     for (const metric of this.#metrics) {

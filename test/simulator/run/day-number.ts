@@ -1,8 +1,8 @@
 const DAY_MS = 86_400_000;
 
 /**
- * The number of this day. What `npm test` draws follows from it: other inputs each day, and the same ones for whoever
- * repeats a run that failed, or looks whether a correction helped.
+ * Days since 1970. Random tests derive their seeds from it: inputs change daily, but a failure can be repeated, and a
+ * fix checked, on the same day.
  */
 export function dayNumber(): number {
   return Math.floor(Date.now() / DAY_MS);

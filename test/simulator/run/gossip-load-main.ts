@@ -1,6 +1,6 @@
 import { gossipLoad } from './gossip-load.js';
 
-/** `npm run gossip-load -- 1000`: what one of so many nodes sends while nothing happens. */
+/** `npm run gossip-load -- 1000`: prints the gossip traffic of one node in an idle cluster of that size. */
 for (const text of process.argv.slice(2)) {
   const { messages, bytes } = gossipLoad(Number(text));
   process.stdout.write(

@@ -1,10 +1,10 @@
 import { GossipWorld } from '../world/gossip-world.js';
 
-/** By then what the nodes heard at their start is old news. */
+/** Time, per node, until the news of the cluster's start has stopped spreading. */
 const SETTLE_MS_PER_NODE = 300;
 const MEASURE_MS = 120_000;
 
-/** What one of so many nodes sends in a second while nothing happens. */
+/** The messages and bytes that one node sends per second in an idle cluster of `count` nodes. */
 export function gossipLoad(count: number): { readonly messages: number; readonly bytes: number } {
   const world = GossipWorld.formed(7, count);
   world.run(world.nowMs + count * SETTLE_MS_PER_NODE);

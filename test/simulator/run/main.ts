@@ -6,7 +6,7 @@ import { Summary } from './summary.js';
 import { WorkerPool } from './worker-pool.js';
 
 const PROGRESS_MS = 1000;
-/** Failures that are shown in full; more are named. */
+/** This many failed seeds are shown in full; further ones are only named. */
 const FAILURES_SHOWN = 3;
 const BROKEN_SHOWN = 10;
 const TRACE_LINES_SHOWN = 150;
@@ -76,7 +76,7 @@ function printOne(report: RunReport): void {
   console.log(`trace hash ${hash}`);
 }
 
-/** Runs a failed seed once more, now keeping what happens, and prints what happened around the failure. */
+/** Reruns a failed seed with the journal on, and prints the lines around the failure. */
 async function show(options: SimOptions, report: RunReport): Promise<void> {
   const { seed } = report;
   console.log(`\nFAILED: ${command(options, seed)}`);

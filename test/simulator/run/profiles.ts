@@ -3,10 +3,10 @@ import { SERIAL_REMEMBERED, WATCH_LIMITS, type WatchLimits } from '../../../src/
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
 
-/** What kind of load a run has, drawn from its seed, and what else the run must be like for it to show something. */
+/** The cluster, load and faults of one run, drawn from its seed. */
 export interface Profile {
   readonly nodes: number;
-  /** Owners of each partition in the beginning, and what that may be changed to; undefined: anything. */
+  /** The initial replication factor, and the values that an operator may change it to (undefined: any). */
   readonly replicationFactor: number;
   readonly copies?: readonly number[];
   readonly bareClients: number;
@@ -17,12 +17,12 @@ export interface Profile {
   readonly serialTtlShare: number;
   /** Operations on one serial key, before another takes its place: the checker's work grows fast with them. */
   readonly serialKeyOperations: number;
-  /** Operations that such a key remembers at most. */
+  /** Number of operations that a serial key remembers at most. */
   readonly serialOperationsMax: number;
   /** How often such a client, when it asks something, also sends an old operation on the same key once more. */
   readonly serialStrayShare: number;
   readonly keys: number;
-  /** Of most keys; 0: as short as can be. */
+  /** Length of most keys; 0: as short as possible. */
   readonly keyBytes: number;
   readonly largeShare: number;
   readonly batchShare: number;
@@ -32,19 +32,19 @@ export interface Profile {
   readonly scanShare: number;
   readonly valueBytesMax: number;
   readonly segmentBytes: number;
-  /** Operations begun in the load phase, on average. */
+  /** Expected number of operations in the load phase. */
   readonly operations: number;
-  /** Virtual time of the load. */
+  /** Virtual duration of the load phase. */
   readonly loadMs: number;
   /** Nobody asks anything for so long between two bursts; 0: there are no bursts. */
   readonly silenceMs: number;
-  /** Faults of every run, and whether others are drawn beside them; undefined: all are drawn. */
+  /** Fault kinds that every run has, and whether more are drawn. Undefined: all kinds are drawn. */
   readonly faults?: { readonly always: readonly FaultKind[]; readonly others: boolean };
   /** Mean time between two faults. */
   readonly faultMs: number;
-  /** A sync takes up to this long: a slow disk leaves more for a power cut to lose. */
+  /** Longest duration of a sync. A slow disk leaves more for a power cut to lose. */
   readonly syncMsMax: number;
-  /** Power cuts in mode `interval`: what was acknowledged last may be lost, and only what holds all the same is checked. */
+  /** Power cuts with durability `interval`: acknowledged writes may be lost, so some checks are skipped. */
   readonly forgets: boolean;
   readonly partitions: number;
   readonly compression: boolean;
@@ -54,31 +54,31 @@ export interface Profile {
   readonly eviction: 'reject' | 'lru';
   /** Mean time between two backups; 0: none are taken. */
   readonly backupMs: number;
-  /** Mean time between two changes of the epoch; 0: there is one epoch. */
+  /** Mean time between two epochs that change only a setting; 0: there are none. */
   readonly epochMs: number;
-  /** Counters that are counted with beside all else, and the mean time between two requests about them. */
+  /** Number of counters, and the mean time between two requests to them. */
   readonly counters: number;
   readonly counterMs: number;
   /** Nodes that wait to join. */
   readonly spares: number;
-  /** They are further processes of the founders' servers. */
+  /** The spare nodes are further processes of the founders' servers. */
   readonly sparesAreProcesses?: boolean;
-  /** Mean time between two changes of who owns what; 0: that stays. */
+  /** Mean time between two changes of ownership; 0: there are none. */
   readonly moveMs: number;
-  /** Programs that follow the changes, and the bounds of the nodes for that; undefined: there are none. */
+  /** Number of programs that follow the change feed, and the nodes' limits for it; undefined: none. */
   readonly watch?: { readonly programs: number; readonly limits: WatchLimits };
 }
 
 type ProfileMaker = (random: SimRandom) => Profile;
 
-/** The load phase of a run, unless its kind takes longer. */
+/** Default duration of the load phase. */
 const LOAD_MS = 6000;
 
 const mixed: ProfileMaker = (random) => {
   const valueBytesMax = random.pick([4096, 16_384, 65_536]);
   return {
     valueBytesMax,
-    // Small ones fill up, and a full disk has no room for the next.
+    // Small segments fill up, and a full disk has no room for the next one.
     segmentBytes: random.pick([8, 16, 32]) * Math.max(16_384, valueBytesMax),
     nodes: random.chance(0.35) ? 5 : 3,
     replicationFactor: 3,
@@ -116,7 +116,7 @@ const mixed: ProfileMaker = (random) => {
   };
 };
 
-/** Segments fill up, and most of what they hold is dead soon. */
+/** Segments fill up quickly, and most of their records are soon overwritten. */
 const churn: ProfileMaker = (random) => ({
   ...mixed(random),
   keys: random.pick([12, 60]),
@@ -140,16 +140,16 @@ const serial: ProfileMaker = (random) => ({
   faultMs: random.pick([200, 500]),
 });
 
-/** The same while messages take so long between two nodes that others bring what they say first. */
+/** `serial`, with links so slow that news arrives through other nodes first. */
 const serialDetours: ProfileMaker = (random) => ({
   ...serial(random),
   faults: { always: ['detour'], others: random.chance(0.5) },
 });
 
-/** The same while epochs follow each other. */
+/** `serial`, with frequent new epochs. */
 const serialEpochs: ProfileMaker = (random) => ({ ...serial(random), epochMs: random.pick([50, 200, 800]) });
 
-/** The same while partitions move. */
+/** `serial`, while partitions move. */
 const serialMoves: ProfileMaker = (random) => ({
   ...serial(random),
   nodes: 3,
@@ -164,9 +164,9 @@ const serialMoves: ProfileMaker = (random) => ({
 });
 
 /**
- * Partitions move, and few nodes own each: what was deleted since is purged and compacted away by all of them in the
- * silences, while former owners have little else to write and keep the deleted values in their logs. Versions that meet newer
- * ones keep deletions in the log, so few clients write at once, and disks are fast.
+ * Backups while partitions with few owners move. In the silences the owners purge and compact deleted keys, while
+ * former owners, which write little, keep the deleted values in their logs. Few clients write and disks are fast,
+ * because an older version that arrives late keeps a tombstone in the log.
  */
 const BACKUP_OF_MOVED: Partial<Profile> = {
   nodes: 3,
@@ -187,7 +187,7 @@ const BACKUP_OF_MOVED: Partial<Profile> = {
   backupMs: 1500,
 };
 
-/** The same while programs follow the changes. */
+/** Adds programs that follow the change feed to a profile. */
 function watched(profile: Profile, random: SimRandom): Profile {
   const limits = {
     walkRecords: random.pick([4, 40, WATCH_LIMITS.walkRecords]),
@@ -208,14 +208,14 @@ const WATCHED: readonly string[] = [
 export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   /** A bit of everything. */
   default: mixed,
-  /** Everybody writes the same few keys. */
+  /** All clients write the same few keys. */
   hot: (random) => ({ ...mixed(random), keys: 1 + random.below(3) }),
-  /** Many keys, few writes to each: what is lost once is not hidden by the next write. */
+  /** Many keys with few writes each, so that the next write does not hide a lost one. */
   wide: (random) => ({ ...mixed(random), keys: 600 }),
   /** Values of all sizes up to the limit. */
   large: (random) => ({ ...mixed(random), largeShare: 0.5, operations: 1000 }),
   churn,
-  /** Nothing but the client library, with many batches. */
+  /** Only the client library, with many batches. */
   client: (random) => ({ ...mixed(random), bareClients: 0, realClients: 2 + random.below(4), batchShare: 0.2 }),
   /** Values that expire, and scans. */
   expiry: (random) => ({
@@ -225,7 +225,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     ttlShare: 0.5,
     scanShare: 0.02,
   }),
-  /** One clock at a time is wrong, by minutes, hours or a day, while values expire and what has is purged. */
+  /** One clock at a time is wrong by minutes, hours or a day, while values expire and are purged. */
   clocks: (random) => ({
     ...mixed(random),
     keys: random.pick([12, 60]),
@@ -251,9 +251,9 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     scanShare: 0.05,
     operations: 1600,
   }),
-  /** Nothing but the bare protocol. */
+  /** Only bare protocol clients. */
   bare: (random) => ({ ...mixed(random), bareClients: 2 + random.below(5), realClients: 0 }),
-  /** Nodes die and come back under bare clients, and nothing else explains an answer that is late. */
+  /** Nodes die and restart under bare clients. No fault excuses a late answer. */
   deaths: (random) => ({
     ...mixed(random),
     bareClients: 4,
@@ -261,7 +261,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     faults: { always: ['kill', 'power-loss'], others: false },
     faultMs: 500,
   }),
-  /** Disks have no room for long, and everybody writes a lot. */
+  /** Disks are full for long periods while clients write a lot. */
   full: (random) => ({
     ...churn(random),
     keys: random.pick([12, 60]),
@@ -272,7 +272,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     faults: { always: ['disk-full'], others: random.chance(0.5) },
     faultMs: 500,
   }),
-  /** Few keys at once on disks that are slow, so that a lot is written and not yet durable. */
+  /** Few keys on slow disks, so that many writes are not durable yet. */
   slow: (random) => ({
     ...mixed(random),
     keys: 1 + random.below(3),
@@ -281,7 +281,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     syncMsMax: 40,
     faults: { always: ['power-loss', 'slow-disk'], others: random.chance(0.5) },
   }),
-  /** Coordinators die with what they have sent and not yet synced: only comparison brings it to everybody. */
+  /** Coordinators die with writes that they have sent but not synced. Only replica comparison spreads those. */
   losses: (random) => ({
     ...mixed(random),
     keys: 400,
@@ -291,7 +291,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     faults: { always: ['power-loss', 'sync-error'], others: random.chance(0.3) },
     faultMs: 250,
   }),
-  /** Power cuts in mode `interval`: stamps are not given twice all the same, and replicas end up equal. */
+  /** Power cuts with durability `interval`. Still no stamp is issued twice, and replicas end up equal. */
   forgetful: (random) => ({
     ...mixed(random),
     forgets: true,
@@ -312,7 +312,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     faults: { always: ['kill', 'power-loss'], others: random.chance(0.5) },
     faultMs: 1200,
   }),
-  /** What was purged lies in the log for long, hidden by tombstones that compaction carries on. */
+  /** Purged values stay in the log for long, hidden by tombstones that compaction must keep. */
   sediment: (random) => ({
     ...churn(random),
     keys: 200,
@@ -325,7 +325,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     faults: { always: ['kill', 'power-loss'], others: random.chance(0.5) },
     faultMs: 1200,
   }),
-  /** The least recently used keys go. */
+  /** The least recently used keys are evicted. */
   lru: (random) => {
     const byEntries = random.chance(0.5);
     return {
@@ -371,16 +371,16 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
       ...busy,
       loadMs: 8000,
       backupMs: 500,
-      // More lies in memory that is not on the disk, and may be gone by the next backup.
+      // With slow syncs a backup sees more records that a power cut may lose before the next one.
       syncMsMax: random.pick([3, 40]),
       faults: { always: ['power-loss'], others: true },
       ...(moves ? BACKUP_OF_MOVED : {}),
     };
   },
-  /** Clients count at all nodes. Disks are slow, so that much of it is not durable yet when something happens. */
+  /** Clients add to counters at all nodes. Disks are slow, so many adds are not durable when a fault strikes. */
   counters: (random) => {
     const forgets = random.chance(0.2);
-    // Bits flip where nobody dies, and entries are lost on one replica.
+    // Bits flip only in runs without crashes; one replica then loses entries.
     const rots = !forgets && random.chance(0.3);
     const always: FaultKind[] = rots
       ? ['bit-rot', 'reset', 'slow-disk']
@@ -403,7 +403,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
       forgets,
     };
   },
-  /** Some nodes are of an older release, until they are upgraded; clients ask for all there is. */
+  /** Some nodes run an older release until they are upgraded, while clients use all features. */
   upgrades: (random) => ({
     ...mixed(random),
     keys: random.pick([12, 60]),
@@ -412,17 +412,17 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     ttlShare: random.pick([0, 0.1, 0.5]),
     faults: { always: ['mixed-versions'], others: true },
   }),
-  /** Serial and plain operations on the same keys, each sent again to other nodes until it is answered. */
+  /** Serial and plain operations on the same keys. Serial ones are retried at other nodes until answered. */
   serial,
   'serial-detours': serialDetours,
   'serial-epochs': serialEpochs,
   'serial-moves': serialMoves,
-  /** Any of these with values that expire. */
+  /** Any serial load, with values that expire. */
   'serial-expiry': (random) => ({
     ...random.pick([serial, serial, serialDetours, serialEpochs, serialMoves])(random),
     serialTtlShare: random.pick([0.2, 0.5]),
   }),
-  /** So many writes on each key that it forgets the first ones (`serialOperationsMax`), copies of which are on their way. */
+  /** So many writes per key that it forgets the first ones (`serialOperationsMax`) while copies are in flight. */
   'serial-forgetting': (random) => ({
     ...random.pick([serial, serialDetours, serialMoves])(random),
     serialClients: 2 + random.below(3),
@@ -431,9 +431,9 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     serialStrayShare: 0.1,
     operations: 2500,
   }),
-  /** Epochs follow each other, proposed by several nodes at once; who owns what stays. */
+  /** Several nodes at once propose new epochs. Ownership stays. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),
-  /** Partitions move: nodes join, leave, are removed and replaced, weights and copies change, and changes are aborted. */
+  /** Partitions move: nodes join, leave, are removed or replaced; weights and copies change; changes are aborted. */
   moves: (random) => ({
     ...mixed(random),
     nodes: 3,
@@ -456,9 +456,9 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     sparesAreProcesses: true,
     partitions: 16,
   }),
-  /** Any load while programs watch, stop, and go on from their tokens. */
+  /** Any load, while programs watch, stop, and resume from their tokens. */
   watch: (random) => watched(PROFILES[random.pick(WATCHED)](random), random),
-  /** The logs of the other owners hide what one log fails to tell, unless links are cut and few writes follow. */
+  /** Cut links and few writes per key. Otherwise the other owners' logs would hide a change that one log omits. */
   'watch-cuts': (random) => {
     const always: FaultKind[] = ['cut', 'one-way-cut', 'power-loss', 'slow-disk'];
     const faults = { always, others: random.chance(0.3) };
@@ -469,11 +469,11 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     const profile = watched({ ...PROFILES.sediment(random), keys: 60, deleteShare: 0.5 }, random);
     return { ...profile, watch: { programs: 5, limits: { walkRecords: 40, stepKeys: 4, deletionsKeptMs: 0 } } };
   },
-  /** Partitions move meanwhile. */
+  /** Programs watch while partitions move. */
   'watch-moves': (random) => watched({ ...PROFILES.moves(random), deleteShare: 0.5, silenceMs: 1000 }, random),
 };
 
-/** How often each is drawn when none is named. */
+/** The loads that are drawn when none is named. A repeated name has more weight. */
 const DRAWN: readonly string[] = [
   ...Array.from({ length: 8 }, () => 'default'),
   ...['hot', 'hot', 'wide', 'wide', 'large', 'client', 'client', 'bare', 'expiry', 'scans'],
@@ -492,7 +492,7 @@ const DRAWN: readonly string[] = [
   ],
 ];
 
-/** What stands for a kind of load in some of the runs that draw it: chosen apart, so that no other run changes. */
+/** Variants of a drawn load. A separate generator picks one, so that adding variants changes no other seed. */
 const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   client: ['client', 'watch'],
   expiry: ['expiry', 'clocks'],
@@ -506,7 +506,7 @@ export function profileNameOf(name: string | undefined, random: SimRandom): stri
   return variants === undefined ? drawn : random.fork('variant').pick(variants);
 }
 
-/** What a kind of load must bring about in some of its runs, or it shows nothing: metrics of the nodes that rise. */
+/** By load: metrics that must rise in some of its runs, as proof that the load does its job. */
 export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   default: ['writes_restamped_total', 'reads_written_back_total', 'audit_repaired_total'],
   churn: ['compaction_groups_total', 'audit_purged_total'],

@@ -45,7 +45,7 @@ const SEEDS = 200;
 /** Seeds are whole numbers below this. */
 export const SEED_MAX: number = 2 ** 31;
 
-/** Throws an Error with a sentence for what cannot be. */
+/** Parses the command line. Throws an Error with a message for the user if it is invalid. */
 export function simOptionsOf(args: readonly string[]): SimOptions {
   const { values } = parseArgs({
     args: [...args],

@@ -1,6 +1,6 @@
 /**
- * A process that runs seeds: one message for each, one report back. Which planted bug it runs with, if any, is in its
- * first argument: it is put into the modules as they are loaded, so the simulator is imported behind that.
+ * A worker process: it answers each message with the report of one seed. Its optional argument names a mutant. That is
+ * planted while modules load, so the simulator must be imported afterwards.
  */
 import { plantMutant } from '../../mutants/plant-mutant.js';
 

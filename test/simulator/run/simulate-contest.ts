@@ -10,17 +10,17 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 export const CONTEST_WORKLOAD = 'contest';
 
 const CONTEST_MS = 6000;
-/** By then all nodes are in one epoch, once nobody proposes and everything has healed. */
+/** Time for all nodes to reach one epoch, once proposals have stopped and all faults are healed. */
 const AGREE_MS = 30_000;
-/** With a majority of the members up, a change is aborted by then. */
+/** Time for a change to be aborted while a majority of the members is up. */
 const ABORT_MS = 60_000;
 const EPOCHS_MIN = 3;
 
 /**
- * Nothing but epochs, under the heaviest fire: all nodes propose different values for the same epoch over and over, and lose
- * power and their connections meanwhile, on disks that take long to sync. An epoch has one value, and a node that was
- * in one is in no earlier one after a restart. In some runs more nodes ask to join than there are members, and die: the change
- * that was to admit them is aborted all the same.
+ * Tests only the consensus on epochs. All nodes keep proposing different values for the same epoch, on slow disks,
+ * while they lose power and connections. Each epoch must have one value, and a restart must not take a node back to an
+ * earlier epoch. In some runs more nodes ask to join than there are members, and die; that change must still be
+ * aborted.
  */
 export function simulateContest({ seed }: SimulateOptions): RunReport {
   const world = new SimWorld(seed);
@@ -72,7 +72,7 @@ class Contest {
       founders,
       partitions: 4,
       onLine: (name, { event }) => {
-        // The latter is what a start read from its disk.
+        // `cluster-ready` shows the epoch that a start has read from disk.
         if (event === 'epoch' || event === 'cluster-ready') this.#onEpoch(name);
       },
     });
@@ -105,7 +105,7 @@ class Contest {
     if (this.epochs.highest < EPOCHS_MIN) this.#broken.add(`only ${this.epochs.highest} epochs were decided`);
   }
 
-  /** More nodes than there are members are to join, and die for good: the members alone decide. */
+  /** More nodes than there are members begin to join, and die for good. The members alone must abort the change. */
   #abortWithoutJoiners(): void {
     const world = this.#world;
     const cluster = this.#cluster;
@@ -136,7 +136,7 @@ class Contest {
     });
   }
 
-  /** Several nodes at once, each with a value of its own. */
+  /** Several nodes propose at once, each its own value. */
   #propose(): void {
     for (const name of this.#founders) if (!this.#random.chance(0.4)) this.#proposeAt(name);
   }
@@ -169,8 +169,8 @@ class Contest {
   }
 
   /**
-   * A node proposes while it reaches one half of the others only. It loses power somewhere on the way, those that heard of
-   * it perhaps too; then it, or the other half, proposes something else to whoever did not.
+   * A node proposes while it reaches only half of the others. It loses power midway, and so may the nodes that heard
+   * it. Then the proposer, or the other half, proposes a different value to the nodes that did not.
    */
   #ambush(): void {
     const world = this.#world;

@@ -12,11 +12,11 @@ const SIZES = [3, 5, 8, 20, 3, 5, 8, 60];
 const INCIDENTS = 12;
 /** Between two incidents, and after the last one. */
 const CALM_MS_MAX = 12_000;
-/** A node that stands still no longer than this is not declared dead: every suspicion gives it longer. */
+/** A pause up to this length must not get a node declared dead, because every suspicion lasts longer. */
 const SHORT_PAUSE_MS = 2500;
-/** How long after a cut, a long pause or a crash deaths are explained by it. */
+/** For this long, a cut, a long pause or a crash excuses a declared death. */
 const EXPLAINED_MS = 45_000;
-/** By then everybody agrees after everything has healed, full exchanges included. */
+/** Time for all nodes to agree after healing, full exchanges included. */
 const CONVERGE_MS: number = 90 * ROUND_MS;
 const NEWS_MS: number = 15 * ROUND_MS;
 const OWES_MS: number = 5 * ROUND_MS;
@@ -25,9 +25,9 @@ const BROKEN_MAX = 100;
 type Incident = (run: Run, name: string) => void;
 
 /**
- * Random troubles of a cluster of which only gossip is simulated: nodes that crash, restart, stand still, are slow, join,
- * leave, and links that are cut. Nobody who is well is declared dead, what is held of a member never goes back, news
- * spread within 15 rounds, and in the end all agree.
+ * Simulates only gossip: nodes crash, restart, pause, slow down, join and leave, and links are cut. No healthy node may
+ * be declared dead, no view of a member may go back, news must spread within 15 rounds, and in the end all nodes must
+ * agree.
  */
 export function simulateGossip(options: SimulateOptions): RunReport {
   return runIncidents(options, GOSSIP_WORKLOAD, INCIDENTS, new Run(options.seed));
@@ -40,11 +40,11 @@ class Run {
   /** How often each incident happened. */
   readonly counted: Record<string, number> = {};
   readonly random: SimRandom;
-  /** Two nodes that cannot reach each other while several others reach both: they may not suspect each other. */
+  /** Two nodes that cannot reach each other. They must not suspect each other while enough relays reach both. */
   cutPair: readonly string[] = [];
-  /** Until when the death of a node, or one that it declares, is explained. */
+  /** By node: until when its death, or a death that it declares, is excused. */
   readonly #explainedUntilMs: Map<string, number> = new Map();
-  /** Until when a node that stood still or was slow may owe answers. */
+  /** By node: until when it may still owe answers from a pause or a slow period. */
   readonly #owesUntilMs: Map<string, number> = new Map();
 
   constructor(seed: number) {
@@ -60,7 +60,7 @@ class Run {
     for (let count = 0; count < INCIDENTS; count++) {
       const kind = random.pick(Object.keys(INCIDENT_KINDS));
       const { well } = this;
-      // Somebody always stays to be joined, and to be a relay.
+      // Some nodes must stay healthy, as contacts and relays.
       if (well.length > 2) {
         const victim = random.pick(well);
         this.counted[kind] = (this.counted[kind] ?? 0) + 1;
@@ -90,7 +90,7 @@ class Run {
     for (const name of names) this.#explainedUntilMs.set(name, this.world.nowMs + EXPLAINED_MS);
   }
 
-  /** The node answers like any other again, but what came before waits still. */
+  /** Ends a pause or a slow period. The node's backlog is excused for a while. */
   recovers(name: string): void {
     const node = this.world.node(name);
     this.#owesUntilMs.set(name, this.world.nowMs + OWES_MS);
@@ -106,7 +106,7 @@ class Run {
     this.lines.push(`${(this.world.nowMs / 1000).toFixed(1)} s: ${text}`);
   }
 
-  /** Something that everybody who is well must hear of within 15 rounds. */
+  /** Checks that news about `subject` reaches every healthy node within 15 rounds. */
   mustSpread(subject: string, what: string, isKnownAt: (name: string) => boolean): void {
     const { well } = this;
     this.later(NEWS_MS, () => {
@@ -143,7 +143,7 @@ class Run {
     this.#fail(`${at.name} declares ${uuid} dead, which is well`);
   }
 
-  /** Members that are well are accused only where messages get lost: not by a node that is slow or stood still. */
+  /** A healthy member may be suspected only if messages get lost, not because the accuser is slow or was paused. */
   #onAccused(at: GossipNode, accused: string): void {
     if (this.world.loss > 0 || !this.well.includes(accused)) return;
     if ((this.#owesUntilMs.get(accused) ?? 0) > this.world.nowMs) return;
@@ -189,7 +189,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
     run.world.node(name).slowness = 10;
     run.later(60_000, () => run.recovers(name));
   },
-  /** Two nodes cannot reach each other: both reach everybody else, and nothing else happens meanwhile. */
+  /** Two nodes cannot reach each other but reach all others. No other incident begins meanwhile. */
   'pair-cut': (run, name) => {
     const { world, random } = run;
     const other = random.pick(run.well.filter((candidate) => candidate !== name));

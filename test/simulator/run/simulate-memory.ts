@@ -13,14 +13,14 @@ import { Workload } from './workload.js';
 export const MEMORY_WORKLOAD = 'memory';
 
 const DEATHS = 4;
-/** By then a node that has started again, as another one, owns what the dead one did. */
+/** Time for a restarted node, which has a new identity, to take over the partitions of the dead one. */
 const REPLACED_MS = 60_000;
 const SETTLE_MS = 4000;
 const VALUE_BYTES_MAX = 4096;
 
 /**
- * Nodes that keep nothing on disk die, one at a time, and start again as other nodes, while clients use plain and serial keys
- * and connections break. No acknowledged write is lost, and each serial key is linearizable.
+ * Nodes without a disk die one at a time and restart as new nodes, while clients use plain and serial keys and
+ * connections break. No acknowledged write may be lost, and each serial key must be linearizable.
  */
 export async function simulateMemory({ seed, trace }: SimulateOptions): Promise<RunReport> {
   const world = new SimWorld(seed);
@@ -127,7 +127,7 @@ class Run {
     checkRegular(this.load.history, { soonMs: 0, evicts: false }, this.#broken);
   }
 
-  /** The next node may die once this one owns again what it owned: more than one death at a time loses data. */
+  /** Waits until the node owns its partitions again, because two deaths at a time would lose data. */
   async #replaced(victim: string): Promise<void> {
     const world = this.#world;
     const cluster = this.#cluster;

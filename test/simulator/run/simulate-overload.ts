@@ -9,19 +9,19 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 /** Named as a kind of load: `npm run sim -- --workload overload`. It is never drawn. */
 export const OVERLOAD_WORKLOAD = 'overload';
 
-/** Disks make files for 16 MB/s, and lines take hardly more than the writes that one node sends another at that pace. */
+/** Disks create files at 16 MB/s, and links carry little more than the replication traffic at that rate. */
 const DISK_MS_PER_MIB = 50;
 const DISK_BYTES_PER_SECOND = 16_000_000;
 const LINE_BYTES_PER_MS = 10_000;
-/** So that nothing waits in the connection itself: an answer says what the node had to do, and not what was sent before. */
+/** A large window keeps requests from queueing in the connection, so that latency reflects only the node's work. */
 const WINDOW_BYTES = 1024 * 1024;
 const TIMES = 3;
 const TICK_MS = 10;
-/** Until the room that was ready is used up, and what is looked at after that. */
+/** The warm-up, which uses up the preallocated files, and the measured period after it. */
 const FIRST_MS = 1000;
 const LOAD_MS = 2000;
 const GOODPUT_PART_MIN = 0.7;
-/** A round trip, with the longest delays that the network has, and a tick. */
+/** Allowed time for a refusal: the slowest round trip plus one tick. */
 const REFUSED_MS_MAX = 100;
 const REST_MS = 1000;
 const QUIET_MS_MAX = 50;
@@ -35,8 +35,9 @@ interface Answer {
 }
 
 /**
- * Connections that never wait for answers ask three nodes for three times as many long writes as their disks take. The nodes do
- * what they can; the rest is refused at once and has no effect; soon after nothing is left of it.
+ * Clients that never wait for answers send three nodes three times as many large writes as the disks can take. The
+ * nodes must keep up their throughput, refuse the rest at once and without effect, and recover soon after the load
+ * falls.
  */
 export function simulateOverload(options: SimulateOptions): RunReport {
   return runIncidents(options, OVERLOAD_WORKLOAD, 1, new Run(options.seed));
@@ -84,7 +85,7 @@ class Run {
     if (late.length > 0) this.broken.push(`${late.length} writes are late or refused a second after the load fell`);
   }
 
-  /** So many writes a second, whatever becomes of them. */
+  /** Sends `perSecond` writes a second for `ms`, regardless of the answers. */
   #ask(clients: readonly BareClient[], perSecond: number, ms: number): void {
     const { world } = this;
     const startMs = world.nowMs;

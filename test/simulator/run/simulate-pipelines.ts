@@ -12,12 +12,13 @@ export const PIPELINES_WORKLOAD = 'pipelines';
 const BURSTS = 40;
 const BURST_MAX = 24;
 const FAR_MS_MAX = 50;
-/** By then everything is answered in a cluster in which nothing is wrong. */
+/** Time for a healthy cluster to answer all operations. */
 const ANSWERED_MS = 20_000;
 
 /**
- * Clients pipeline reads, plain writes and serial operations on few keys, each on a connection of its own to an owner or another
- * node, and nothing breaks. Every answer is that of a map which does the same one after the other, and nothing is refused.
+ * Clients pipeline reads, plain writes and serial operations on a few keys, each on its own connection to any node.
+ * There are no faults. Nothing may be refused, and every answer must equal that of a map which runs the operations in
+ * order.
  */
 export function simulatePipelines(options: SimulateOptions): RunReport {
   return runIncidents(options, PIPELINES_WORKLOAD, BURSTS, new Run(options.seed));
@@ -45,7 +46,7 @@ class Run {
     cluster.awaitReady();
     const syncMsMax = random.pick([3, 20]);
     for (const name of cluster.names) Object.assign(world.disk(name).behaviour, { syncMsMax });
-    // What one node tells another comes later than what the others make of it.
+    // One slow link: its messages arrive later than their effects through the other nodes.
     if (random.chance(0.5)) {
       world.network.link(random.pick(cluster.names), random.pick(cluster.names)).detour(random.between(1, FAR_MS_MAX));
     }

@@ -10,17 +10,17 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 export const RECONNECTS_WORKLOAD = 'reconnects';
 
 const INCIDENTS = 2;
-/** Beyond the time that all handshakes together take: the last pause and the last try in vain of a client. */
+/** Time allowed in addition to all handshakes, for a client's last backoff and last failed attempt. */
 const SPARE_MS = 40_000;
 const LOOK_MS = 100;
-/** Of which a client needs one: it may give up while its own is worked on. */
+/** Handshakes allowed per dial. A client needs one, but may time out while the node is computing it. */
 const HANDSHAKES_MAX = 2;
 /** By then every client has noticed that it lost its connection. */
 const NOTICED_MS = 50;
 
 /**
- * Many clients lose a node at once, and dial it at once when it is back, while a handshake costs the node so much time that all
- * together take longer than a client waits for one. All get in, and cost the node hardly more handshakes than there are clients.
+ * Many clients lose a node and redial it at the same time. The handshakes together take the node longer than a client
+ * waits for one. All clients must get in, at the cost of few more handshakes than there are clients.
  */
 export function simulateReconnects(options: SimulateOptions): RunReport {
   return runIncidents(options, RECONNECTS_WORKLOAD, INCIDENTS, new Run(options.seed));
@@ -41,7 +41,7 @@ class Run {
     this.world = new SimWorld(seed);
     this.#random = this.world.random.fork('reconnects');
     this.#count = 100 + this.#random.below(60);
-    // For all of them two to four times as long as a client waits at first.
+    // All handshakes together take two to four times a client's first timeout.
     this.#handshakeMs = this.#random.between(6000, 12_000) / this.#count;
     this.#cluster = new SimCluster(this.world, {
       nodes: this.#random.pick([1, 3]),
@@ -58,7 +58,7 @@ class Run {
       const ports = this.world.createPorts(`client-${index}`);
       this.#clients.push(createClient({ ports, seeds, key: TEST_KEYS.client, connectTimeoutMs: 10 * SPARE_MS }));
     }
-    // Who starts dials seeds as well as nodes.
+    // A new client dials the seeds as well as the nodes.
     this.#allGetIn('the first start', 2 * cluster.names.length);
     for (let count = 0; count < INCIDENTS; count++) {
       const kind = this.#random.pick(['one', 'all', 'broken']);
@@ -79,7 +79,7 @@ class Run {
     this.world.run(this.world.nowMs + NOTICED_MS);
   }
 
-  /** `dials`: how many of each client have to succeed, or may. */
+  /** Waits until all clients are connected. `dials`: the successful dials that each client may need. */
   #allGetIn(what: string, dials: number): void {
     const { world } = this;
     const startMs = world.nowMs;

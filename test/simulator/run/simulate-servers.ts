@@ -17,10 +17,11 @@ const WRITE_MS = 150;
 const PAUSES_MS = [10, 300, 700, 1500, 4000];
 
 /**
- * Servers run more processes or fewer, lose power while they do, leave, die and are replaced, while a client writes.
+ * While a client writes, servers change their number of processes, lose power meanwhile, leave, die and are replaced.
  *
- * Invariants: no server holds two copies of a partition, and there are as many copies as servers allow; the number of processes
- * does not change which servers hold a partition; the cluster can change without its largest server; what was acknowledged stays.
+ * Invariants: no server holds two copies of a partition; there are as many copies as the servers allow; the number of
+ * processes does not change which servers hold a partition; the cluster can change without its largest server; no
+ * acknowledged write is lost.
  */
 export function simulateServers(options: SimulateOptions): RunReport {
   return runIncidents(options, SERVERS_WORKLOAD, INCIDENTS, new Run(options.seed));
@@ -34,7 +35,7 @@ class Run {
   readonly broken: string[] = [];
   readonly lines: string[] = [];
   readonly counted: Record<string, number> = {};
-  /** By UUID: the server that started the node, as the simulator knows it. A new machine is another one. */
+  /** By node UUID: the machine that started the node. A renewed server counts as another machine. */
   readonly #machines: Map<string, string> = new Map();
   readonly #renewals: number[] = [];
   readonly #acknowledged: string[] = [];
@@ -65,7 +66,7 @@ class Run {
     this.settle('the start');
     this.#write();
     for (let count = 0; count < INCIDENTS; count++) {
-      // With fewer than three servers the death of one is the end of a majority.
+      // With fewer than three servers, the death of one leaves no majority.
       const kind = this.random.pick(Object.keys(INCIDENT_KINDS).slice(0, this.servers.all.length < 3 ? 2 : undefined));
       this.counted[kind] = (this.counted[kind] ?? 0) + 1;
       this.note(`${kind}: ${this.servers.processes}`);
@@ -92,14 +93,14 @@ class Run {
   settle(after: string, servers?: readonly number[]): void {
     if (!this.servers.settle(servers)) this.fail(`not all serve after ${after}`);
     for (const [name, error] of this.cluster.fatal) this.fail(`${name} ended after ${after}: ${error.message}`);
-    if (this.broken.length > 0) throw new Error('what follows says nothing any more');
+    if (this.broken.length > 0) throw new Error('the run stops, since later incidents would only repeat this failure');
   }
 
-  /** Of any process of another server. */
+  /** Asks a random process of the servers `others` for a change. */
   ask(request: WireRequest, others: readonly number[]): void {
     const name = this.random.pick(this.servers.namesOf(this.random.pick(others)));
     const isKept = (): boolean => this.cluster.node(name).changes?.ask(request, false) === undefined;
-    // A node is removed once it is missed.
+    // A removal is accepted only once the node is known to be down.
     if (!this.world.runUntil(isKept, this.world.nowMs + 20_000)) this.fail(`${request.kind} is refused`);
   }
 
@@ -136,7 +137,7 @@ class Run {
     if (replicas !== Math.min(COPIES, machines)) this.fail(`epoch ${epoch}: ${replicas} copies on ${machines} servers`);
   }
 
-  /** A key that was never written, through any process; again and again. Deletions give partitions a purge watermark. */
+  /** Keeps writing new keys through any process. The deletions give the partitions a purge watermark. */
   #write(): void {
     const { world, cluster, random } = this;
     const running = cluster.names.filter((name) => world.isRunning(name));
@@ -152,7 +153,7 @@ class Run {
   }
 }
 
-/** Restarts a server with another number of processes, now and then again before that is done. */
+/** Restarts a server with another number of processes, sometimes again before the change has finished. */
 function resize(run: Run): void {
   const { servers, random, cluster } = run;
   const before = cluster.topology;
@@ -172,7 +173,7 @@ function resize(run: Run): void {
   if (Math.max(...counts) - Math.min(...counts) > 1) run.fail(`the processes of a server own ${counts} partitions`);
 }
 
-/** Takes the server with the most processes out of the cluster; a new machine joins then. */
+/** Takes the server with the most processes out of the cluster. Then a new machine joins. */
 function takeOut(run: Run, kind: 'leave' | 'remove' | 'replace'): void {
   const { servers, cluster, random } = run;
   const server = servers.processes.indexOf(Math.max(...servers.processes));

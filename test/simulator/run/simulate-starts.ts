@@ -12,22 +12,23 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 export const STARTS_WORKLOAD = 'starts';
 
 const INCIDENTS = 6;
-/** A machine on which copies of the directories of others are started. */
+/** A machine that starts copies of other nodes' data directories. */
 const SPARE = 'spare';
-/** Who starts in order serves by then, when a majority is there. */
+/** Time for a legitimate node to serve after its start, given a majority. */
 const SERVES_MS = 15_000;
-/** And who is refused ends. */
+/** Time for a refused node to end. */
 const REFUSED_MS = 10_000;
-/** What a node said last of its log has reached somebody. */
+/** Time for a node's log position to reach a peer. */
 const TOLD_MS = 3000;
-/** A peer that says nothing is not counted on after this time, and a little for the way. */
+/** Time after which a silent peer counts as unreachable, including some latency. */
 const SILENT_MS = 1420;
 
 type Incident = (run: Run, name: string) => void;
 
 /**
- * Nodes that start: in order, elsewhere, all at once with no seed alive, from a directory that was put back, or as a copy of
- * one that runs. Who is itself serves soon; who is not never serves, and ends; nobody else notices.
+ * Nodes start in many ways: normally, at a new address, all at once with no seed alive, from a restored old directory,
+ * or as a copy of a running node. A legitimate node must serve soon. Any other must end without serving or disturbing
+ * the rest.
  */
 export function simulateStarts(options: SimulateOptions): RunReport {
   return runIncidents(options, STARTS_WORKLOAD, INCIDENTS, new Run(options.seed));
@@ -42,7 +43,7 @@ class Run {
   readonly lines: string[] = [];
   /** How often each incident happened. */
   readonly counted: Record<string, number> = {};
-  /** Where each node was started last. */
+  /** By node: the host on which it was started last. */
   readonly #hosts: Map<string, string> = new Map();
   #moves = 0;
   #writes = 0;
@@ -100,9 +101,9 @@ class Run {
     this.world.run(this.world.nowMs + ms);
   }
 
-  /** Fills the logs with something, and waits until others know of that. */
+  /** Writes to the logs, and waits until the nodes know each other's log positions. */
   write(count: number): void {
-    // A client of its own each time: an older one may wait for a machine that vanished.
+    // A new client each time, because an older one may still wait for a machine that vanished.
     const session = new SimSession(this.cluster, `client-${this.#writes}`);
     for (let index = 0; index < count; index++) {
       const host = this.hostOf(this.random.pick(this.names));
@@ -115,7 +116,7 @@ class Run {
     return this.world.isRunning(name) && this.cluster.node(name).ready() === undefined;
   }
 
-  /** Waits for the end of a node that is not what it says to be. */
+  /** Checks that a node with a stale or copied identity ends without serving. */
   mustBeRefused(name: string, what: string): void {
     let served = false;
     let isCountedOn = false;
@@ -131,7 +132,7 @@ class Run {
     if (world.isRunning(name)) cluster.crash(name, { powerLoss: false });
   }
 
-  /** Whether anybody else reaches this very start for data. */
+  /** Whether any other node treats this very process as reachable for data. */
   #countsOn(name: string): boolean {
     const start = this.cluster.node(name).membership?.swim.self;
     return this.names.some((at) => {
@@ -144,7 +145,7 @@ class Run {
     });
   }
 
-  /** Whether the node ended because it was refused. */
+  /** Whether the node ended as a refused duplicate. Takes the error out of `cluster.fatal`. */
   takeRefusal(name: string): boolean {
     const error = this.cluster.fatal.get(name);
     if (!(error instanceof MemDbError)) return false;
@@ -167,7 +168,7 @@ class Run {
       });
     if (!world.runUntil(isMet, world.nowMs + SERVES_MS)) this.fail(`not all serve after ${kind}`);
     for (const [name, error] of cluster.fatal) this.fail(`${name} ended after ${kind}: ${error.message}`);
-    if (this.broken.length > 0) throw new Error('what follows says nothing any more');
+    if (this.broken.length > 0) throw new Error('the run stops, since later incidents would only repeat this failure');
   }
 
   #note(text: string): void {
@@ -192,7 +193,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
     run.start(name);
     for (const other of run.others(name)) run.move(other);
   },
-  /** None of them may be at a seed any more: what each kept of the others is all there is. */
+  /** All nodes restart after moving away from the seed addresses, so only the stored peer addresses help. */
   'all-restart': (run) => {
     for (const name of run.names) {
       run.crash(name);
@@ -204,7 +205,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
     run.wait(run.random.below(1000));
     for (const name of run.names) run.start(name);
   },
-  /** A directory from before, put back after a crash; then the right one again. */
+  /** After a crash an old copy of the directory is restored, and later the right one. */
   'put-back': (run, name) => {
     const { cluster, world } = run;
     const old = world.disk(name).backup();
@@ -223,7 +224,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
     run.start(SPARE, SPARE);
     run.mustBeRefused(SPARE, `a copy of ${name}`);
   },
-  /** Two copies, as the same start: at most one of them is the node. */
+  /** Two copies of a directory start with the same generation. At most one may serve. */
   twins: (run, name) => {
     const { cluster, world, random } = run;
     cluster.crash(name, { powerLoss: false });
@@ -241,7 +242,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
     if (isSpareLeft) world.disk(name).restore(world.disk(SPARE).backup());
     run.start(name);
   },
-  /** A copy took the place of a node and is gone; what it answered for stands in its directory alone. */
+  /** A copy replaces the node and dies. The original lacks what the copy acknowledged, and must be refused. */
   heir: (run, name) => {
     const { cluster, world } = run;
     cluster.crash(name, { powerLoss: false });
@@ -255,7 +256,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
     world.disk(name).restore(world.disk(SPARE).backup());
     run.start(name);
   },
-  /** A node stands still; a copy of it takes its place; then it goes on. */
+  /** A node is paused, a copy of it takes its place, and then the node resumes. */
   ghost: (run, name) => {
     const { cluster, world } = run;
     world.pause(name);

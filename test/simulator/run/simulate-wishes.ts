@@ -9,19 +9,19 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 export const WISHES_WORKLOAD = 'wishes';
 
 const INCIDENTS = 6;
-/** By then all that was begun is done, and every node that was started serves. */
+/** Time for all begun changes to finish and all started nodes to serve. */
 const SETTLED_MS = 90_000;
-/** A removal may be on its way to the disks of a majority when its node comes back. */
+/** A removal may still be decided this long after its node has come back. */
 const DECIDED_MS = 1500;
-/** Nodes that are brought back follow each other within this. */
+/** Dead nodes are restarted one after the other within this time. */
 const APART_MS = 6000;
 
-/** Both at random: what an operator wants, and that it is no more. */
+/** A random request of an operator, which then becomes obsolete. */
 type Incident = (run: Run) => void;
 
 /**
- * Operators who change their mind: nodes die, somebody asks for a change, gives up, and starts the nodes again, or asks for the
- * opposite. The requests go the way of those of the command line. Who is back stays a member, and what was wanted last is what is.
+ * Operators change their mind. Nodes die; an operator asks for a change as the command line does, and then restarts the
+ * nodes, aborts, or asks for the opposite. A node that is back must stay a member, and the last request must win.
  */
 export function simulateWishes(options: SimulateOptions): RunReport {
   return runIncidents(options, WISHES_WORKLOAD, INCIDENTS, new Run(options.seed));
@@ -62,7 +62,7 @@ class Run {
       this.note(kind);
       INCIDENT_KINDS[kind](this);
       this.settle(kind);
-      if (this.broken.length > 0) throw new Error('what follows says nothing any more');
+      if (this.broken.length > 0) throw new Error('the run stops, since later incidents would only repeat this failure');
     }
   }
 
@@ -70,7 +70,7 @@ class Run {
     return this.cluster.names.filter((name) => this.world.isRunning(name));
   }
 
-  /** Some nodes die, at least one lives; until the others know. */
+  /** Kills some nodes, but not all, and waits until the others have noticed. */
   kill(): string[] {
     const { random, cluster, world } = this;
     const count = 1 + random.below(cluster.names.length - 1);
@@ -93,13 +93,13 @@ class Run {
     this.world.run(this.world.nowMs + this.random.pick(times));
   }
 
-  /** As an administrator asks a node: any, unless one is named. */
+  /** Asks a node for a change, as an administrator does. Default: a random running node. */
   ask(request: WireRequest, name: string = this.random.pick(this.alive)): void {
     const refusal = this.cluster.node(name).changes?.ask(request, false);
     this.note(`${JSON.stringify(request)} is asked of ${name}: ${refusal ?? 'kept'}`);
   }
 
-  /** As the command line does, which goes to all that keep something. */
+  /** Asks all running nodes, as the command line does, because any of them may hold a waiting request. */
   askAll(request: WireRequest): void {
     for (const name of this.alive) this.ask(request, name);
   }
@@ -120,7 +120,7 @@ class Run {
     });
   }
 
-  /** All that was begun comes to its end; who was removed while it was dead joins as a new node. */
+  /** Waits until all changes have finished. A node that was removed while it was dead joins as a new node. */
   settle(kind: string): void {
     const { cluster, world } = this;
     const isSettled = (): boolean => {
@@ -168,7 +168,7 @@ class Run {
     }
   }
 
-  /** Runs on while it watches who serves. */
+  /** Runs for `ms`, and keeps track of which nodes serve. */
   watch(ms: number): void {
     const untilMs = this.world.nowMs + ms;
     while (this.world.nowMs < untilMs) {
@@ -179,7 +179,7 @@ class Run {
 }
 
 const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
-  /** All or some are asked to be removed or replaced; then all are started again, one after the other. */
+  /** An operator asks to remove or replace dead nodes. Then all of them are restarted, one after the other. */
   'removed-and-back': (run) => {
     const { random, cluster } = run;
     const dead = run.kill();
@@ -187,7 +187,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
       run.ask({ kind: random.pick(['remove', 'remove', 'remove', 'replace']), node: cluster.node(name).number });
       run.wait([50, 1000, 4000]);
     }
-    // What need not wait for anybody else has begun by then, and may be done while they are away.
+    // By then a removal that needs no dead node's vote has begun, and may have finished.
     run.wait([1000, 2000, 30_000]);
     const staying = run.staying();
     run.start(dead);
@@ -196,7 +196,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
       if (!run.world.isRunning(name)) run.fail(`${name} was started again with others, and was removed`);
     }
   },
-  /** What waits for nodes that are away is aborted, or the opposite is asked for; then they are back. */
+  /** A change that waits for dead nodes is aborted or reversed. Then the nodes come back. */
   'not-any-more': (run) => {
     const { random, cluster, world } = run;
     const dead = run.kill();

@@ -39,28 +39,28 @@ import { STARTS_WORKLOAD, simulateStarts } from './simulate-starts.js';
 import { simulateWishes, WISHES_WORKLOAD } from './simulate-wishes.js';
 import { busyShare, Workload } from './workload.js';
 
-/** Load goes on for a while after everything has healed: a run under the heaviest fire does its share too. */
+/** The load continues this long after all faults are healed, so that even the hardest run completes some work. */
 const CALM_MS = 1000;
-/** So often again, until the run has done enough to count. */
+/** The calm phase is repeated up to this many times, until enough operations have succeeded. */
 const CALM_MORE_MAX = 5;
-/** A request is answered at its deadline of 1 s, and the sweep that finds it due comes soon after. */
+/** Time for the last answers. Requests time out after 1 s, and a sweep finds them soon after. */
 const SETTLE_MS = 4000;
-/** By then every peer must have been sent what it missed. */
+/** Time for the streams to deliver what peers have missed. */
 const CATCH_UP_MS = 20_000;
-/** And by then every replica must hold the same, looked at in steps. */
+/** Time for all replicas to become equal; checked every `STEP_MS`. */
 const CONVERGE_MS = 30_000;
 const STEP_MS = 250;
-/** By then every program that watches must have heard of everything. */
+/** Time for the watchers to receive all changes. */
 const WATCHED_MS = 90_000;
 /** How often in a run the cursors are compared with what the peers hold. */
 const CURSOR_CHECKS = 3;
-/** By then a change that was begun must have come to its end. */
+/** Time for a pending change of ownership to finish. */
 const MOVED_MS = 60_000;
-/** The scrub has gone over everything by then. */
+/** Time for the scrub to verify all records. */
 const ROT_HEALED_MS = 60_000;
-/** Sweeps of deadlines, latency, and a callback that had to wait its turn. */
+/** Allowed delay of an answer after its deadline, for the sweep, latency and queued callbacks. */
 const LATE_MS_MAX = 300;
-/** A run that did less than this has shown nothing (testing: Simulation). */
+/** A run with fewer successful operations fails, because it proves nothing (docs/testing.md#the-simulator). */
 const DONE_MIN = 300;
 const UNKNOWN_SHARE_MAX = 0.2;
 const KEY_BYTES_MAX = 4096;
@@ -71,17 +71,17 @@ export interface SimulateOptions {
   readonly workload?: string | undefined;
   /** Virtual minutes of load. */
   readonly minutes?: number | undefined;
-  /** Keeps what happens, in words: all of it, or what was around the first broken promise. */
+  /** Records a readable trace: all of it, or the part around the first broken promise. */
   readonly trace?: 'all' | 'around' | undefined;
 }
 
-/** What became of one run. */
+/** The result of one run. */
 export interface RunReport {
   readonly seed: number;
   readonly workload: string;
-  /** Promises that did not hold, as sentences. */
+  /** One message for each promise that did not hold. */
   readonly broken: readonly string[];
-  /** With `trace`: what happened around the first of them, or all of it. */
+  /** The lines that the option `trace` asked for. */
   readonly trace: readonly string[];
   readonly virtualMs: number;
   readonly operations: number;
@@ -91,15 +91,15 @@ export interface RunReport {
   readonly unknown: number;
   readonly faultKinds: readonly string[];
   readonly faults: Readonly<Record<string, number>>;
-  /** What a load of this kind must bring about now and then, as counted by the nodes. */
+  /** Totals of the metrics that this load must raise in some runs (`MUST_RISE`). */
   readonly activity: Readonly<Record<string, number>>;
-  /** Equal for two runs exactly when they did the same. */
+  /** Equal for two runs with the same events. */
   readonly hash: string;
 }
 
 /**
- * A random workload of real nodes and real clients under random faults, all from one seed; then everything heals, and
- * what the clients saw and what the nodes hold is judged. An exception in a node is a broken promise too.
+ * Runs real nodes and clients under a random load and random faults, all from one seed. Then it heals the faults, and
+ * checks what the clients saw and what the nodes hold. An exception in a node counts as a broken promise.
  */
 export async function simulate(options: SimulateOptions): Promise<RunReport> {
   if (options.workload === GOSSIP_WORKLOAD) return simulateGossip(options);
@@ -170,7 +170,7 @@ class Run {
   readonly #evicts: boolean;
   /** Power cuts may lose what was acknowledged and not yet synced. */
   readonly #forgets: boolean;
-  /** Nothing acknowledged may be lost by a power cut: not so in mode `interval`, which has none then. */
+  /** Durability is `sync`. Otherwise it is `interval`, and there are no power cuts unless `#forgets`. */
   readonly #lasting: boolean;
   readonly #operator: Operator | undefined;
   readonly #mover: Mover | undefined;
@@ -285,7 +285,7 @@ class Run {
       serialKeyOperations: profile.serialKeyOperations,
       serialStrayShare: profile.serialStrayShare,
       keys: this.#keys,
-      // Batches and bursts make more than one operation of an action.
+      // One action makes about 1.4 operations, because of batches and bursts.
       intervalMs: (clients * profile.loadMs * 1.4 * busyShare(profile.silenceMs)) / profile.operations,
       silenceMs: profile.silenceMs,
       valueBytesMax,
@@ -318,7 +318,6 @@ class Run {
     });
   }
 
-  /** What the load brought about, as far as it must. */
   activity(): Record<string, number> {
     return { ...this.#activity.total(this.#cluster), backups: this.load.backups };
   }
@@ -346,7 +345,7 @@ class Run {
       await world.play(world.nowMs + CALM_MS);
     }
     await world.play(world.nowMs + SETTLE_MS);
-    // What was planned before the end may have struck since: a restart after a crash, a clock that was set.
+    // Events that were scheduled before the end may have struck since, such as a restart or a clock change.
     this.faults.heal();
     this.#endMoves(() => this.#mover?.isPaused === true);
     this.#cluster.awaitReady();
@@ -360,7 +359,7 @@ class Run {
     this.#judge();
   }
 
-  /** Once all is quiet, what each program has made of its events is what the owners hold. */
+  /** Once the cluster is quiet, each watcher's copy must equal what the owners hold. */
   async #judgeWatchers(): Promise<void> {
     const world = this.#world;
     const differences = (): string[] => this.#watchers.flatMap((watcher) => watcher.differences());
@@ -371,12 +370,12 @@ class Run {
     for (const watcher of this.#watchers) watcher.stop();
   }
 
-  /** Nodes that ended of themselves. */
+  /** Reports the nodes that ended unexpectedly. */
   nameFatal(): void {
     for (const [name, error] of this.#cluster.fatal) this.#broken.add(`${name} ended: ${error.stack ?? error.message}`);
   }
 
-  /** What was begun comes to its end once everything has healed: as far as `goesOn` wants. */
+  /** Drives the pending change of ownership on while `goesOn` is true. */
   #endMoves(goesOn: () => boolean): void {
     const world = this.#world;
     for (let waitedMs = 0; waitedMs < MOVED_MS && goesOn(); waitedMs += STEP_MS) {
@@ -386,7 +385,7 @@ class Run {
   }
 
   #checkCursors(): void {
-    // What was acknowledged to a peer may be lost there.
+    // A peer may lose what it has acknowledged.
     if (!this.#forgets) checkCursors(this.#world, this.#cluster, this.#owed, this.#evicts, this.#broken);
   }
 
@@ -409,7 +408,7 @@ class Run {
       broken.add(`the streams are not idle ${CATCH_UP_MS / 1000} s after everything healed`);
     }
     this.#checkCursors();
-    // The streams bring what was missed, comparison what no log knew: nobody has to read a key for that.
+    // Streams and replica comparison must repair everything, without any read by a client.
     if (!world.runUntil(() => this.#bitRot.isHealed, world.nowMs + ROT_HEALED_MS)) {
       broken.add(`a flipped bit is still there ${ROT_HEALED_MS / 1000} s after everything healed`);
     }
@@ -424,7 +423,7 @@ class Run {
     const final = readAll(cluster, this.#keys, new Set(expiring.map(({ key }) => key)), broken);
     readSerial(cluster, this.load.serial, broken);
     world.run(world.nowMs + 500);
-    // What a read has made serial just now, or decided, comparison brings to all.
+    // The final reads may have made a key serial or decided a value. Replica comparison spreads that.
     const isEqual = (): boolean => serialIsConverged(cluster, this.load.serial.keys);
     for (let waitedMs = 0; waitedMs < CONVERGE_MS && !isEqual(); waitedMs += STEP_MS) world.run(world.nowMs + STEP_MS);
     checkSerialStates(cluster, this.load.serial.keys, broken);
@@ -445,21 +444,21 @@ class Run {
   }
 }
 
-/** The spares are dealt to the servers of the founders, one after the other. */
+/** Assigns the spare nodes to the founders' servers, round robin. */
 function partOf(index: number, { nodes, spares }: Profile): ServerPart {
   const server = index % nodes;
   const processes = Math.ceil((nodes + spares - server) / nodes);
   return { sibling: testUuid(server), process: Math.floor(index / nodes) + 1, processes };
 }
 
-/** Whether nodes are of several releases; undefined: that may be drawn. */
+/** Whether some nodes run an older release; undefined: drawn at random. */
 function asksForOlder({ faults, sparesAreProcesses }: Profile): boolean | undefined {
   if (sparesAreProcesses === true) return false;
   if (faults?.always.includes('mixed-versions')) return true;
   return faults?.others === false ? false : undefined;
 }
 
-/** Of so many bytes, or as short as can be; one is as long as keys may be, and one is not ASCII. */
+/** Keys padded to `bytes`. One key has the maximum length, and one is not ASCII. */
 function keysOf(count: number, bytes: number): string[] {
   return Array.from({ length: count }, (_, index) => {
     if (index === 7) return 'k'.repeat(KEY_BYTES_MAX);

@@ -3,10 +3,10 @@ import { MUST_RISE } from './profiles.js';
 import type { RunReport } from './simulate.js';
 
 const MS_PER_HOUR = 3_600_000;
-/** A kind of fault that was drawn in so many runs and never bit does not work. */
+/** A fault kind or a load that had no effect in this many runs counts as broken. */
 const RUNS_FOR_PROOF = 20;
 
-/** What a number of runs did together. */
+/** Totals over many runs. */
 export class Summary {
   runs = 0;
   operations = 0;
@@ -15,10 +15,10 @@ export class Summary {
   virtualMs = 0;
   readonly failed: RunReport[] = [];
   readonly #faults: Map<string, number> = new Map();
-  /** For each kind of fault: runs in which it was drawn, and runs in which it bit. */
+  /** By fault kind: the runs that drew it, and the runs in which it took effect. */
   readonly #drawn: Map<string, number> = new Map();
   readonly #bit: Map<string, number> = new Map();
-  /** Runs of each load, and those in which a metric rose that must. */
+  /** By load: its runs, and the runs in which each of its `MUST_RISE` metrics rose. */
   readonly #loads: Map<string, number> = new Map();
   readonly #rose: Map<string, number> = new Map();
 
@@ -44,7 +44,7 @@ export class Summary {
     }
   }
 
-  /** Kinds of faults that never bit, and of loads that never did what they are for, though there were runs enough. */
+  /** One message for each fault kind and load that never had its effect, despite enough runs. */
   get toothless(): string[] {
     const faults = [...this.#drawn].flatMap(([kind, runs]) =>
       runs >= RUNS_FOR_PROOF && (this.#bit.get(kind) ?? 0) === 0 ? [`the fault ${kind} was drawn and never bit`] : [],

@@ -7,7 +7,7 @@ const WORKER = fileURLToPath(new URL('./sim-worker.js', import.meta.url));
 /** Processes that run seeds side by side. */
 export class WorkerPool {
   readonly #workers: ChildProcess[];
-  /** Those that have loaded everything. */
+  /** Workers that have loaded the simulator. */
   readonly #ready: WeakSet<ChildProcess> = new WeakSet();
 
   constructor(processes: number, mutant?: string) {
@@ -15,8 +15,8 @@ export class WorkerPool {
   }
 
   /**
-   * Runs what `next` gives, each on the first process that is free, and hands every report to `onReport`, until `next`
-   * has nothing more. Rejects when a process ends by itself.
+   * Runs the seeds that `next` returns, each on the first free process, until it returns undefined. Passes every report
+   * to `onReport`. Rejects if a process exits.
    */
   async run(next: () => SimulateOptions | undefined, onReport: (report: RunReport) => void): Promise<void> {
     await Promise.all(this.#workers.map((worker) => this.#runOn(worker, next, onReport)));

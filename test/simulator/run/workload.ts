@@ -26,22 +26,22 @@ import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
 
 export interface WorkloadOptions {
-  /** Clients that speak the bare protocol: one names its coordinator, and may behave oddly. */
+  /** Clients that speak the bare protocol. They choose their coordinator, and may misbehave. */
   readonly bareClients: number;
   /** Programs that use the client library. */
   readonly realClients: number;
   /** Clients of serial keys. */
   readonly serialClients: number;
-  /** Share of values that expire, among those that they write. */
+  /** Share of values with a time to live, among the writes of the serial clients. */
   readonly serialTtlShare: number;
-  /** Operations on one serial key, before another takes its place. */
+  /** Operations on one serial key before a new key replaces it. The checker's work grows fast with this number. */
   readonly serialKeyOperations: number;
-  /** How often such a client sends an old operation once more. */
+  /** Chance that a serial client resends an old operation along with a new one. */
   readonly serialStrayShare: number;
   readonly keys: readonly string[];
-  /** Mean time between two requests of one client; in a burst, where there are silences. */
+  /** Mean time between two requests of one client, outside of silences. */
   readonly intervalMs: number;
-  /** Nobody asks anything for so long between two bursts; 0: there are no bursts. */
+  /** Length of the silence between two bursts of requests; 0: the load is continuous. */
   readonly silenceMs: number;
   readonly valueBytesMax: number;
   readonly keyBytesMax: number;
@@ -57,13 +57,13 @@ export interface WorkloadOptions {
   readonly scanShare: number;
   /** Mean time between two backups; 0: none are taken. */
   readonly backupMs: number;
-  /** Values may go at any time. */
+  /** Values may be evicted at any time. */
   readonly evicts: boolean;
   /** Wall clocks jump or drift. */
   readonly movesClocks: boolean;
-  /** Owners may have lost what they acknowledged by the time that the client hears of it. */
+  /** Power cuts may lose acknowledged writes. */
   readonly forgets: boolean;
-  /** How long after its deadline an answer of a node may come; undefined where a fault explains any delay. */
+  /** Allowed delay of a node's answer after its deadline; undefined if a fault excuses any delay. */
   readonly lateMsMax: number | undefined;
 }
 
@@ -78,16 +78,16 @@ export interface WorkloadContext {
   readonly workload: Workload;
 }
 
-/** When something began: its place in the history, and the time of the world. */
+/** The start of an operation: its moment in the history, and its virtual time. */
 export interface Begun {
   readonly moment: number;
   readonly ms: number;
 }
 
-/** A client: `act` asks something, at a random moment. */
+/** A simulated client. `act` is called at random times and sends requests. */
 export interface Actor {
   act(): void;
-  /** Requests that should have been answered by now, as sentences. */
+  /** Describes the requests that should have been answered by now. */
   unanswered(): string[];
 }
 
@@ -95,18 +95,18 @@ const BURST_MS = 500;
 /** Serial keys in use at a time. */
 const SERIAL_KEYS = 3;
 
-/** Share of the time in which somebody asks, with silences of this length. */
+/** Share of the time in which clients send requests, given the length of the silences. */
 export function busyShare(silenceMs: number): number {
   return BURST_MS / (BURST_MS + silenceMs);
 }
 
-/** Clients that read and write at random while faults happen. What they see is kept, for the checkers. */
+/** Clients that read and write at random during faults. Their results are recorded for the checks. */
 export class Workload {
   readonly history: History = new History();
   readonly serial: SerialHistory;
-  /** Is told what clients of serial keys are answered. */
+  /** Checks the answers that serial clients get. */
   serialWatch: SerialWatch | undefined;
-  /** Serial keys in use now, those of them that surely are serial, and values that were seen there. */
+  /** The keys that serial clients use now, the keys known to be serial, and the last value seen of each. */
   readonly #serialKeys: string[] = [];
   readonly #isSerial: Set<string> = new Set();
   readonly #serialValues: Map<string, string | undefined> = new Map();
@@ -150,12 +150,12 @@ export class Workload {
     if (options.backupMs > 0) this.#backups = new BackupActor(this.context, options.backupMs);
   }
 
-  /** Backups that were taken. */
+  /** Number of backups taken. */
   get backups(): number {
     return this.#backups?.taken ?? 0;
   }
 
-  /** Lets every client ask until a moment of the world. */
+  /** Lets every client send requests until the virtual time `untilMs`. */
   run(untilMs: number): void {
     this.#untilMs = untilMs;
     for (const actor of this.#actors) this.#next(actor);
@@ -179,7 +179,7 @@ export class Workload {
     return random.chance(0.5) ? keys[random.below(Math.min(4, keys.length))] : random.pick(keys);
   }
 
-  /** One of a few keys; each is left for another after so many operations. */
+  /** Picks one of a few keys. A key is replaced after `serialKeyOperations` operations. */
   serialKey(random: SimRandom): string {
     const at = random.below(SERIAL_KEYS);
     const known = this.#serialKeys[at];
@@ -230,8 +230,8 @@ export class Workload {
   }
 
   /**
-   * `stamp`: what the reply said; undefined when it does not tell. `token`: the session's, when the write was sent.
-   * `line`: the connection or client whose writes to one key keep their order.
+   * Records an acknowledged write. `stamp`: from the reply, if it has one. `token`: the session token when the write
+   * was sent. `line`: the connection or client that keeps writes to one key in order.
    */
   acknowledge(write: WriteEvent, stamp: SeenStamp | undefined, token: number, line: object): void {
     const { journal, broken, world } = this.context;
@@ -242,8 +242,7 @@ export class Workload {
     write.stamp = stamp ?? this.#stampOf(write);
     journal.note(write.key, () => `write ${write.id} acknowledged @${write.stamp ? stampText(write.stamp) : '?'}`);
     if (write.stamp === undefined) return;
-    // Lamport: what is written now is newer than all that its session had seen, whatever the key
-    // (docs/design/quorum.md#stamps).
+    // A write is newer than everything that its session had seen, on any key (docs/design/quorum.md#stamps).
     if (write.stamp.counter <= token) {
       broken.add(`write ${write.id} got @${stampText(write.stamp)} although its session had seen ${token}`, write.key);
     }
@@ -274,7 +273,7 @@ export class Workload {
     return begun;
   }
 
-  /** `counts`: it was an operation of a client. */
+  /** Records an answered read. `counts`: it counts as a successful client operation. */
   answerRead(
     key: string,
     begun: Begun,
@@ -314,14 +313,14 @@ export class Workload {
     });
   }
 
-  /** The moment, or that of the next burst. */
+  /** Moves a time that falls into a silence to the next burst. */
   #afterSilence(atMs: number): number {
     const { silenceMs } = this.context.options;
     const since = atMs % (BURST_MS + silenceMs);
     return since < BURST_MS ? atMs : atMs - since + BURST_MS + silenceMs + (since % BURST_MS);
   }
 
-  /** Every value names its write, but for some empty ones. */
+  /** Every value contains the id of its write, except for some empty ones. */
   #value(random: SimRandom, id: number): string {
     const { largeShare, valueBytesMax } = this.context.options;
     if (random.chance(0.03)) return '';
@@ -331,7 +330,7 @@ export class Workload {
     return `${id}:`.padEnd(bytes, 'x');
   }
 
-  /** The stamp of a write that was acknowledged at this very moment, found at an owner that holds its value. */
+  /** Finds the stamp of a write that was just acknowledged, at an owner that holds its value. */
   #stampOf(write: WriteEvent): SeenStamp | undefined {
     if (write.value === undefined || write.value === '') return undefined;
     const { world, cluster } = this.context;

@@ -9,33 +9,33 @@ import { SimRandom } from './sim-random.js';
 import { SimScheduler } from './sim-scheduler.js';
 import { SimTrace } from './sim-trace.js';
 
-/** What a node is slowed down by: everything it does takes so many times as long. */
+/** Time that a slow node takes for one event, before it is multiplied by `slowness`. */
 const EVENT_MS = 0.2;
-/** Other work of a node that is slow: pieces of this length, so often a second. At a tenth of its speed 75 % of its time. */
+/** A slow node also has other work, in pieces of this length and mean interval: 75 % of its time at slowness 10. */
 const WORK_MS = 15;
 const WORK_INTERVAL_MS = 200;
-/** And now and then something long. */
+/** Now and then an event of a slow node takes much longer. */
 const STALL_CHANCE = 0.002;
 const STALL_MS = 100;
 
-/** Something about a member changed at a node. */
+/** A node's view of a member has changed. */
 export interface GossipChange {
   readonly at: GossipNode;
   readonly member: Member;
   readonly before: Member | undefined;
 }
 
-/** Nothing but the state machines of gossip, many of them, and a network that delays, loses and cuts. */
+/** Simulates only the gossip state machines of many nodes, on a network that delays, loses and cuts. */
 export class GossipWorld {
   readonly random: SimRandom;
   readonly nodes: Map<string, GossipNode> = new Map();
-  /** Deaths that were declared of members that ran. */
+  /** Members that were declared dead while they were running. */
   readonly falseDeaths: GossipChange[] = [];
   onChange: ((change: GossipChange) => void) | undefined;
   /** Chance that a message is lost. */
   loss = 0;
   messages = 0;
-  /** What the messages would take on the wire. */
+  /** Total size of the messages on the wire. */
   bytes = 0;
   readonly #trace: SimTrace = new SimTrace();
   readonly #scheduler: SimScheduler = new SimScheduler(this.#trace);
@@ -49,7 +49,7 @@ export class GossipWorld {
     return this.#scheduler.nowMs;
   }
 
-  /** Starts a node, for the first time or again; it knows nobody until it meets a contact. */
+  /** Starts or restarts a node. It knows no other node until it meets a contact. */
   start(name: string, contact?: string): GossipNode {
     const generation = (this.nodes.get(name)?.generation ?? 0) + 1;
     const node = new GossipNode(this, name, generation);
@@ -58,7 +58,7 @@ export class GossipWorld {
     return node;
   }
 
-  /** Nodes that all know each other. */
+  /** A world of `count` nodes that all know each other. */
   static formed(seed: number, count: number): GossipWorld {
     const world = new GossipWorld(seed);
     for (let index = 0; index < count; index++) world.start(nameOf(index));
@@ -78,7 +78,7 @@ export class GossipWorld {
     return [...this.nodes.values()].filter(({ host }) => host.alive);
   }
 
-  /** The machine vanishes: nobody is told. */
+  /** The machine vanishes without notice to its peers. */
   crash(name: string): void {
     this.node(name).host.alive = false;
   }
@@ -108,12 +108,12 @@ export class GossipWorld {
     this.#cut.delete(`${other}>${one}`);
   }
 
-  /** Equal for two runs that did the same. */
+  /** Equal for two runs with the same events. */
   traceHash(): string {
     return this.#trace.digest();
   }
 
-  /** Calls `call` at a moment of the world. */
+  /** Calls `call` at the virtual time `atMs`. */
   at(atMs: number, call: () => void): void {
     this.#scheduler.schedule(new SimCall(undefined, SIM_EVENT.world, call), atMs);
   }
@@ -123,7 +123,7 @@ export class GossipWorld {
     this.#scheduler.nowMs = untilMs;
   }
 
-  /** Runs until `predicate` holds, looked at every 100 ms; how long that took, or undefined when it did not by then. */
+  /** Runs until `predicate` holds, checked every 100 ms. Returns the milliseconds taken; undefined on timeout. */
   runUntil(predicate: () => boolean, withinMs: number): number | undefined {
     const startedMs = this.nowMs;
     while (!predicate()) {
@@ -133,7 +133,7 @@ export class GossipWorld {
     return this.nowMs - startedMs;
   }
 
-  /** Whether every running node but that one holds it to be in this state, of its present start. */
+  /** Whether all other running nodes see the current generation of `name` in this state. */
   allHold(name: string, state: MemberState): boolean {
     const { generation } = this.node(name);
     return this.running.every((node) => {
@@ -143,12 +143,12 @@ export class GossipWorld {
     });
   }
 
-  /** Whether all running nodes hold each other to be alive. */
+  /** Whether all running nodes see each other as alive. */
   get isWhole(): boolean {
     return this.running.every(({ name }) => this.allHold(name, 'alive'));
   }
 
-  /** Whether everybody who runs holds what is true of everybody: who runs, which start, and what each tells of itself. */
+  /** Whether every running node knows the truth about all others: liveness, generation, incarnation and epoch. */
   get isAgreed(): boolean {
     return this.running.every((node) =>
       [...this.nodes.values()].every(({ name, generation, host, swim }) => {
@@ -185,9 +185,9 @@ export class GossipNode {
   readonly generation: number;
   readonly host: SimHost;
   readonly swim: Swim;
-  /** So many times as long everything takes; above 1 it also has other work to do. */
+  /** Factor on the time that events take. Above 1 the node also has other work to do. */
   slowness = 1;
-  /** Starts that supersede this one. */
+  /** Later starts of this node that it has heard of. */
   readonly supersededBy: Member[] = [];
   readonly #world: GossipWorld;
   readonly #random: SimRandom;
@@ -213,7 +213,7 @@ export class GossipNode {
     this.#do(EVENT_MS, () => this.swim.receive(from, message));
   }
 
-  /** Dials a contact and exchanges all with it, until it knows somebody. */
+  /** Exchanges the full member list with a contact, once a round, until this node knows another one. */
   meet(contact: string): void {
     if (this.swim.others.size > 0) return;
     this.swim.exchangeWith(contact);
@@ -221,7 +221,7 @@ export class GossipNode {
     this.#world.schedule(ROUND_MS, this.host, () => this.meet(contact));
   }
 
-  /** Says good-bye: everybody it can reach is told in its last turn. */
+  /** Announces its departure to every node that it knows. */
   leave(): void {
     this.swim.leave();
     for (const uuid of this.swim.others.keys()) {
@@ -245,7 +245,7 @@ export class GossipNode {
     this.#serve();
   }
 
-  /** Does one thing after the other; each takes its time where the node is slow. */
+  /** Works off the queue in order. Only a slow node takes time for that. */
   #serve(): void {
     if (this.#isBusy) return;
     const next = this.#queue.shift();
@@ -300,7 +300,7 @@ export class GossipNode {
   }
 }
 
-/** Of a frame of PROTOCOL.md, "Gossip": some kinds have a few bytes more before the list. */
+/** Size of a gossip frame (PROTOCOL.md, "Gossip"), without the few bytes that some kinds have before the list. */
 function bytesOf({ members }: SwimMessage): number {
   return members.reduce((sum, member) => sum + memberBytes(member), FRAME_HEADER_BYTES + 2);
 }
@@ -309,7 +309,7 @@ export function nameOf(index: number): string {
   return `n${index + 1}`;
 }
 
-/** What a node tells of itself when it starts. */
+/** The member record that a node announces when it starts. */
 export function startOf(uuid: string, generation: number, nowMs: number): Member {
   return {
     uuid,

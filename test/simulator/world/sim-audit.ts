@@ -4,7 +4,7 @@ import type { Store } from '../../../src/storage/store.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { SimWorld } from './sim-world.js';
 
-/** How often `runUntilQuiet` looks. */
+/** Interval at which `runUntilQuiet` checks its predicate. */
 const LOOK_MS = 250;
 
 export function storeOf(cluster: SimCluster, name: string): Store {
@@ -34,7 +34,7 @@ export function keysBeside(cluster: SimCluster, key: string, prefix: string, cou
   return keys;
 }
 
-/** Puts a version into one replica behind the back of every log: as if a node that is gone had coordinated it. */
+/** Stores a version in one replica only, as if its coordinator were gone. No stream sends it to the others. */
 export function smuggle(
   cluster: SimCluster,
   name: string,
@@ -51,11 +51,11 @@ export function smuggle(
   const kind = value === undefined ? RecordKind.tombstone : RecordKind.value;
   store.append(kind, counter, node, hash, bytes, 0, length, bytes, length, bytes.length - length, 0);
   store.commit();
-  // Whoever holds a version has moved its clock past it.
+  // A node's clock is past every version that it holds.
   cluster.node(name).lamport?.observe(counter);
 }
 
-/** Whether all nodes hold the same versions, by their tables; tombstones that some purged are left out. */
+/** Whether the comparison tables of all nodes are equal, ignoring tombstones that some node has purged. */
 export function equalTables(cluster: SimCluster): boolean {
   const { partitions } = storeOf(cluster, cluster.names[0]).placement;
   for (let partition = 0; partition < partitions; partition++) {
@@ -68,7 +68,7 @@ export function equalTables(cluster: SimCluster): boolean {
   return true;
 }
 
-/** Versions that nodes fetched because of a difference. */
+/** Number of versions that nodes fetched because replicas differed. */
 export function repaired(cluster: SimCluster): number {
   return metricSum(cluster, 'audit_repaired_total');
 }
@@ -77,12 +77,12 @@ export function metricSum(cluster: SimCluster, metric: string): number {
   return cluster.names.reduce((sum, name) => sum + (cluster.ports(name).telemetry.metric(metric) ?? 0), 0);
 }
 
-/** Tombstones that all nodes hold together. */
+/** Number of tombstones on all nodes together. */
 export function tombstones(cluster: SimCluster): number {
   return cluster.names.reduce((sum, name) => sum + storeOf(cluster, name).stats().tombstones, 0);
 }
 
-/** Runs until something costly to ask holds (true), or for so long (false). */
+/** Like `SimWorld.runUntil`, for a predicate that is too costly to check after each event. False on timeout. */
 export function runUntilQuiet(world: SimWorld, predicate: () => boolean, forMs: number): boolean {
   const deadlineMs = world.nowMs + forMs;
   while (!predicate()) {

@@ -11,7 +11,7 @@ import type { Transfers } from '../../../src/cluster/rebalance/transfers.js';
 import { formatAddress } from '../../../src/ports/address.js';
 import type { SimCluster } from './sim-cluster.js';
 
-/** Changes the owners of a simulated cluster, as an operator would who sees all nodes at once. */
+/** Changes the owners of a simulated cluster step by step, like an operator who sees all nodes at once. */
 export class SimChange {
   readonly #cluster: SimCluster;
 
@@ -31,7 +31,7 @@ export class SimChange {
     return transfers;
   }
 
-  /** That a node, which may be in no cluster yet, joins. */
+  /** The request to admit a node, which need not be in a cluster yet. */
   joinOf(name: string): ChangeRequest {
     const { uuid, address, config } = this.#cluster.node(name);
     const { zone, host, weight } = config.node;
@@ -46,9 +46,9 @@ export class SimChange {
     return { kind: 'remove', node: this.#cluster.node(name).number };
   }
 
-  /** Proposes the pending epoch at a node, and waits until these nodes are in it. */
+  /** Proposes the change at the node `at`, and waits until the nodes `names` have entered its epoch. */
   begin(at: string, requests: readonly ChangeRequest[], names: readonly string[]): void {
-    // The nodes would bring the change to its end by themselves.
+    // Otherwise the nodes would finish the change by themselves.
     for (const name of this.#cluster.members) this.#cluster.node(name).changes?.stop();
     const epochs = this.epochs(at);
     const transfers = this.transfers(at);
@@ -63,7 +63,7 @@ export class SimChange {
 
   commit(at: string, names: readonly string[]): void {
     const epochs = this.epochs(at);
-    // A node that was restarted meanwhile does so by itself.
+    // A node that was restarted meanwhile commits by itself.
     if (epochs.current.pending === undefined) {
       this.#await(names, epochs.current.epoch);
       return;

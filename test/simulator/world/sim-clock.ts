@@ -16,7 +16,7 @@ export class SimClock implements Clock {
   constructor(scheduler: SimScheduler, originMs: number) {
     this.#scheduler = scheduler;
     this.#localMs = originMs;
-    // All machines agree about the time of day until somebody moves a clock.
+    // All machines agree on the time of day until a test moves a clock.
     this.#wallOffsetMs = EPOCH_MS - originMs;
   }
 

@@ -30,24 +30,24 @@ export interface SimClusterOptions {
   readonly compression?: boolean;
   readonly serialOperationsMax?: number;
   readonly watchLimits?: WatchLimits | undefined;
-  /** What a handshake takes of a node's time; default: nothing. */
+  /** CPU time of one handshake; default: 0. */
   readonly handshakeMs?: number;
-  /** By node: protocol versions other than those of this program. */
+  /** By node: protocol versions to offer instead of the current ones. */
   readonly protocolVersions?: Readonly<Record<string, { readonly min: number; readonly max: number }>>;
-  /** By node: features other than all, as an older release has them. Looked up at each start. */
+  /** By node: the feature bits of an older release. Looked up at each start. */
   readonly features?: ReadonlyMap<string, number>;
-  /** Which process of which server a node is; default: each is alone. Asked at each start. */
+  /** The server and process number of a node; default: each node is its own server. Called at each start. */
   readonly partOf?: ((name: string) => ServerPart | undefined) | undefined;
-  /** How long it takes to erase a partition that is dropped, as one with many keys does; default: no time. */
+  /** Time to erase a dropped partition, to imitate one with many keys; default: 0. */
   readonly dropMs?: (() => number) | undefined;
-  /** Ends that a fault explains, such as that of a node whose disk failed to sync: they are not fatal. */
+  /** Whether an injected fault, such as a failed sync, explains why a node ended. Such ends are not `fatal`. */
   readonly isExpectedEnd?: (error: Error, name: string) => boolean;
-  /** Reasons for which a start may fail. */
+  /** Whether an injected fault explains why a start failed. */
   readonly isExpectedRefusal?: (error: Error) => boolean;
-  /** A process ends now, however; and one has recovered what its disk holds. */
+  /** `onEnd`: a process is about to end, for any reason. `onRecovered`: a process has read its log. */
   readonly onEnd?: (name: string, node: Node) => void;
   readonly onRecovered?: (name: string, node: Node) => void;
-  /** A process is to be started. */
+  /** Called before a process starts. */
   readonly onStarting?: (name: string) => void;
   /** Every line that a node logs. */
   readonly onLine?: (name: string, line: RecordedLine) => void;
@@ -59,14 +59,14 @@ export class SimCluster {
   readonly names: readonly string[];
   /** Nodes whose invariants broke or whose disk failed, with the error. */
   readonly fatal: Map<string, Error> = new Map();
-  /** Nodes without which the cluster goes on: their processes have ended. */
+  /** Nodes that have left the cluster or were removed; their processes end. */
   readonly departed: Map<string, Departure> = new Map();
-  /** Handshakes that nodes worked on so far, as either side. */
+  /** Number of handshakes that nodes have computed so far, as either side. */
   keyPairs = 0;
   readonly #options: SimClusterOptions;
   readonly #nodes: Map<string, Node> = new Map();
   readonly #ports: Map<string, SimPorts> = new Map();
-  /** Whoever was a founder, and lost its disk, is none any more. */
+  /** Nodes that lost their disk. They no longer act as founders. */
   readonly #wiped: Set<string> = new Set();
 
   constructor(world: SimWorld, options: SimClusterOptions) {
@@ -88,7 +88,7 @@ export class SimCluster {
     return newest;
   }
 
-  /** The nodes that are in the newest epoch, whatever their standing; all there are before there is one. */
+  /** The nodes of the newest epoch, whatever their standing; all nodes before the first epoch. */
   get members(): readonly string[] {
     const { topology } = this;
     if (topology === undefined) return this.names;
@@ -96,7 +96,7 @@ export class SimCluster {
     return this.names.filter((name) => uuids.has(this.#nodes.get(name)?.uuid ?? ''));
   }
 
-  /** The nodes that are in the cluster, or were until they were removed; all there are before there is one. */
+  /** The nodes that have a member number, even if removed since; all nodes before the first epoch. */
   get admitted(): readonly string[] {
     const admitted = this.names.filter((name) => (this.#nodes.get(name)?.number ?? 0) !== 0);
     return admitted.length === 0 ? this.names : admitted;
@@ -119,7 +119,7 @@ export class SimCluster {
     return ports;
   }
 
-  /** Starts nodes, on their own names as hosts or another one, or saying that they are there. A failure is thrown. */
+  /** Starts nodes. `host` (to listen on) and `advertised` default to the node's name. Throws if a start fails. */
   start(names: readonly string[] = this.names, host?: string, advertised?: string): void {
     for (const name of names) {
       this.#options.onStarting?.(name);
@@ -146,14 +146,14 @@ export class SimCluster {
         onDeparted: (departure) => {
           this.departed.set(name, departure);
           node.drain((error) => {
-            // Its disk may fail it at the very last.
+            // The disk may fail during the drain.
             if (error !== undefined && this.#options.isExpectedEnd?.(error, name) !== true) throw error;
             if (this.#nodes.get(name) === node && this.world.isRunning(name)) this.stop(name);
           });
         },
       });
       this.#nodes.set(name, node);
-      // As the server does: an exception ends the process. Only damaged memory explains one.
+      // As in the real server, an uncaught exception ends the process. Any cause but damage or a fault fails the test.
       ports.onUncaught((error) => {
         const isDamage = error instanceof StorageError && error.code === 'damaged-memory';
         if (!(error instanceof Error) || !(isDamage || this.#options.isExpectedEnd?.(error, name) === true))
@@ -165,18 +165,18 @@ export class SimCluster {
       });
       const { dropMs } = this.#options;
       if (dropMs !== undefined && node.store !== undefined) slowDrops(node.store, ports.timers, dropMs);
-      // The log is read back before anything else happens.
+      // `start` reads the log synchronously.
       this.#options.onRecovered?.(name, node);
     }
   }
 
-  /** A node ends by itself: with exit code 70, were it a process. */
+  /** A node ends itself, as a real process would with exit code 70. */
   #end(name: string, error: Error): void {
     if (this.#options.isExpectedEnd?.(error, name) !== true) this.fatal.set(name, error);
     if (this.world.isRunning(name)) this.crash(name, { powerLoss: false });
   }
 
-  /** Starts a node whose start may fail for a reason that a fault explains; the error then, and the node is down. */
+  /** Starts a node. If an injected fault prevents that, returns the error and leaves the node down. */
   tryStart(name: string): Error | undefined {
     try {
       this.start([name]);
@@ -190,11 +190,11 @@ export class SimCluster {
   }
 
   /**
-   * Runs until the named nodes serve, in one epoch, and reach one another; whoever is a member then, when none are named.
-   * Throws after 30 virtual seconds.
+   * Runs until the named nodes (default: all members) serve, share one epoch and reach each other. Throws after 30
+   * virtual seconds.
    */
   awaitReady(names?: readonly string[]): void {
-    // Members may go and come while they are waited for.
+    // The set of members may change during the wait.
     if (this.world.runUntil(() => this.#areReady(names ?? this.#expected), this.world.nowMs + 30_000)) return;
     const awaited = names ?? this.#expected;
     const states = awaited.map((name) => {
@@ -217,7 +217,7 @@ export class SimCluster {
     });
   }
 
-  /** Empties the disk of a node that is down: it comes back as another one, which waits to be admitted. */
+  /** Empties the disk of a node that is down. It comes back as a new node that waits to be admitted. */
   wipe(name: string): void {
     this.world.disk(name).wipe();
     this.#wiped.add(name);
@@ -228,13 +228,13 @@ export class SimCluster {
     this.world.crash(name, options);
   }
 
-  /** The process of a node that has drained ends. */
+  /** Ends the process of a node that has drained. */
   stop(name: string): void {
     this.#options.onEnd?.(name, this.node(name));
     this.world.stop(name);
   }
 
-  /** Ends a node in order, as SIGTERM does. */
+  /** Shuts a node down gracefully, as SIGTERM does. */
   shutDown(name: string): void {
     let done = false;
     this.node(name).drain((error) => {
@@ -255,12 +255,12 @@ export class SimCluster {
       .join('\n');
   }
 
-  /** A node reads its configuration again: the options as they are now. */
+  /** Makes a node reload its configuration from the current options. */
   reload(name: string): void {
     this.node(name).reload(this.#config(name, name, name));
   }
 
-  /** Who is to be ready: the founders, and whoever was admitted since. */
+  /** The nodes that `awaitReady` waits for: the founders, or the members once there is an epoch. */
   get #expected(): readonly string[] {
     const { members, names } = this;
     const founders = names.slice(0, this.#options.founders ?? names.length);

@@ -5,7 +5,7 @@ import type { SimNetwork } from './sim-network.js';
 import type { SimPipe } from './sim-pipe.js';
 import { SimRetained } from './sim-retained.js';
 
-/** As the real transport: how long an ended connection may make no progress. */
+/** How long an ended connection may make no progress, as in the real transport. */
 const LINGER_MS = 2000;
 
 /** One end of a connection, as its process sees it. */
@@ -102,7 +102,7 @@ export class SimConnection implements Connection {
     if (!this.ended) this.handler?.onOpen?.();
   }
 
-  /** The peer sent its end after all its bytes: what is retained still leaves, then this side closes too. */
+  /** The peer has ended its stream. This side sends what it has retained, then closes too. */
   peerEnded(): void {
     if (this.closed) return;
     if (this.#retainedBytes > 0) {
@@ -120,7 +120,7 @@ export class SimConnection implements Connection {
     if (!this.closed) this.#close(error);
   }
 
-  /** The process died: nobody is called any more. */
+  /** The process died, so no handler is called any more. */
   die(): void {
     this.closed = true;
     this.#dropRetained();
@@ -131,7 +131,7 @@ export class SimConnection implements Connection {
     if (this.#retainedBytes > 0 && !this.closed) this.#flushAfter(this.#network.random.between(0.02, 0.5));
   }
 
-  /** Hands the kernel what it has room for. */
+  /** Hands the kernel as many retained bytes as it has room for. */
   flush(): void {
     const { out } = this;
     if (this.closed || out === undefined || this.#retainedBytes === 0) return;
@@ -181,7 +181,7 @@ export class SimConnection implements Connection {
   }
 }
 
-/** The kernel asks for what was retained. */
+/** The kernel has room for retained bytes. */
 class SimFlush extends SimEvent {
   readonly #connection: SimConnection;
 

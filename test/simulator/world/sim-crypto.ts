@@ -3,10 +3,9 @@ import type { KeyAgreement } from '@memdb/protocol';
 import nacl from 'tweetnacl';
 
 /**
- * X25519 in JavaScript would take more than half of the time of a simulation, because nodes and clients connect all the time.
- * A process that makes a `SimWorld` therefore has SHA-512 of Node.js in the place of tweetnacl's, and a stand-in for the key
- * agreement: both sides reach the same secret, each from the public key of the other. The real ones are tested where the
- * handshake is (test/property/protocol-handshake.test.ts).
+ * Replaces tweetnacl's SHA-512 by that of Node.js, and its key agreement by an insecure stand-in that gives both sides
+ * the same secret. X25519 in JavaScript would take more than half of a simulation's time, because nodes and clients
+ * connect often. The real functions are tested in test/property/protocol-handshake.test.ts.
  */
 export function useFastCrypto(): void {
   nacl.hash = Object.assign((message: Uint8Array) => sha512(message), { hashLength: 64 });
@@ -17,7 +16,7 @@ export function useFastCrypto(): void {
   );
 }
 
-/** As the protocol's own; `compute` is called for each pair, to make it cost time. */
+/** Like the protocol's key agreement, but calls `compute` for each key pair so that it can cost virtual time. */
 export function simKeyAgreement(compute: () => void): KeyAgreement {
   return {
     newPair(random) {

@@ -13,13 +13,13 @@ export interface SimDiskBehaviour {
   slowMs: number;
   /** Chance that a sync fails. */
   syncErrorChance: number;
-  /** The next so many syncs fail. */
+  /** Number of upcoming syncs that fail. */
   failSyncs: number;
-  /** The next so many writes fail with an input/output error. */
+  /** Number of upcoming writes that fail with an I/O error. */
   failWrites: number;
-  /** Making a file of zeros takes so long, as a rule. */
+  /** Typical time to create a file of zeros. */
   preallocateMsPerMib: number;
-  /** A process does nothing else while it writes: so long. */
+  /** Time for which a write blocks the process. */
   writeMsPerMib: number;
   /** Room for the contents of all files together. */
   capacityBytes: number;
@@ -45,12 +45,12 @@ export class SimDiskImage {
   readonly behaviour: SimDiskBehaviour = { ...DISK_BEHAVIOUR };
   /** The process that holds the lock, if it still lives. */
   lockedBy: SimHost | undefined;
-  /** Bits of its files, or of what a process had read from them, were flipped. */
+  /** Bits were flipped in its files, or in the memory of its process. */
   isDamaged = false;
   readonly #random: SimRandom;
   readonly #faults: SimFaultCounters;
   #names: Map<string, Entry> = new Map();
-  /** For names that changed since their directory was synced: what the device knows of them. */
+  /** The durable entry of each name that changed since its directory was synced. */
   #durable: Map<string, Entry | undefined> = new Map();
 
   constructor(random: SimRandom, faults: SimFaultCounters) {
@@ -131,14 +131,14 @@ export class SimDiskImage {
     return false;
   }
 
-  /** Whether `bytes[start, end)` stands at `position` in a file now and, with `durably`, would after any power cut. */
+  /** Whether the file has `bytes[start, end)` at `position` now and, with `durably`, after any power cut. */
   holds(path: string, bytes: Uint8Array, start: number, end: number, position: number, durably: boolean): boolean {
     const file = this.file(path);
     if (file === undefined || (durably && !this.hasDurably(path))) return false;
     return file.holds(bytes, start, end, position, durably);
   }
 
-  /** A power cut: un-synced sectors and names are kept or lost at random, from all of them to none. */
+  /** Simulates a power cut: a random share of the unsynced sectors and names is lost. */
   losePower(): void {
     const random = this.#random;
     const lossRate = random.pick([0, 1, 0.5, 0.1, random.unit()]);
@@ -157,7 +157,7 @@ export class SimDiskImage {
     }
   }
 
-  /** Flips one random bit of a file, between `start` and `end` (default: its whole size). Returns where. */
+  /** Flips one random bit of a file between `start` and `end` (default: its size). Returns the byte position. */
   flipBit(path: string, start: number = 0, end?: number): number {
     const file = this.file(path);
     if (file === undefined) throw new Error(`no file ${path} to damage`);
@@ -175,7 +175,7 @@ export class SimDiskImage {
     );
   }
 
-  /** Puts an old copy in place of everything, as somebody may do with a backup. Only while the node is down. */
+  /** Replaces all files by a copy from `backup`. The node must be down. */
   restore(backup: ReadonlyMap<string, Uint8Array | 'directory'>): void {
     this.#mustBeDown();
     this.#faults.bump('disk-restored');
@@ -185,7 +185,7 @@ export class SimDiskImage {
     );
   }
 
-  /** A new, empty disk. Only while the node is down. */
+  /** Empties the disk. The node must be down. */
   wipe(): void {
     this.#mustBeDown();
     this.#faults.bump('disk-wiped');

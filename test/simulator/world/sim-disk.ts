@@ -11,7 +11,7 @@ import type { SimRandom } from './sim-random.js';
 import type { SimScheduler } from './sim-scheduler.js';
 import type { SimTrace } from './sim-trace.js';
 
-/** Writing and syncing a file as a whole, beside the sync itself. */
+/** Time to write a whole file, in addition to its sync. */
 const REPLACE_MS_PER_MIB = 2;
 
 export interface SimDiskContext {
@@ -24,8 +24,8 @@ export interface SimDiskContext {
 }
 
 /**
- * The disk of a node as one of its processes sees it. While one holds the lock, no other may change anything: whoever tries
- * breaks an invariant of the product.
+ * The disk of a node as one of its processes sees it. A change while another process holds the lock breaks an invariant
+ * of the product, and throws.
  */
 export class SimDisk implements Disk {
   readonly #context: SimDiskContext;
@@ -364,7 +364,7 @@ class SimDiskFile implements DiskFile {
   }
 }
 
-/** The disk, to change something on it. */
+/** The image, for making a change. Throws if another process holds the lock. */
 function ownImage({ image, host }: SimDiskContext): SimDiskImage {
   const { lockedBy } = image;
   if (lockedBy?.alive && lockedBy !== host) {

@@ -14,11 +14,11 @@ export const SIM_EVENT = {
 } as const;
 
 /**
- * Something that will happen. Long-lived objects (a pipe, a timer) are their own event, so scheduling allocates
- * nothing. An event may be scheduled once at a time.
+ * An event of the simulation. Long-lived objects (a pipe, a timer) are their own event and are scheduled repeatedly,
+ * but never twice at the same time.
  */
 export abstract class SimEvent {
-  /** Whose turn it is: the event is dropped when that process died, and put off while it is paused. */
+  /** The process that handles the event. The event is dropped if that has died, and postponed while it is paused. */
   host: SimHost | undefined;
   readonly kind: number;
   scheduled = false;
@@ -32,7 +32,7 @@ export abstract class SimEvent {
   abstract run(): void;
 }
 
-/** An event that calls a function: for what happens seldom. */
+/** An event that calls a function. */
 export class SimCall extends SimEvent {
   readonly #call: () => void;
 

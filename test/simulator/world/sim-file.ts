@@ -1,20 +1,20 @@
 import type { SimFaultCounters } from '../faults/sim-faults.js';
 import type { SimRandom } from './sim-random.js';
 
-/** What a device writes as a whole. */
+/** The unit in which a device writes. */
 export const SECTOR_BYTES = 512;
 
-/** What was overwritten since a sync: sector number to what it held before. */
+/** The sectors overwritten between two syncs: their previous content by sector number. */
 export interface SimFileLayer {
   readonly before: Map<number, Uint8Array>;
   readonly sizeBefore: number;
-  /** Its sync failed: the kernel forgot that it must still be written. Later syncs do not make it durable. */
+  /** The sync failed and the kernel marked the pages clean, so later syncs do not make this layer durable. */
   forgotten: boolean;
 }
 
 /**
- * A file as the page cache shows it, with all that is needed to undo what was never made durable. Layers are in
- * order of time, the last one is still open; a sync closes it and, once complete, makes all before it durable.
+ * A file as the page cache shows it, with undo layers for the writes that are not durable yet. Writes go to the open
+ * layer. A sync closes that layer and, once complete, makes it and all earlier ones durable.
  */
 export class SimFile {
   #bytes: Uint8Array;
@@ -42,7 +42,7 @@ export class SimFile {
     return this.#bytes.slice(0, this.#size);
   }
 
-  /** Whether `bytes[start, end)` stands at `position` now and, with `durably`, would after any power cut. */
+  /** Whether the file has `bytes[start, end)` at `position` now and, with `durably`, after any power cut. */
   holds(bytes: Uint8Array, start: number, end: number, position: number, durably: boolean): boolean {
     if (position + (end - start) > this.#size) return false;
     if (!isAt(this.#bytes, position, bytes, start, end)) return false;
@@ -93,7 +93,7 @@ export class SimFile {
     layer.forgotten = true;
   }
 
-  /** What a power cut leaves: of every sector some version since the last sync, one of them perhaps half written. */
+  /** Simulates a power cut: each unsynced sector may fall back to an older version, and one may be torn. */
   losePower(random: SimRandom, lossRate: number, faults: SimFaultCounters): void {
     const layers = [this.#open, ...this.#layers.toReversed()];
     const sizeBefore = layers[layers.length - 1].sizeBefore;
@@ -128,7 +128,7 @@ export class SimFile {
     return { before: new Map(), sizeBefore: this.#size, forgotten: false };
   }
 
-  /** Whole sectors, so that every sector can be kept and put back as one. */
+  /** Grows the buffer in whole sectors, so that each sector can be saved and restored as a unit. */
   #reserve(bytes: number): void {
     const needed = Math.ceil(bytes / SECTOR_BYTES) * SECTOR_BYTES;
     if (needed <= this.#bytes.length) return;
@@ -138,7 +138,7 @@ export class SimFile {
   }
 }
 
-/** Whether undoing a layer, of any of its sectors, would leave `bytes[start, end)` at `position` as they are. */
+/** Whether `bytes[start, end)` would stay at `position` if any sectors of the layer were undone. */
 function keeps(layer: SimFileLayer, bytes: Uint8Array, start: number, end: number, position: number): boolean {
   if (layer.before.size === 0) return true;
   const endPosition = position + (end - start);

@@ -6,15 +6,15 @@ export class SimHost {
   readonly number: number;
   alive = true;
   paused = false;
-  /** Its code uses promises: after each of its events they are followed to their end. */
+  /** The process uses promises, so `SimWorld.play` drains the microtask queue after each of its events. */
   awaits = false;
-  /** It computes until then: what happens meanwhile it sees afterwards, and what it sends leaves afterwards. */
+  /** The process computes until this time. Its incoming events and outgoing bytes wait until then. */
   busyUntilMs = 0;
-  /** What the process does with an exception that nothing caught; by default it breaks the test. */
+  /** Handles uncaught exceptions of the process. The default fails the test. */
   onUncaught: (error: unknown) => void = (error) => {
     throw error;
   };
-  /** Events that came due while it was paused, in order. */
+  /** Events that came due while the process was paused or busy, in order. */
   readonly postponed: SimEvent[] = [];
 
   constructor(name: string, number: number) {

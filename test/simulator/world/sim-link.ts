@@ -8,7 +8,7 @@ export interface SimNetworkBehaviour {
   /** Each direction between two nodes has a base latency between these, drawn once. */
   latencyMsMin: number;
   latencyMsMax: number;
-  /** Mean of the exponential delay that each message adds to it. */
+  /** Mean of the exponentially distributed delay that is added to each message. */
   jitterMs: number;
   /** With this chance a message takes `spikeMs` more: a lost packet that TCP sends again. */
   spikeChance: number;
@@ -43,10 +43,10 @@ export const NETWORK_BEHAVIOUR: Readonly<SimNetworkBehaviour> = {
   stallTimeoutMsMax: 60_000,
 };
 
-/** Nothing waits longer than this behind others on a clogged link. */
+/** Longest queueing delay on a clogged link. */
 const CLOG_MS_MAX = 5000;
 
-/** One direction between two nodes. While it is held, what arrives over it waits. */
+/** One direction between two nodes. While it is `held` (cut, or the receiver is down), deliveries wait. */
 export class SimLink {
   readonly from: string;
   readonly to: string;
@@ -57,7 +57,7 @@ export class SimLink {
   readonly #baseMs: number;
   readonly #waiting: SimEvent[] = [];
   #cut = false;
-  /** Bytes a millisecond that pass while it is clogged, and when what was sent before has passed. */
+  /** Bytes per millisecond while the link is clogged (0: it is not), and the time when its queue will be empty. */
   #clogRate = 0;
   #clearMs = 0;
   #detourMs = 0;
@@ -84,7 +84,7 @@ export class SimLink {
     return this.#cut || this.#downAtEnd;
   }
 
-  /** How long the next message, of so many bytes, is under way. */
+  /** The travel time of the next message, which has `bytes` bytes. */
   latencyMs(bytes = 0): number {
     if (this.#detourMs > 0 && bytes > 0) this.#faults.bump('bytes-delayed', bytes);
     let latencyMs =
@@ -105,17 +105,17 @@ export class SimLink {
     this.#waiting.push(event);
   }
 
-  /** Bytes wait until it is healed. */
+  /** Holds all bytes back until `heal`. */
   cut(): void {
     this.#cut = true;
   }
 
-  /** So few bytes pass in a millisecond from now on that what follows waits behind them. */
+  /** Limits the bandwidth, so that messages queue up. */
   clog(bytesPerMs: number): void {
     this.#clogRate = bytesPerMs;
   }
 
-  /** All that is sent from now on takes so much longer, and loses nothing: others may hear of it by another way first. */
+  /** Delays all further messages without losing any, so that the same news may arrive by another route first. */
   detour(byMs: number): void {
     this.#detourMs = byMs;
   }

@@ -9,11 +9,11 @@ import type { SimRandom } from './sim-random.js';
 import type { SimScheduler } from './sim-scheduler.js';
 import type { SimTrace } from './sim-trace.js';
 
-/** As the real transport: room in front of what arrives, and the most that arrives at once. */
+/** As in the real transport: the free space in front of received bytes, and the largest delivery. */
 const HEADROOM_BYTES_MAX = 64 * 1024;
 const CHUNK_BYTES_MAX = 256 * 1024;
 const EPHEMERAL_PORT_FIRST = 40_000;
-/** What a receive buffer is filled with after the call in which it was valid. */
+/** Overwrites the receive buffer after each delivery, to expose code that keeps a reference to it. */
 const STALE = 0xa5;
 
 export interface SimListening {
@@ -31,7 +31,7 @@ export class SimNetwork {
   readonly faults: SimFaultCounters;
   readonly #links: Map<string, SimLink> = new Map();
   readonly #listening: Map<string, SimListening> = new Map();
-  /** Which node listened at an address last: where a dial to it is sent. */
+  /** By address: the node that listened there last. Dials to the address travel over the link to that node. */
   readonly #owners: Map<string, string> = new Map();
   readonly #down: Set<string> = new Set();
   readonly #connections: Set<SimConnection> = new Set();
@@ -69,7 +69,7 @@ export class SimNetwork {
     }
   }
 
-  /** Returns the bound address, or undefined when somebody listens there already. */
+  /** Returns the bound address, or undefined if the address is in use. */
   listen(address: Address, listening: SimListening): Address | undefined {
     const bound = address.port === 0 ? { host: address.host, port: this.#nextPort++ } : address;
     const key = keyOf(bound);
@@ -145,7 +145,7 @@ export class SimNetwork {
       connection.die();
       if (connection.inbound !== undefined) connection.inbound.host = undefined;
       if (machineDown) {
-        // The other end hears nothing of it.
+        // The other end is not notified.
         if (connection.opened) this.faults.bump('half-open');
         continue;
       }

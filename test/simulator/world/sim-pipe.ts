@@ -21,12 +21,12 @@ export class SimPipe extends SimEvent {
   #bytes: Uint8Array = new Uint8Array(BUFFER_BYTES_MIN);
   #head = 0;
   #tail = 0;
-  /** Totals of bytes ever sent at which a message ends, and when that message arrives. */
+  /** For each message in flight: the stream offset at which it ends, and its arrival time. */
   #messageEnds: number[] = [];
   #messageMs: number[] = [];
   #sent = 0;
   #received = 0;
-  /** Delivered, but the acknowledgement could not come back. */
+  /** Bytes that were delivered while the link back was held, so that the sender has no acknowledgement. */
   #unacknowledged = 0;
   #lastArrivalMs = 0;
   #ending: 'none' | 'end' | 'reset' = 'none';
@@ -80,7 +80,7 @@ export class SimPipe extends SimEvent {
     this.#arm(this.#nextArrivalMs());
   }
 
-  /** The sender broke off. With `dropping`, what is under way is lost. */
+  /** The sender resets the connection. With `dropping`, the bytes in flight are lost. */
   sendReset(dropping: boolean): void {
     if (this.#ending === 'reset') return;
     this.#ending = 'reset';
@@ -93,7 +93,7 @@ export class SimPipe extends SimEvent {
     if (this.queuedBytes > 0 || this.#ending !== 'none') this.#arm(this.#network.scheduler.nowMs);
   }
 
-  /** The acknowledgements that a cut held back are in. */
+  /** The acknowledgements that a cut held back have arrived. */
   acknowledged(): void {
     if (this.#unacknowledged === 0) return;
     this.#unacknowledged = 0;
@@ -117,7 +117,7 @@ export class SimPipe extends SimEvent {
     }
     const target = this.target;
     if (target.closed) {
-      // A closed socket answers data with a reset; an end finds nobody and is forgotten.
+      // A closed socket answers data with a reset, and ignores an end of stream.
       if (this.queuedBytes > 0) {
         this.#drop();
         target.out?.sendReset(true);
@@ -184,7 +184,7 @@ export class SimPipe extends SimEvent {
     return arrived - this.#received;
   }
 
-  /** Held by the link: waits there, and after a while the sender loses patience. */
+  /** Waits for the link. If that takes too long, the sender times out. */
   #holdUp(): void {
     const { faults, random, scheduler, behaviour } = this.#network;
     faults.bump('bytes-held-by-cut');

@@ -30,7 +30,7 @@ export class SimRandom implements Random {
     this.#d = next() | 1;
   }
 
-  /** A generator of its own for `label`: what is drawn from one leaves the other alone. Draws nothing. */
+  /** Derives an independent generator from the seed and `label`. Draws nothing from this one. */
   fork(label: string): SimRandom {
     let hash = this.seed ^ 0x811c9dc5;
     for (let index = 0; index < label.length; index++) hash = Math.imul(hash ^ label.charCodeAt(index), 0x01000193);

@@ -1,12 +1,12 @@
 import type { SimPipe } from './sim-pipe.js';
 import { hashBytes } from './sim-trace.js';
 
-/** Hashed together: small, so that taking a large write bit by bit does not hash it again and again. */
+/** Retained bytes are hashed in small blocks, so that sending a large write piecemeal does not rehash all of it. */
 const BLOCK_BYTES = 4096;
 
 /**
- * Part of a write that the kernel has not taken. The bytes stay where the caller has them, who must not write there
- * any more: hashes tell whether that happened.
+ * The part of a write that the kernel has not taken yet. The bytes stay in the caller's buffer, and hashes detect a
+ * caller that overwrites them.
  */
 export class SimRetained {
   readonly #bytes: Uint8Array;

@@ -2,7 +2,7 @@ import { SIM_EVENT, SimCall, type SimEvent } from './sim-event.js';
 import type { SimHost } from './sim-host.js';
 import type { SimTrace } from './sim-trace.js';
 
-/** Cancelled events are swept out when there are more of them than this and than of the others. */
+/** Cancelled events are removed from the heap when they exceed both this number and half of the heap. */
 const CANCELLED_MIN = 1024;
 
 /**
@@ -12,7 +12,7 @@ const CANCELLED_MIN = 1024;
 export class SimScheduler {
   nowMs = 0;
   eventsRun = 0;
-  /** Whose event `step` ran last; undefined for one of the world. */
+  /** The host of the event that ran last; undefined for an event of the world. */
   lastHost: SimHost | undefined;
   readonly #trace: SimTrace;
   #times: Float64Array<ArrayBuffer> = new Float64Array(1024);
@@ -48,7 +48,7 @@ export class SimScheduler {
     this.#endOfTurnHosts.push(host);
   }
 
-  /** The event that `host` handles takes so much of its time. */
+  /** Makes `host` busy for `ms` more. */
   compute(host: SimHost, ms: number): void {
     host.busyUntilMs = Math.max(host.busyUntilMs, this.nowMs) + ms;
   }
@@ -60,7 +60,7 @@ export class SimScheduler {
 
   /** Runs the next event and its end of turn. False when there is none at or before `untilMs`. */
   step(untilMs: number): boolean {
-    // What was called from outside of any event ends its turn here.
+    // Ends the turn of code that a test called outside of any event.
     if (this.#endOfTurn.length > 0) this.#finishTurn();
     if (this.#size === 0 || this.#times[0] > untilMs) return false;
     this.nowMs = this.#times[0];
@@ -92,7 +92,7 @@ export class SimScheduler {
     return true;
   }
 
-  /** Lets a paused host go on: what it missed happens now, in order. */
+  /** Resumes a paused host. Its postponed events run now, in order. */
   resume(host: SimHost): void {
     host.paused = false;
     for (const event of host.postponed.splice(0)) {
@@ -102,7 +102,7 @@ export class SimScheduler {
     }
   }
 
-  /** Forgets what a dead host had put off, but for what its kernel must still answer. */
+  /** Drops the postponed events of a dead host, except those that its kernel must still answer. */
   abandon(host: SimHost): void {
     for (const event of host.postponed.splice(0)) {
       event.scheduled = false;
@@ -121,13 +121,13 @@ export class SimScheduler {
         else this.#postpone(host, new SimCall(host, SIM_EVENT.timer, () => this.endOfTurn(host, callback)));
       }
     } finally {
-      // After an exception that a test expects, what ran must not run again.
+      // After an exception that a test expects, the callbacks that ran must not run again.
       this.#endOfTurn.splice(0, index);
       this.#endOfTurnHosts.splice(0, index);
     }
   }
 
-  /** The host computes: it sees `event` once it is done, together with all else that came due meanwhile. */
+  /** Holds `event` back until the busy host is done, together with all other events that come due meanwhile. */
   #postpone(host: SimHost, event: SimEvent): void {
     event.scheduled = true;
     if (host.postponed.push(event) > 1) return;
@@ -135,7 +135,7 @@ export class SimScheduler {
     this.schedule(new SimCall(undefined, SIM_EVENT.world, () => this.#catchUp(host)), busyUntilMs);
   }
 
-  /** One turn of an event loop that had been busy. */
+  /** Runs the postponed events of a host that was busy, in one turn. */
   #catchUp(host: SimHost): void {
     if (!host.alive || host.paused) return;
     this.lastHost = host;
@@ -208,7 +208,7 @@ export class SimScheduler {
     this.#sequences = sequences;
   }
 
-  /** Drops what will not happen: stopped request timers, mostly, and what dead processes left. */
+  /** Removes the events that will never run: cancelled ones (mostly request timers), and those of dead processes. */
   #sweep(): void {
     const size = this.#size;
     const times = this.#times.slice(0, size);
@@ -228,7 +228,7 @@ export class SimScheduler {
   }
 }
 
-/** What a process does in one go: an exception ends that, and what becomes of the process it says itself. */
+/** Runs code of a process, and passes an exception to its `onUncaught`. */
 function run(host: SimHost | undefined, call: () => void): void {
   try {
     call();

@@ -6,14 +6,14 @@ import type { SimWorld } from './sim-world.js';
 /** Processes that a simulated server may have. */
 export const SIM_PROCESSES_MAX = 4;
 
-/** Servers of several processes in a simulated cluster, started as their supervisors would. Servers count from 0. */
+/** A simulated cluster of multi-process servers, started as their supervisors would. Servers count from 0. */
 export class SimServers {
   readonly cluster: SimCluster;
   /** By server: how many processes it is configured with. */
   readonly processes: number[];
   readonly #world: SimWorld;
   readonly #siblings: string[];
-  /** Processes that have a part in the data directory of their server. */
+  /** Processes that have a subdirectory (a part) in the data directory of their server. */
   readonly #parts: Set<string> = new Set();
   #lastSibling = 0;
 
@@ -44,7 +44,7 @@ export class SimServers {
     return (Number(name.slice(1)) - 1) % this.processes.length;
   }
 
-  /** The processes that are configured. */
+  /** The names of the configured processes of a server. */
   namesOf(server: number): string[] {
     return Array.from({ length: this.processes[server] }, (_, index) => this.nameOf(server, index + 1));
   }
@@ -53,7 +53,7 @@ export class SimServers {
     return this.cluster.names.filter((name) => this.serverOf(name) === server && this.#world.isRunning(name));
   }
 
-  /** Starts the processes that are configured or have data, and do not run. The part of one that has left is removed. */
+  /** Starts each stopped process that is configured or has data. First wipes those that have left the cluster. */
   start(server: number): void {
     const { cluster } = this;
     for (const name of cluster.names) {
@@ -70,7 +70,7 @@ export class SimServers {
     for (const name of this.running(server)) this.cluster.crash(name, { powerLoss: true });
   }
 
-  /** Another machine takes the place of one that does not run. */
+  /** Replaces a stopped server by a new machine. */
   renew(server: number): void {
     this.#siblings[server] = testUuid(++this.#lastSibling);
     for (const name of this.cluster.names.filter((each) => this.serverOf(each) === server)) {
@@ -79,7 +79,7 @@ export class SimServers {
     }
   }
 
-  /** Starts what does not run, and says whether the cluster is made of the configured processes of these servers, all serving. */
+  /** Starts stopped processes. True if the members are exactly the configured processes of `servers`, and all serve. */
   isSettled(servers: readonly number[] = this.all): boolean {
     const { cluster } = this;
     for (const server of servers) this.start(server);
@@ -92,7 +92,7 @@ export class SimServers {
     return names.every(serves) && servers.flatMap((server) => this.running(server)).length === names.length;
   }
 
-  /** Runs until that is so; false when it takes too long. */
+  /** Runs until `isSettled`. False after 120 virtual seconds. */
   settle(servers: readonly number[] = this.all): boolean {
     const world = this.#world;
     for (const untilMs = world.nowMs + 120_000; world.nowMs < untilMs; world.run(world.nowMs + 100)) {

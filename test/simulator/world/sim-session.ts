@@ -14,7 +14,7 @@ export class SimSession {
     this.#ports = cluster.world.createPorts(name);
   }
 
-  /** A connection to one node that is authenticated, opened anew when the last one ended. */
+  /** An authenticated connection to the node. Reconnects if the last one was closed. */
   to(node: string): BareClient {
     const known = this.#clients.get(node);
     if (known !== undefined && !known.closed) return known;

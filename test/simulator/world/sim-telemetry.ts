@@ -44,13 +44,13 @@ export class RecordingTelemetry implements Telemetry {
     return getOrMake(this.#histograms, keyOf(name, labels), () => new RecordedHistogram());
   }
 
-  /** Value of a counter or gauge, or how often a histogram observed; undefined when nobody registered it, or there is nothing to tell. */
+  /** The value of a counter or gauge, or the count of a histogram. Undefined if unregistered or without a value. */
   metric(name: string, labels?: LogFields): number | undefined {
     const key = keyOf(name, labels);
     return this.#counters.get(key)?.value ?? this.#gauges.get(key)?.() ?? this.#histograms.get(key)?.count;
   }
 
-  /** Names of all that was registered, each once. */
+  /** The names of all registered metrics, without labels. */
   get names(): Set<string> {
     const keys = [this.#counters, this.#gauges, this.#histograms].flatMap((metrics) => [...metrics.keys()]);
     return new Set(keys.map((key) => key.split(' ', 1)[0] as string));

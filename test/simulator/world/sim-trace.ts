@@ -1,6 +1,6 @@
 /**
- * A running hash of everything that happens, in order. Two runs of one seed that print the same hash did the same,
- * and where they do not, something read a real clock or depended on memory addresses.
+ * A running hash of all events, in order. If two runs of one seed have different hashes, some code is not
+ * deterministic: it has read a real clock, for example.
  */
 export class SimTrace {
   #low = 0x12345678;
@@ -37,7 +37,7 @@ export class SimTrace {
   }
 }
 
-/** A 32-bit hash of `bytes[start, end)`; also tells whether somebody wrote into a buffer that is not theirs. */
+/** A 32-bit hash of `bytes[start, end)`. */
 export function hashBytes(bytes: Uint8Array, start: number, end: number): number {
   let hash = end - start;
   let at = start;

@@ -18,7 +18,7 @@ import { SimTimers } from './sim-timers.js';
 import { SimTrace } from './sim-trace.js';
 import { SimTransport } from './sim-transport.js';
 
-/** Turns of the microtask queue that bring a settled promise through an async function to whoever waits for it. */
+/** Microtask turns that a settled promise needs to reach its caller through an async function. */
 const PROMISE_HOPS = 6;
 
 /** What `createNode` needs of the world. */
@@ -29,16 +29,16 @@ export interface SimPorts {
   readonly disk: Disk;
   readonly transport: Transport;
   readonly telemetry: RecordingTelemetry;
-  /** What the process does now takes so much of its time. */
+  /** Makes the process busy for `ms` of virtual time. */
   readonly compute: (ms: number) => void;
-  /** What the process does with an exception that nothing caught. */
+  /** Sets the handler for uncaught exceptions of the process. */
   readonly onUncaught: (handler: (error: unknown) => void) => void;
 }
 
 export interface SimCrashOptions {
-  /** True (default): what the disk had not synced is lost at random. False: only the process dies, as by kill -9. */
+  /** True (default): unsynced data is lost at random. False: only the process dies, as by kill -9. */
   readonly powerLoss?: boolean;
-  /** True: the machine vanishes, and peers hear nothing until the node is started again. False (default): connections break. */
+  /** True: the machine vanishes, and peers hear nothing until it is back. False (default): connections break. */
   readonly machineDown?: boolean;
 }
 
@@ -56,12 +56,12 @@ export interface SimCrashOptions {
  */
 export class SimWorld {
   readonly seed: number;
-  /** What bit so far. */
+  /** Counts the faults that took effect. */
   readonly faults: SimFaultCounters = new SimFaultCounters();
   /** For decisions of the test itself: which fault comes when. */
   readonly random: SimRandom;
   readonly network: SimNetwork;
-  /** Raised while code runs that goes on from promise to promise, so that `play` follows all of it. */
+  /** Number of long promise chains in progress. Above 0, `play` waits for a whole turn of the real event loop. */
   chains = 0;
   readonly #trace: SimTrace = new SimTrace();
   readonly #scheduler: SimScheduler = new SimScheduler(this.#trace);
@@ -88,8 +88,8 @@ export class SimWorld {
   }
 
   /**
-   * Starts a process on the machine `name`; its disk is the one that earlier processes of that name left. `awaits`: its
-   * code uses promises, and `play` follows them.
+   * Starts a process on the machine `name`, with the disk that earlier processes of that name left. Set `awaits` if its
+   * code uses promises, so that `play` runs their continuations.
    */
   createPorts(name: string, awaits = false): SimPorts {
     if (this.#hosts.get(name)?.alive) throw new Error(`${name} runs already: crash or stop it first`);
@@ -200,21 +200,18 @@ export class SimWorld {
     this.clock(name).setRate(rate);
   }
 
-  /** Calls `call` at a moment of the world, whatever lives then. */
+  /** Calls `call` at the virtual time `atMs`, regardless of which processes are alive. */
   at(atMs: number, call: () => void): void {
     this.#scheduler.schedule(new SimCall(undefined, SIM_EVENT.world, call), atMs);
   }
 
-  /** Runs all that happens up to `untilMs`, which is then the time. */
+  /** Runs all events up to `untilMs`, and advances the time to it. */
   run(untilMs: number): void {
     while (this.#scheduler.step(untilMs));
     if (untilMs > this.#scheduler.nowMs) this.#scheduler.nowMs = untilMs;
   }
 
-  /**
-   * As `run`, for worlds in which some code uses promises: after each event that may have settled one, all that follows
-   * from it happens before the next event.
-   */
+  /** Like `run`, for code that uses promises: their continuations run before the next event. */
   async play(untilMs: number): Promise<void> {
     const scheduler = this.#scheduler;
     while (scheduler.step(untilMs)) {
@@ -237,8 +234,8 @@ export class SimWorld {
   }
 
   /**
-   * Runs until a promise settles and returns what it brought, for code that awaits. All promises that an event
-   * settles are followed to their end before the next event. Throws when `deadlineMs` passes.
+   * Runs until a promise settles, and returns its result. The continuations of all promises run before each next event.
+   * Throws when `deadlineMs` passes.
    */
   async settle<T>(promise: Promise<T>, deadlineMs: number): Promise<T> {
     let settled = false;
@@ -252,7 +249,7 @@ export class SimWorld {
     return watched;
   }
 
-  /** Equal for two runs exactly when they did the same. */
+  /** Equal for two runs with the same events. */
   traceHash(): string {
     return this.#trace.digest();
   }
@@ -270,7 +267,7 @@ export class SimWorld {
   }
 }
 
-/** Lets every promise that can go on do so. */
+/** Waits until the microtask queue is empty. */
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
