@@ -1,15 +1,15 @@
-import { type Client, createClient, MemDbError } from '@memdb/client';
+import { type Client, MemDbError } from '@memdb/client';
 import { readManifest } from '../../../src/cli/backup/backup-manifest.js';
 import { restoreBackup } from '../../../src/cli/backup/restore-backup.js';
 import { takeBackup } from '../../../src/cli/backup/take-backup.js';
 import { verifyBackup } from '../../../src/cli/backup/verify-backup.js';
 import { CliError } from '../../../src/cli/context/cli-error.js';
-import { TEST_KEYS } from '../../support/test-keys.js';
+import { errorText } from '../checks/broken-promise.js';
 import { contentOf } from '../checks/history.js';
 import type { Begun, WorkloadContext } from '../run/workload.js';
-import { SIM_PORT } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimPorts } from '../world/sim-world.js';
+import { libraryClient } from './connections.js';
 
 const DIRECTORY = 'backup';
 const TIMEOUT_MS = 1000;
@@ -64,9 +64,8 @@ export class BackupActor {
       .catch((error: unknown) => {
         // Missing, changed or lost nodes are expected. Any other error, such as a log that does not verify, is a bug.
         const isOrdinary = error instanceof CliError ? ORDINARY.includes(error.code) : error instanceof MemDbError;
-        if (!isOrdinary) {
-          broken.add(`a backup threw: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
-        } else journal.note(undefined, () => `a backup failed: ${String(error)}`);
+        if (!isOrdinary) broken.add(`a backup threw: ${errorText(error)}`);
+        else journal.note(undefined, () => `a backup failed: ${String(error)}`);
       })
       .finally(() => {
         this.#runs = false;
@@ -77,12 +76,7 @@ export class BackupActor {
   async #backUp(begun: Begun): Promise<void> {
     const { cluster, journal } = this.#context;
     const { disk, clock } = this.#ports;
-    this.#client ??= createClient({
-      ports: this.#ports,
-      seeds: cluster.names.map((host) => ({ host, port: SIM_PORT })),
-      key: TEST_KEYS.client,
-      timeoutMs: TIMEOUT_MS,
-    });
+    this.#client ??= libraryClient(cluster, this.#ports, { timeoutMs: TIMEOUT_MS });
     const client = this.#client;
     await client.ready();
     const options = { client, disk, directory: DIRECTORY, nowMs: clock.wallMs(), timeoutMs: TIMEOUT_MS };

@@ -1,19 +1,15 @@
 import type { Node } from '../../../src/node/node.js';
 import { contentOf } from '../checks/history.js';
 import type { Actor, WorkloadContext } from '../run/workload.js';
-import { SIM_PORT } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
-import type { SimPorts } from '../world/sim-world.js';
-import { BareClient, type BareReply, LEVEL } from './bare-client.js';
+import { type BareClient, type BareReply, LEVEL, REPLIES_ALL } from './bare-client.js';
+import { BareConnections } from './connections.js';
 
 const TIMEOUT_MS = 1000;
 /** The most unanswered requests of one client. */
 const PENDING_MAX = 8;
 /** The client pauses this long after an unknown outcome. */
 const REST_MS = 200;
-const REPLIES_ALL = 255;
-/** A node that could not be reached is dialled again after this time. */
-const REDIAL_MS = 50;
 const UNKNOWN_OPCODE = 0x7e;
 
 interface Asked {
@@ -35,9 +31,7 @@ export class BareActor implements Actor {
   readonly #context: WorkloadContext;
   readonly #name: string;
   readonly #random: SimRandom;
-  readonly #ports: SimPorts;
-  readonly #connections: Map<string, BareClient> = new Map();
-  readonly #dialledMs: Map<string, number> = new Map();
+  readonly #connections: BareConnections;
   /** Whether the client carries its session token from node to node. Otherwise each connection has its own. */
   readonly #session: boolean;
   readonly #asked: Asked[] = [];
@@ -50,14 +44,18 @@ export class BareActor implements Actor {
     this.#name = name;
     this.#session = session;
     this.#random = context.world.random.fork(name);
-    this.#ports = context.world.createPorts(name);
+    this.#connections = new BareConnections(context.world, name);
   }
 
   act(): void {
     if (this.#context.world.nowMs < this.#restUntilMs) return;
     const random = this.#random;
     const name = random.pick(this.#context.cluster.admitted);
-    const connection = this.#connection(name);
+    const connection = this.#connections.to(name, (dialled) => {
+      dialled.onClosed = (): void => {
+        this.#pending -= dialled.pending;
+      };
+    });
     if (connection === undefined) return;
     if (random.chance(0.02)) {
       this.#oddity({ name, connection });
@@ -76,26 +74,12 @@ export class BareActor implements Actor {
     return this.#asked.filter((asked) => !asked.answered && lives(asked)).map(({ what }) => `${this.#name}: ${what}`);
   }
 
-  #connection(name: string): BareClient | undefined {
-    const known = this.#connections.get(name);
-    if (known !== undefined && !known.closed) return known.ready ? known : undefined;
-    const { nowMs } = this.#context.world;
-    if (nowMs - (this.#dialledMs.get(name) ?? -REDIAL_MS) < REDIAL_MS) return undefined;
-    this.#dialledMs.set(name, nowMs);
-    const connection = new BareClient(this.#ports, { host: name, port: SIM_PORT });
-    connection.onClosed = (): void => {
-      this.#pending -= connection.pending;
-    };
-    this.#connections.set(name, connection);
-    return undefined;
-  }
-
   #request(target: Target): void {
     if (this.#pending >= PENDING_MAX) return;
     const random = this.#random;
     const { connection } = target;
     const key = this.#context.workload.pickKey(random);
-    if (this.#session) connection.counter = Math.max(connection.counter, this.#token);
+    if (this.#session) connection.observe(this.#token);
     const timeoutMs = random.chance(0.02) ? 1 + random.below(5) : TIMEOUT_MS;
     const dice = random.below(20);
     if (dice < 10) this.#write(target, key, !random.chance(this.#context.options.deleteShare), timeoutMs);
@@ -184,7 +168,7 @@ export class BareActor implements Actor {
     const random = this.#random;
     const { world } = this.#context;
     connection.sendRaw(Uint8Array.from({ length: 1 + random.below(64) }, () => random.below(256)));
-    this.#connections.delete(name);
+    this.#connections.forget(name);
     world.at(world.nowMs + random.between(0, 500), () => connection.close());
   }
 

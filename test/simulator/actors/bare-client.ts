@@ -40,6 +40,9 @@ import type { Address, Connection, Transport } from '../../../src/ports/transpor
 import { TEST_KEYS } from '../../support/test-keys.js';
 import { writeFrame, writeGetManyRequest, writeKeyRequest, writeSetRequest } from '../../support/wire.js';
 
+/** Makes a `quorumGet` wait for all owners. */
+export const REPLIES_ALL = 255;
+
 /** The decoded reply to one request. */
 export interface BareReply {
   readonly error?: MemDbError;
@@ -130,7 +133,7 @@ export class BareClient {
     this.#ask(Opcode.delete, key, level, done, timeoutMs);
   }
 
-  /** `replies`: 0 for a majority, 255 for all, or a number. */
+  /** `replies`: 0 for a majority, `REPLIES_ALL`, or a number. */
   quorumGet(key: string, replies: number, done: (reply: BareReply) => void, timeoutMs = 2000): void {
     this.#ask(Opcode.quorumGet, key, replies, done, timeoutMs);
   }
@@ -141,16 +144,12 @@ export class BareClient {
   }
 
   counterAdd(name: string, level: number, amount: bigint, done: (reply: BareReply) => void, timeoutMs = 2000): void {
-    const body = encodeCounterAdd(level, new TextEncoder().encode(name), amount);
-    writeFrame(this.#out, Opcode.counterAdd, 0, this.#expect(done), timeoutMs, this.counter, 0, body);
-    this.#flush();
+    this.#send(Opcode.counterAdd, encodeCounterAdd(level, new TextEncoder().encode(name), amount), done, timeoutMs);
   }
 
   /** Sends a serial add exactly as given, with the caller's operation id. */
   serialAdd(add: SerialAdd, done: (reply: BareReply) => void, timeoutMs = 2000): void {
-    const body = encodeSerialAdd(add);
-    writeFrame(this.#out, Opcode.counterAdd, 0, this.#expect(done), timeoutMs, this.counter, 0, body);
-    this.#flush();
+    this.#send(Opcode.counterAdd, encodeSerialAdd(add), done, timeoutMs);
   }
 
   counterGet(name: string, level: number, done: (reply: BareReply) => void, timeoutMs = 2000): void {
@@ -159,14 +158,17 @@ export class BareClient {
 
   /** Sends a serial operation exactly as given, with the caller's operation id. */
   serial(opcode: number, request: SerialRequest, done: (reply: BareReply) => void, timeoutMs = 2000): void {
-    const body = encodeSerialRequest(request, opcode === Opcode.cas);
-    writeFrame(this.#out, opcode, 0, this.#expect(done), timeoutMs, this.counter, 0, body);
-    this.#flush();
+    this.#send(opcode, encodeSerialRequest(request, opcode === Opcode.cas), done, timeoutMs);
   }
 
   /** A request of any kind whose body is a key. */
   ask(opcode: number, key: string, done: (reply: BareReply) => void): void {
-    this.#ask(opcode, key, 2, done, 2000);
+    this.#ask(opcode, key, Consistency.quorum, done, 2000);
+  }
+
+  /** Raises the session token to `counter`, so that the next request is ordered after it. */
+  observe(counter: number): void {
+    this.counter = Math.max(this.counter, counter);
   }
 
   /** Sends all requests that `ask` makes in one write. */
@@ -201,6 +203,11 @@ export class BareClient {
     this.#connection.destroy();
   }
 
+  #send(opcode: number, body: Uint8Array, done: (reply: BareReply) => void, timeoutMs: number): void {
+    writeFrame(this.#out, opcode, 0, this.#expect(done), timeoutMs, this.counter, 0, body);
+    this.#flush();
+  }
+
   #ask(opcode: number, key: string, level: number, done: (reply: BareReply) => void, timeoutMs: number): void {
     writeKeyRequest(this.#out, opcode, this.#expect(done), timeoutMs, this.counter, 0, level, key);
     this.#flush();
@@ -224,7 +231,7 @@ export class BareClient {
       this.ready = step.kind === 'done';
       return;
     }
-    this.counter = Math.max(this.counter, frameCounter(view, start));
+    this.observe(frameCounter(view, start));
     if (frameOpcode(view, start) === Opcode.goodbye) return;
     const done = this.#pending.get(frameCorrelation(view, start));
     if (done === undefined && this.#sentRaw) return;
@@ -234,43 +241,38 @@ export class BareClient {
   }
 }
 
+const BLANK_REPLY: BareReply = { absent: false, counter: 0, node: 0, value: undefined };
+
 function readReply(bytes: Uint8Array, view: DataView, start: number, end: number): BareReply {
+  const opcode = frameOpcode(view, start);
   const flags = frameFlags(view, start);
   const body = start + FRAME_HEADER_BYTES;
-  if ((flags & Flag.error) !== 0) {
-    const error = decodeErrorBody(bytes, view, body, end);
-    return { error, absent: false, counter: 0, node: 0, value: undefined };
-  }
-  if (frameOpcode(view, start) === Opcode.quorumGet) {
+  if ((flags & Flag.error) !== 0) return { ...BLANK_REPLY, error: decodeErrorBody(bytes, view, body, end) };
+  if (opcode === Opcode.quorumGet) {
     const quorum = decodeQuorumGetReply(bytes, view, start, end);
     const value = quorum.value === undefined ? undefined : Buffer.from(quorum.value).toString();
     return { absent: value === undefined, ...quorum.stamp, value, quorum };
   }
-  if (frameOpcode(view, start) === Opcode.counterGet) {
-    return { absent: false, counter: 0, node: 0, value: undefined, number: decodeCounterValue(view, body, end) };
-  }
-  if (frameOpcode(view, start) === Opcode.counterAdd && end - body > STAMP_BYTES) {
+  if (opcode === Opcode.counterGet) return { ...BLANK_REPLY, number: decodeCounterValue(view, body, end) };
+  if (opcode === Opcode.counterAdd && end - body > STAMP_BYTES) {
     const { stamp, value: number } = decodeSerialAddReply(bytes, view, body, end);
-    return { absent: false, ...stamp, value: undefined, number };
+    return { ...BLANK_REPLY, ...stamp, number };
   }
-  if (frameOpcode(view, start) === Opcode.cas) {
+  if (opcode === Opcode.cas) {
     const cas = decodeCasReply(bytes, view, body, end);
-    return { absent: false, ...cas.stamp, value: undefined, cas };
+    return { ...BLANK_REPLY, ...cas.stamp, cas };
   }
-  if (frameOpcode(view, start) === Opcode.change) {
+  if (opcode === Opcode.change) {
     const change = decodeChangeReply(bytes, view, body, end);
-    return { absent: false, ...change.stamp, value: undefined, change };
+    return { ...BLANK_REPLY, ...change.stamp, change };
   }
-  if (frameOpcode(view, start) === Opcode.resolve) {
+  if (opcode === Opcode.resolve) {
     const resolved = decodeResolveReply(bytes, view, body, end);
-    return { absent: false, ...resolved.stamp, value: undefined, resolved };
+    return { ...BLANK_REPLY, ...resolved.stamp, resolved };
   }
-  if (frameOpcode(view, start) === Opcode.getMany) {
-    const items = decodeBatchReply(bytes, view, start, end, Opcode.getMany);
-    return { absent: false, counter: 0, node: 0, value: undefined, items };
-  }
+  if (opcode === Opcode.getMany) return { ...BLANK_REPLY, items: decodeBatchReply(bytes, view, start, end, opcode) };
   const absent = (flags & Flag.absent) !== 0;
-  const isValue = frameOpcode(view, start) === Opcode.get && !absent;
+  const isValue = opcode === Opcode.get && !absent;
   const value = isValue ? Buffer.from(bytes.subarray(body + STAMP_BYTES, end)).toString() : undefined;
   return { absent, counter: stampCounter(view, body), node: stampNode(view, body), value };
 }

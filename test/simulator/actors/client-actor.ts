@@ -1,10 +1,9 @@
-import { type Client, type ConsistencyLevel, createClient, type MemDbError } from '@memdb/client';
-import { TEST_KEYS } from '../../support/test-keys.js';
+import type { Client, ConsistencyLevel, MemDbError } from '@memdb/client';
 import { ABSENT, contentOf, PRESENT, type SeenStamp, type WriteEvent } from '../checks/history.js';
 import type { Actor, WorkloadContext } from '../run/workload.js';
-import { SIM_PORT } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
 import { LEVEL } from './bare-client.js';
+import { libraryClient } from './connections.js';
 import { readScan } from './read-scan.js';
 
 const TIMEOUT_MS = 1000;
@@ -19,7 +18,6 @@ const LATE_MS_MAX = 100;
 const CLOSE_MS_MAX = 10_000;
 /** The last one outlasts every run, unless a wrong clock makes it expire. */
 const TTLS_MS = [20, 300, 1000, 3000, 150_000];
-const LEVEL_OF: Readonly<Record<ConsistencyLevel, number>> = LEVEL;
 const READ_LEVELS: readonly ConsistencyLevel[] = ['quorum', 'quorum', 'quorum', 'all', 'one'];
 const WRITE_LEVELS: readonly ConsistencyLevel[] = ['quorum', 'quorum', 'quorum', 'quorum', 'all', 'one'];
 
@@ -68,10 +66,7 @@ export class ClientActor implements Actor {
     const { world, cluster } = this.#context;
     const random = this.#random;
     const program = `${this.#name}.${++this.#programs}`;
-    return createClient({
-      ports: world.createPorts(program, true),
-      seeds: cluster.names.map((host) => ({ host, port: SIM_PORT })),
-      key: TEST_KEYS.client,
+    return libraryClient(cluster, world.createPorts(program, true), {
       timeoutMs: TIMEOUT_MS,
       connectTimeoutMs: 60_000,
       connectionsPerNode: random.pick([1, 1, 2, 3]),
@@ -105,7 +100,7 @@ export class ClientActor implements Actor {
     const consistency = random.pick(WRITE_LEVELS);
     const { ttlShare } = this.#context.options;
     const ttlMs = random.chance(ttlShare) ? random.pick(TTLS_MS) : 0;
-    const write = workload.beginWrite(random, key, true, LEVEL_OF[consistency], this.#name, ttlMs);
+    const write = workload.beginWrite(random, key, true, LEVEL[consistency], this.#name, ttlMs);
     const value = write.value ?? '';
     const token = this.#tokenNow();
     const bytes = random.chance(0.3) ? new TextEncoder().encode(value) : value;
@@ -124,7 +119,7 @@ export class ClientActor implements Actor {
     const random = this.#random;
     const { workload } = this.#context;
     const consistency = random.pick(WRITE_LEVELS);
-    const write = workload.beginWrite(random, key, false, LEVEL_OF[consistency], this.#name);
+    const write = workload.beginWrite(random, key, false, LEVEL[consistency], this.#name);
     const token = this.#tokenNow();
     this.#run(this.#db.delete(key, { consistency, ...this.#timeout() }), ...this.#writeEnds(write, token));
   }
@@ -239,7 +234,7 @@ export class ClientActor implements Actor {
     const random = this.#random;
     const { workload, broken } = this.#context;
     const consistency = random.pick(WRITE_LEVELS);
-    const level = LEVEL_OF[consistency];
+    const level = LEVEL[consistency];
     const writes = keys.map((key) => workload.beginWrite(random, key, true, level, `${this.#name} in a batch`));
     const token = this.#tokenNow();
     const line = this.#db;
@@ -278,9 +273,7 @@ export class ClientActor implements Actor {
   }
 
   #readFails(key: string): (error: MemDbError) => void {
-    return (error) => {
-      this.#context.workload.failRead(key, error.outcome, error.message);
-    };
+    return (error) => this.#context.workload.failRead(key, error.outcome, error.message);
   }
 
   #run<Result>(

@@ -1,23 +1,22 @@
-import { type Client, createClient, type MemDbError } from '@memdb/client';
+import type { Client, MemDbError } from '@memdb/client';
 import { CounterEntryList, counterHash, partitionOfHash } from '@memdb/protocol';
 import { rowOf } from '../../../src/cluster/epochs/epoch-roles.js';
-import { TEST_KEYS } from '../../support/test-keys.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import { checkCounterScan } from '../checks/check-scans.js';
 import { textOf } from '../checks/counter-store.js';
+import { isQuorumWrite } from '../checks/history.js';
 import type { Journal } from '../checks/journal.js';
 import { type ChainedAdd, problemOfChain } from '../checks/register-chain.js';
 import type { SerialWatch } from '../checks/serial-watch.js';
 import type { SimCluster } from '../world/sim-cluster.js';
-import { SIM_PORT } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
-import type { SimPorts, SimWorld } from '../world/sim-world.js';
-import { BareClient, type BareReply, LEVEL } from './bare-client.js';
+import type { SimWorld } from '../world/sim-world.js';
+import { type BareClient, type BareReply, LEVEL } from './bare-client.js';
+import { BareConnections, libraryClient } from './connections.js';
 import { readScan } from './read-scan.js';
 import { type SerialAddEnd, SerialAdder } from './serial-adder.js';
 
 const TIMEOUT_MS = 1000;
-const REDIAL_MS = 50;
 /** Share of the requests that also scan all counters. */
 const SCAN_SHARE = 0.03;
 /** The most unanswered requests of one connection. */
@@ -45,7 +44,7 @@ interface Ledger {
   /** Nothing is subtracted, so no read may see less than an earlier one. */
   readonly rises: boolean;
   /** Amounts are so large that concurrent adds at several nodes may overflow the counter. */
-  readonly brims: boolean;
+  readonly mayOverflow: boolean;
   readonly adds: Add[];
   readonly reads: Read[];
 }
@@ -74,15 +73,11 @@ export class CounterLoad {
   readonly #broken: BrokenPromises;
   readonly #journal: Journal;
   readonly #random: SimRandom;
-  readonly #ports: SimPorts;
   readonly #ledgers: Ledger[];
-  readonly #connections: Map<string, BareClient> = new Map();
-  readonly #dialledMs: Map<string, number> = new Map();
+  readonly #connections: BareConnections;
   readonly #adder: SerialAdder;
   #client: Client | undefined;
   #moment = 0;
-  /** Requests that succeeded. */
-  done = 0;
 
   constructor(
     world: SimWorld,
@@ -97,40 +92,26 @@ export class CounterLoad {
     this.#broken = broken;
     this.#journal = journal;
     this.#random = world.random.fork('counters');
-    this.#ports = world.createPorts('counters');
+    this.#connections = new BareConnections(world, 'counters');
     this.#adder = new SerialAdder({
       world,
       random: this.#random,
       timeoutMs: TIMEOUT_MS,
-      connection: () => this.#connection(this.#random.pick(cluster.names)),
+      connection: () => this.#anyConnection(),
     });
     this.#ledgers = Array.from({ length: options.counters }, (_, index) => {
       // The first counter shares its name with a key.
       const name = (index === 0 ? 'key-0' : `counter-${index}`).padEnd(options.nameBytes, '.');
-      return { name, rises: index % 2 === 0, brims: index === 3, adds: [], reads: [] };
+      return { name, rises: index % 2 === 0, mayOverflow: index === 3, adds: [], reads: [] };
     });
   }
 
   /** Sends requests until the virtual time `untilMs`. */
   run(untilMs: number): void {
     if (this.#ledgers.length === 0) return;
-    this.#client ??= createClient({
-      ports: this.#world.createPorts('counters.client', true),
-      seeds: this.#cluster.names.map((host) => ({ host, port: SIM_PORT })),
-      key: TEST_KEYS.client,
-      timeoutMs: TIMEOUT_MS,
-      connectTimeoutMs: 60_000,
-    });
-    this.#next(untilMs);
-  }
-
-  #next(untilMs: number): void {
-    const atMs = this.#world.nowMs - Math.log(1 - this.#random.unit()) * this.#options.intervalMs;
-    if (atMs > untilMs) return;
-    this.#world.at(atMs, () => {
-      this.#act();
-      this.#next(untilMs);
-    });
+    const options = { timeoutMs: TIMEOUT_MS, connectTimeoutMs: 60_000 };
+    this.#client ??= libraryClient(this.#cluster, this.#world.createPorts('counters.client', true), options);
+    this.#world.repeat(this.#random, this.#options.intervalMs, untilMs, () => this.#act());
   }
 
   #act(): void {
@@ -139,7 +120,7 @@ export class CounterLoad {
     const ledger = random.pick(this.#ledgers);
     const byLibrary = random.chance(0.3);
     const adds = random.chance(0.6);
-    const connection = byLibrary ? undefined : this.#connection(random.pick(this.#cluster.names));
+    const connection = byLibrary ? undefined : this.#anyConnection();
     if (adds && random.chance(0.2)) this.#addSerially(ledger, byLibrary);
     else if (adds) this.#add(ledger, connection, byLibrary);
     else this.#read(ledger, connection, byLibrary);
@@ -157,8 +138,7 @@ export class CounterLoad {
     const settle = (error: MemDbError | undefined): void => {
       add.answered = this.#moment++;
       add.outcome = error === undefined ? 'acknowledged' : error.outcome;
-      if (error === undefined) this.done++;
-      else this.#checkRefusal(error, name);
+      if (error !== undefined) this.#checkRefusal(error, name);
       this.#journal.note(name, () => `add ${add.begun} of ${amount} to counter ${name}: ${error?.message ?? 'done'}`);
     };
     if (connection !== undefined) {
@@ -174,7 +154,7 @@ export class CounterLoad {
   #addSerially(ledger: Ledger, byLibrary: boolean): void {
     const { name } = ledger;
     // Such amounts have almost unique sums, so the register's value tells which adds it contains.
-    const size = ledger.brims
+    const size = ledger.mayOverflow
       ? 2n ** 62n
       : BigInt(1 + this.#random.below(2 ** 32)) * 2n ** 16n + BigInt(ledger.adds.length);
     const amount = ledger.rises ? size : -size;
@@ -184,7 +164,6 @@ export class CounterLoad {
       add.answered = this.#moment++;
       add.outcome = outcome;
       add.value = value;
-      if (outcome === 'acknowledged') this.done++;
       if (error !== undefined) this.#checkRefusal(error, name);
       const ended = value ?? error?.message ?? outcome;
       this.#journal.note(name, () => `serial add ${add.begun} of ${amount} to counter ${name}: ${ended}`);
@@ -196,7 +175,7 @@ export class CounterLoad {
   #size(ledger: Ledger): bigint {
     const random = this.#random;
     const size = BigInt(random.pick([1, 1, 1 + random.below(1000), 2 ** 32 + random.below(1000)]));
-    return ledger.brims ? 2n ** 62n : size;
+    return ledger.mayOverflow ? 2n ** 62n : size;
   }
 
   #begin(ledger: Ledger, amount: bigint, level: number): Add {
@@ -213,7 +192,6 @@ export class CounterLoad {
     const begun = this.#moment++;
     const { name } = ledger;
     const onValue = (value: bigint): void => {
-      this.done++;
       const answered = this.#moment++;
       this.#journal.note(name, () => `counter ${name} read ${quorum ? 'at quorum' : 'at one'}: ${value} (${begun})`);
       if (quorum) ledger.reads.push({ value, begun, answered });
@@ -240,7 +218,6 @@ export class CounterLoad {
     readScan(this.#client.counters(), this.#world, this.#journal).then(
       (names) => {
         if (names === undefined) return;
-        this.done++;
         checkCounterScan(names, begun, this.#ledgers, this.#options.forgets, this.#broken);
       },
       (error: Error) => this.#broken.add(`a scan of counters threw: ${error.stack}`),
@@ -252,14 +229,10 @@ export class CounterLoad {
     if (code === 'bad-request' || code === 'not-supported' || code.startsWith('key-')) this.#broken.add(message, name);
   }
 
-  #connection(name: string): BareClient | undefined {
-    const known = this.#connections.get(name);
-    if (known !== undefined && !known.closed) return known.ready && known.pending < PENDING_MAX ? known : undefined;
-    const { nowMs } = this.#world;
-    if (nowMs - (this.#dialledMs.get(name) ?? -REDIAL_MS) < REDIAL_MS) return undefined;
-    this.#dialledMs.set(name, nowMs);
-    this.#connections.set(name, new BareClient(this.#ports, { host: name, port: SIM_PORT }));
-    return undefined;
+  /** The connection to a random node, if it is ready and not too busy. */
+  #anyConnection(): BareClient | undefined {
+    const connection = this.#connections.to(this.#random.pick(this.#cluster.names));
+    return connection !== undefined && connection.pending < PENDING_MAX ? connection : undefined;
   }
 
   /** The register and the entries of a counter at each owner, as text. Undefined for an owner that is down. */
@@ -267,15 +240,15 @@ export class CounterLoad {
     // Uses the newest epoch, because a removed node stays in the epoch of its removal.
     const { topology } = this.#cluster;
     if (topology === undefined) return [];
-    const nodes = this.#cluster.names.map((host) => ({ host, node: this.#cluster.node(host) }));
     const bytes = new TextEncoder().encode(name);
     const view = new DataView(bytes.buffer);
     const hash = counterHash(bytes, view, 0, bytes.length, topology.hashSeed);
     const row = rowOf(topology.owners, topology.replicas, partitionOfHash(hash, topology.partitions));
     return [...row].map((member) => {
-      const owner = nodes.find(({ node }) => node.number === member);
-      const entries = owner?.node.store?.entries;
-      if (owner === undefined || entries === undefined || !this.#world.isRunning(owner.host)) return undefined;
+      const owner = this.#cluster.nameOf(member);
+      if (owner === undefined || !this.#world.isRunning(owner)) return undefined;
+      const entries = this.#cluster.node(owner).store?.entries;
+      if (entries === undefined) return undefined;
       const list = new CounterEntryList();
       entries.collect(hash, view, 0, bytes.length, list);
       const register = BigInt(entries.registerHigh) * 2n ** 32n + BigInt(entries.registerLow);
@@ -316,7 +289,7 @@ export class CounterLoad {
       let most = 0n;
       for (const add of adds) {
         if (add.outcome === 'not-applied' || add.begun > answered) continue;
-        const isSure = add.outcome === 'acknowledged' && add.level !== LEVEL.one && add.answered < begun;
+        const isSure = isQuorumWrite(add) && add.answered < begun;
         if (isSure || add.amount < 0n) least += add.amount;
         if (isSure || add.amount > 0n) most += add.amount;
       }

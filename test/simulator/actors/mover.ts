@@ -11,8 +11,8 @@ import {
   withSetting,
 } from '../../../src/cluster/changes/epoch-change.js';
 import type { Epochs } from '../../../src/cluster/epochs/epochs.js';
-import { formatAddress } from '../../../src/ports/address.js';
 import type { Journal } from '../checks/journal.js';
+import { SimChange } from '../world/sim-change.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -29,7 +29,7 @@ const COPIES: readonly number[] = [2, 3, 3, 4, 5];
 const LOOK_MS = 50;
 
 /** The node through which the mover proposes an epoch. */
-interface Door {
+interface Proposer {
   readonly name: string;
   readonly epochs: Epochs;
 }
@@ -53,8 +53,6 @@ export interface MoverOptions {
 export class Mover {
   /** A dead node was removed. Writes that only it had acknowledged, at consistency `one`, are lost. */
   hasRemovedDead = false;
-  committed = 0;
-  aborted = 0;
   readonly #world: SimWorld;
   readonly #cluster: SimCluster;
   readonly #journal: Journal;
@@ -77,8 +75,8 @@ export class Mover {
     this.#untilMs = untilMs;
     // Slow transfers let more events happen during a change.
     const rate = this.#random.pick([undefined, undefined, '16KiB', '64KiB']);
-    const door = rate === undefined ? undefined : this.#door();
-    if (door !== undefined) this.#propose(door, withSetting(door.epochs.current, 'transfer.rate', rate));
+    const proposer = rate === undefined ? undefined : this.#proposer();
+    if (proposer !== undefined) this.#propose(proposer, withSetting(proposer.epochs.current, 'transfer.rate', rate));
     this.#world.at(this.#world.nowMs + LOOK_MS, this.#look);
   }
 
@@ -104,42 +102,43 @@ export class Mover {
 
   /** Takes one step towards finishing the pending change, and begins no new one. */
   finish(): void {
-    const door = this.#door();
-    if (door === undefined) return;
-    if (door.epochs.current.pending?.isPaused === true) this.#propose(door, pauseChange(door.epochs.current, false));
-    else this.#goOn(door);
+    const proposer = this.#proposer();
+    if (proposer === undefined) return;
+    const { current } = proposer.epochs;
+    if (current.pending?.isPaused === true) this.#propose(proposer, pauseChange(current, false));
+    else this.#goOn(proposer);
   }
 
   readonly #look = (): void => {
     const random = this.#random;
     if (this.#world.nowMs >= this.#untilMs) return;
-    const door = this.#door();
-    if (door !== undefined) {
-      const { current } = door.epochs;
-      if (current.pending === undefined && this.#world.nowMs >= this.#nextMs) this.#begin(door);
-      else if (current.pending !== undefined && random.chance(0.01)) this.#abort(door);
+    const proposer = this.#proposer();
+    if (proposer !== undefined) {
+      const { current } = proposer.epochs;
+      if (current.pending === undefined && this.#world.nowMs >= this.#nextMs) this.#begin(proposer);
+      else if (current.pending !== undefined && random.chance(0.01)) this.#abort(proposer);
       else if (current.pending !== undefined && random.chance(current.pending.isPaused ? 0.1 : 0.01)) {
-        this.#propose(door, pauseChange(current, !current.pending.isPaused));
-      } else this.#goOn(door);
+        this.#propose(proposer, pauseChange(current, !current.pending.isPaused));
+      } else this.#goOn(proposer);
     }
-    this.#wipeGone();
+    this.#restartRemoved();
     this.#world.at(this.#world.nowMs + LOOK_MS, this.#look);
   };
 
   /** Picks a node that is in the newest epoch and may propose the next. */
-  #door(): Door | undefined {
+  #proposer(): Proposer | undefined {
     const cluster = this.#cluster;
     const { topology } = cluster;
-    const doors = cluster.members.flatMap((name): Door[] => {
+    const proposers = cluster.members.flatMap((name): Proposer[] => {
       const { epochs, phase } = cluster.node(name);
       if (!this.#world.isRunning(name) || phase !== 'running' || epochs === undefined) return [];
       return epochs.isVoter && epochs.current.epoch === topology?.epoch ? [{ name, epochs }] : [];
     });
-    return doors.length === 0 ? undefined : this.#random.pick(doors);
+    return proposers.length === 0 ? undefined : this.#random.pick(proposers);
   }
 
-  #begin(door: Door): void {
-    const { current } = door.epochs;
+  #begin(proposer: Proposer): void {
+    const { current } = proposer.epochs;
     const requests: ChangeRequest[] = [];
     const doomed: string[] = [];
     for (let count = this.#random.pick([1, 1, 2, 3]); count > 0; count--) {
@@ -147,20 +146,15 @@ export class Mover {
       requests.push(...this.#draw(current, doomed, going));
     }
     if (requests.length === 0) return;
-    const { transfers } = this.#cluster.node(door.name);
+    const { transfers } = this.#cluster.node(proposer.name);
     this.#nextMs = this.#world.nowMs + AGAIN_MS;
     for (const name of doomed) {
       this.hasRemovedDead = true;
-      if (name !== door.name && this.#random.chance(0.8)) this.#kill(name);
+      if (name !== proposer.name && this.#random.chance(0.8)) this.#kill(name);
     }
     try {
-      this.#propose(
-        door,
-        beginChange(
-          withoutReleased(current, (entry) => transfers?.isReleased(entry) === true),
-          requests,
-        ),
-      );
+      const base = withoutReleased(current, (entry) => transfers?.isReleased(entry) === true);
+      this.#propose(proposer, beginChange(base, requests));
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       this.#journal.note(undefined, () => `refused: ${error.message}`);
@@ -183,7 +177,7 @@ export class Mover {
       // `COPIES` has no 1, because removing the only owner would lose acknowledged writes.
       [{ kind: 'replicate', replicationFactor: random.pick(this.#options.copies ?? COPIES) }],
     ];
-    const join = spare.length === 0 ? undefined : this.#joinOf(random.pick(spare));
+    const join = spare.length === 0 ? undefined : new SimChange(this.#cluster).joinOf(random.pick(spare));
     if (join !== undefined) wishes.push([join], [join], [join]);
     if (mayGo) wishes.push([{ kind: 'leave', node }], [{ kind: 'leave', node }]);
     if (mayGo && mayDie) wishes.push([{ kind: 'remove', node }]);
@@ -191,7 +185,7 @@ export class Mover {
     const wish = random.pick(wishes).filter((request) => refusalOf(topology, request) === undefined);
     for (const request of wish) {
       if (request.kind !== 'remove' && request.kind !== 'replace') continue;
-      const name = this.#nameOf(topology, request.node);
+      const name = this.#nameOf(topology.nodes.find(({ number }) => number === request.node)?.uuid);
       if (doomed.length > 0 || name === undefined) return [];
       doomed.push(name);
     }
@@ -205,40 +199,26 @@ export class Mover {
     return names.filter((name) => this.#world.isRunning(name) && !known.has(this.#cluster.node(name).uuid));
   }
 
-  #joinOf(name: string): ChangeRequest {
-    const { uuid, address, config } = this.#cluster.node(name);
-    const { zone, host, weight } = config.node;
-    return { kind: 'join', record: { uuid, address: formatAddress(address), http: '', zone, host, weight } };
-  }
-
-  #goOn(door: Door): void {
-    const { current } = door.epochs;
+  #goOn(proposer: Proposer): void {
+    const { current } = proposer.epochs;
     const { pending } = current;
     const random = this.#random;
     if (pending !== undefined) {
       if (this.#isComplete(current)) {
-        this.committed++;
-        this.#propose(door, commitChange(current));
+        this.#propose(proposer, commitChange(current));
         if (random.chance(0.2)) this.#killFormer(current);
         this.#rest();
       }
       return;
     }
-    const drained = current.nodes.filter(({ number, standing }) => {
-      const name = standing === 'departing' ? this.#nameOf(current, number) : undefined;
+    const drained = current.nodes.filter(({ uuid, standing }) => {
+      const name = standing === 'departing' ? this.#nameOf(uuid) : undefined;
       if (name === undefined || !this.#world.isRunning(name)) return false;
       const { topology, transfers } = this.#cluster.node(name);
       return topology?.epoch === current.epoch && transfers?.isDrained === true;
     });
-    if (drained.length > 0) {
-      this.#propose(
-        door,
-        retire(
-          current,
-          drained.map(({ number }) => number),
-        ),
-      );
-    }
+    const numbers = drained.map(({ number }) => number);
+    if (numbers.length > 0) this.#propose(proposer, retire(current, numbers));
   }
 
   /** Every next owner is in this epoch and holds what it is to own. */
@@ -246,7 +226,7 @@ export class Mover {
     const owners = new Set(pending?.owners);
     return nodes.every(({ number, uuid }) => {
       if (!owners.has(number)) return true;
-      const name = this.#cluster.names.find((candidate) => this.#cluster.node(candidate).uuid === uuid);
+      const name = this.#nameOf(uuid);
       if (name === undefined || !this.#world.isRunning(name)) return false;
       const { topology, transfers } = this.#cluster.node(name);
       return topology?.epoch === epoch && transfers?.isComplete === true;
@@ -273,37 +253,35 @@ export class Mover {
     const less = nodes.filter(({ number }) => count(pending?.owners, number) < count(owners, number));
     if (less.length === 0) return;
     const { number } = this.#random.pick(less);
-    const name = this.#cluster.names.find((candidate) => this.#cluster.node(candidate).number === number);
+    const name = this.#cluster.nameOf(number);
     this.#world.at(this.#world.nowMs + this.#random.between(1, AGAIN_MS / 4), () => {
       if (name !== undefined) this.#kill(name);
     });
   }
 
-  #abort(door: Door): void {
-    this.aborted++;
-    this.#propose(door, abortChange(door.epochs.current));
+  #abort(proposer: Proposer): void {
+    this.#propose(proposer, abortChange(proposer.epochs.current));
     this.#rest();
   }
 
   #rest(): void {
-    this.#nextMs = this.#world.nowMs - Math.log(1 - this.#random.unit()) * this.#options.intervalMs;
+    this.#nextMs = this.#world.nowMs + this.#random.exponential(this.#options.intervalMs);
   }
 
-  #propose({ name, epochs }: Door, next: WireTopology): void {
+  #propose({ name, epochs }: Proposer, next: WireTopology): void {
     this.#journal.note(undefined, () => `${name} proposes epoch ${next.epoch}: ${describe(next)}`);
     epochs.propose(next);
   }
 
-  #nameOf(topology: WireTopology, number: number): string | undefined {
-    const uuid = topology.nodes.find((node) => node.number === number)?.uuid;
+  #nameOf(uuid: string | undefined): string | undefined {
     return this.#cluster.names.find((name) => this.#cluster.node(name).uuid === uuid);
   }
 
   /** Now and then restarts a removed node, which `onStarting` turns into a new one. */
-  #wipeGone(): void {
+  #restartRemoved(): void {
     const { topology } = this.#cluster;
     for (const { uuid } of topology?.removed ?? []) {
-      const name = this.#cluster.names.find((candidate) => this.#cluster.node(candidate).uuid === uuid);
+      const name = this.#nameOf(uuid);
       if (name === undefined || !this.#world.isRunning(name) || !this.#random.chance(0.1)) continue;
       this.#cluster.crash(name, { powerLoss: false });
       this.#cluster.tryStart(name);

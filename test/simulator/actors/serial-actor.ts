@@ -9,18 +9,22 @@ import {
   type SerialRequest,
 } from '@memdb/protocol';
 import type { SeenStamp } from '../checks/history.js';
-import { comparedBy, type RegisterOutput, type RegisterRequest, writtenBy } from '../checks/register-model.js';
+import {
+  appliedOutput,
+  comparedBy,
+  type RegisterOutput,
+  type RegisterRequest,
+  writtenBy,
+} from '../checks/register-model.js';
 import type { SerialEvent } from '../checks/serial-history.js';
 import type { Actor, WorkloadContext } from '../run/workload.js';
-import { SIM_PORT } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
-import type { SimPorts } from '../world/sim-world.js';
-import { BareClient, type BareReply, LEVEL } from './bare-client.js';
+import { type BareClient, type BareReply, LEVEL } from './bare-client.js';
+import { BareConnections, replyOrLoss } from './connections.js';
 
 const TIMEOUT_MS = 600;
 /** The most attempts (copies) of one operation. Each goes to a random node. */
 const COPIES_MAX = 4;
-const REDIAL_MS = 50;
 /** Share of serial writes that use the operation `change`. */
 const CHANGE_SHARE = 0.3;
 const PLAIN_SET = 'plain set';
@@ -49,9 +53,7 @@ export class SerialActor implements Actor {
   readonly #changes: SimRandom;
   /** The serial writes so far. `isFirstLate`: the first copy counts as delayed, and may still arrive as a stray. */
   readonly #written: { readonly event: SerialEvent; readonly id: OperationId; isFirstLate: boolean }[] = [];
-  readonly #ports: SimPorts;
-  readonly #connections: Map<string, BareClient> = new Map();
-  readonly #dialledMs: Map<string, number> = new Map();
+  readonly #connections: BareConnections;
   readonly #sessionLow: number;
   readonly #sessionHigh: number;
   #counter = 0;
@@ -66,20 +68,20 @@ export class SerialActor implements Actor {
     this.#ttls = this.#random.fork('ttl');
     this.#strays = this.#random.fork('stray');
     this.#changes = this.#random.fork('change');
-    this.#ports = context.world.createPorts(name);
+    this.#connections = new BareConnections(context.world, name);
     this.#sessionLow = this.#random.uint32();
     this.#sessionHigh = this.#random.uint32();
   }
 
   act(): void {
     if (this.#isBusy || this.#context.world.nowMs < this.#restUntilMs) return;
-    const connection = this.#connection(this.#random.pick(this.#context.cluster.names));
+    const connection = this.#anyConnection();
     if (connection === undefined) return;
     const { workload, options } = this.#context;
     const key = workload.serialKey(this.#random);
     if (this.#strays.chance(options.serialStrayShare)) this.#stray(key);
-    if (workload.serial.count(key) > 0 && !workload.isSerial(key)) this.#young(connection, key);
-    else if (!workload.isSerial(key)) this.#bear(connection, key);
+    if (workload.serial.count(key) > 0 && !workload.isSerial(key)) this.#beforeSerial(connection, key);
+    else if (!workload.isSerial(key)) this.#firstOperation(connection, key);
     else this.#mixed(connection, key);
   }
 
@@ -88,13 +90,13 @@ export class SerialActor implements Actor {
   }
 
   /** The first operation on a key: a plain write, which a later CAS makes serial, or the CAS itself. */
-  #bear(connection: BareClient, key: string): void {
+  #firstOperation(connection: BareClient, key: string): void {
     if (this.#random.chance(0.6)) this.#plainSet(connection, key);
     else this.#serialOp(connection, key, { kind: 'cas', expected: undefined, next: this.#value() });
   }
 
   /** The key may not be serial yet. Uses only serial operations, so that no plain write is stamped twice. */
-  #young(connection: BareClient, key: string): void {
+  #beforeSerial(connection: BareClient, key: string): void {
     const random = this.#random;
     const expected = random.chance(0.5) ? undefined : this.#context.workload.lastSerialValue(key);
     if (random.chance(0.6)) this.#serialOp(connection, key, { kind: 'cas', expected, next: this.#value() });
@@ -119,14 +121,14 @@ export class SerialActor implements Actor {
   #plainSet(connection: BareClient, key: string): void {
     const value = this.#value();
     const event = this.#begin(key, { kind: 'set', value }, PLAIN_SET);
-    connection.counter = Math.max(connection.counter, this.#counter);
+    connection.observe(this.#counter);
     const done = this.#once(event, connection, this.#onPlain(event));
     connection.set(key, value, LEVEL.quorum, done, TIMEOUT_MS, event.ttlMs);
   }
 
   #plainDelete(connection: BareClient, key: string): void {
     const event = this.#begin(key, { kind: 'set', value: undefined }, 'plain delete');
-    connection.counter = Math.max(connection.counter, this.#counter);
+    connection.observe(this.#counter);
     connection.delete(key, LEVEL.quorum, this.#once(event, connection, this.#onPlain(event)), TIMEOUT_MS);
   }
 
@@ -161,12 +163,12 @@ export class SerialActor implements Actor {
    */
   #stray(key: string): void {
     const sent = this.#written.filter(({ event }) => event.key === key && !event.isVoid && !hasFailed(event));
-    const connection = this.#connection(this.#strays.pick(this.#context.cluster.names));
+    const connection = this.#anyConnection(this.#strays);
     if (sent.length === 0 || connection === undefined) return;
     const stray = this.#strays.pick(sent);
     const { event, id } = stray;
     this.#note(event, () => `a stray copy arrives at ${connection.host}`);
-    connection.counter = Math.max(connection.counter, this.#counter);
+    connection.observe(this.#counter);
     // Only one copy is the first; all others are marked as repeated.
     const isFirst = stray.isFirstLate && this.#strays.chance(0.5);
     if (isFirst) stray.isFirstLate = false;
@@ -179,54 +181,39 @@ export class SerialActor implements Actor {
     const { input } = event;
     const opcode = opcodeOf(input);
     // Sometimes another copy goes out first, whose answer is ignored.
-    const other =
-      id !== undefined && this.#random.chance(0.1)
-        ? this.#connection(this.#random.pick(this.#context.cluster.names))
-        : undefined;
+    const other = id !== undefined && this.#random.chance(0.1) ? this.#anyConnection() : undefined;
     const isDouble = other !== undefined && other !== connection;
     if (isDouble) {
-      other.counter = Math.max(other.counter, this.#counter);
+      other.observe(this.#counter);
       other.serial(opcode, requestOf(event, id, maySent), () => undefined, TIMEOUT_MS);
     }
     const request = requestOf(event, id, maySent || isDouble);
-    connection.counter = Math.max(connection.counter, this.#counter);
-    this.#note(event, () => `copy ${copy} at ${connection.host} of ${describe(input)}`);
+    connection.observe(this.#counter);
+    this.#note(event, () => `copy ${copy} at ${connection.host} of ${JSON.stringify(input)}`);
     const next = (outcome: string): void => {
-      if (input.kind === 'get' || outcome === 'not-applied') {
-        // A copy that had no effect says nothing of earlier ones.
-        if (!maySent && !isDouble) {
-          this.#fail(event, 'not-applied');
-          return;
-        }
-      }
-      if (copy < COPIES_MAX) this.#again(event, id, copy + 1);
+      // A copy that had no effect says nothing of other copies.
+      const isOnlyCopy = !maySent && !isDouble;
+      if (isOnlyCopy && (input.kind === 'get' || outcome === 'not-applied')) this.#fail(event, 'not-applied');
+      else if (copy < COPIES_MAX) this.#again(event, id, copy + 1);
       else if (id !== undefined && this.#random.chance(0.5)) this.#resolve(event, id);
       else this.#fail(event, 'unknown');
     };
-    connection.serial(
-      opcode,
-      request,
-      this.#once(
-        event,
-        connection,
-        (reply) => {
-          const { error } = reply;
-          if (error === undefined) this.#answer(event, this.#outputOf(event, reply), reply);
-          else {
-            this.#note(event, () => `copy ${copy} is refused, ${error.outcome}: ${error.message}`);
-            next(error.outcome);
-          }
-        },
-        () => next('unknown'),
-      ),
-      TIMEOUT_MS,
-    );
+    const onReply = (reply: BareReply): void => {
+      const { error } = reply;
+      if (error === undefined) this.#answer(event, this.#outputOf(event, reply), reply);
+      else {
+        this.#note(event, () => `copy ${copy} is refused, ${error.outcome}: ${error.message}`);
+        next(error.outcome);
+      }
+    };
+    const done = this.#once(event, connection, onReply, () => next('unknown'));
+    connection.serial(opcode, request, done, TIMEOUT_MS);
   }
 
   #again(event: SerialEvent, id: OperationId | undefined, copy: number): void {
-    const { world, cluster } = this.#context;
+    const { world } = this.#context;
     world.at(world.nowMs + this.#random.between(1, 200), () => {
-      const connection = this.#connection(this.#random.pick(cluster.names));
+      const connection = this.#anyConnection();
       if (connection === undefined) {
         if (copy < COPIES_MAX) this.#again(event, id, copy + 1);
         else this.#fail(event, 'unknown');
@@ -236,29 +223,20 @@ export class SerialActor implements Actor {
 
   /** Resolves an unknown outcome. A write that is reported as not applied must never be seen. */
   #resolve(event: SerialEvent, id: OperationId): void {
-    const connection = this.#connection(this.#random.pick(this.#context.cluster.names));
+    const connection = this.#anyConnection();
     if (connection === undefined) {
       this.#fail(event, 'unknown');
       return;
     }
-    connection.counter = Math.max(connection.counter, this.#counter);
+    connection.observe(this.#counter);
     const request: SerialRequest = { ...NO_REQUEST, key: Buffer.from(event.key), id };
-    connection.serial(
-      Opcode.resolve,
-      request,
-      this.#once(
-        event,
-        connection,
-        ({ resolved }) => {
-          this.#note(event, () => `resolved ${resolved?.resolution}`);
-          if (resolved?.resolution === Resolution.notApplied) this.#fail(event, 'not-applied');
-          else if (resolved?.resolution === Resolution.applied) this.#answer(event, appliedOutput(event));
-          else this.#fail(event, 'unknown');
-        },
-        () => this.#fail(event, 'unknown'),
-      ),
-      TIMEOUT_MS,
-    );
+    const done = this.#once(event, connection, ({ resolved }) => {
+      this.#note(event, () => `resolved ${resolved?.resolution}`);
+      if (resolved?.resolution === Resolution.notApplied) this.#fail(event, 'not-applied');
+      else if (resolved?.resolution === Resolution.applied) this.#answer(event, appliedOutput(event.input));
+      else this.#fail(event, 'unknown');
+    });
+    connection.serial(Opcode.resolve, request, done, TIMEOUT_MS);
   }
 
   #begin(key: string, input: RegisterRequest, how: string): SerialEvent {
@@ -267,7 +245,7 @@ export class SerialActor implements Actor {
     workload.begun++;
     const ttlMs = this.#ttlOf(key, input, how);
     const event = workload.serial.begin(key, input, ttlMs);
-    this.#note(event, () => `begins ${how} ${describe(input)}${ttlMs === 0 ? '' : ` for ${ttlMs} ms`}`);
+    this.#note(event, () => `begins ${how} ${JSON.stringify(input)}${ttlMs === 0 ? '' : ` for ${ttlMs} ms`}`);
     return event;
   }
 
@@ -314,30 +292,21 @@ export class SerialActor implements Actor {
     return { kind: 'compared', applied, actual: applied ? input.expected : text };
   }
 
-  /** Takes the first of an answer, a lost connection, and a time that is long over. */
+  /** Returns the callback for a request. Calls `lost` instead of `done` if no reply can come any more. */
   #once(
     event: SerialEvent,
     connection: BareClient,
     done: (reply: BareReply) => void,
     lost: () => void = () => this.#fail(event, 'unknown'),
   ): (reply: BareReply) => void {
-    const { world } = this.#context;
-    let isOver = false;
-    const end = (act: () => void): void => {
-      if (isOver) return;
-      isOver = true;
-      act();
-    };
-    const look = (): void => {
-      if (isOver) return;
-      if (connection.closed || world.nowMs > deadlineMs) end(lost);
-      else world.at(world.nowMs + 50, look);
-    };
-    const deadlineMs = world.nowMs + 3 * TIMEOUT_MS;
-    world.at(world.nowMs + 50, look);
+    const end = replyOrLoss(this.#context.world, connection, 3 * TIMEOUT_MS, (reply) => {
+      if (reply === undefined) lost();
+      else done(reply);
+    });
     return (reply) => {
+      // A late reply raises the counter too.
       this.#counter = Math.max(this.#counter, connection.counter);
-      end(() => done(reply));
+      end(reply);
     };
   }
 
@@ -349,14 +318,9 @@ export class SerialActor implements Actor {
     this.#context.journal.note(event.key, () => `${this.#name} ${event.begun}: ${text()}`);
   }
 
-  #connection(name: string): BareClient | undefined {
-    const known = this.#connections.get(name);
-    if (known !== undefined && !known.closed) return known.ready ? known : undefined;
-    const { nowMs } = this.#context.world;
-    if (nowMs - (this.#dialledMs.get(name) ?? -REDIAL_MS) < REDIAL_MS) return undefined;
-    this.#dialledMs.set(name, nowMs);
-    this.#connections.set(name, new BareClient(this.#ports, { host: name, port: SIM_PORT }));
-    return undefined;
+  /** The connection to a random node, if it is ready. */
+  #anyConnection(random: SimRandom = this.#random): BareClient | undefined {
+    return this.#connections.to(random.pick(this.#context.cluster.names));
   }
 }
 
@@ -409,14 +373,4 @@ function isAbsence(output: RegisterOutput): boolean {
 /** Whether the operation was a comparison that failed. */
 function hasFailed({ output }: SerialEvent): boolean {
   return output?.kind === 'compared' && !output.applied;
-}
-
-/** What it must have answered, since it had its effect. */
-function appliedOutput({ input }: SerialEvent): RegisterOutput {
-  const compared = comparedBy(input);
-  return compared === undefined ? { kind: 'done' } : { kind: 'compared', applied: true, actual: compared.expected };
-}
-
-function describe(input: RegisterRequest): string {
-  return JSON.stringify(input);
 }

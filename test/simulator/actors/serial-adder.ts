@@ -3,6 +3,7 @@ import { clientOperationId, Namespace, Opcode, Resolution, type SerialAdd } from
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BareClient, BareReply } from './bare-client.js';
+import { replyOrLoss } from './connections.js';
 
 const COPIES_MAX = 3;
 
@@ -68,11 +69,11 @@ export class SerialAdder {
     const other = random.chance(0.15) ? this.#options.connection() : undefined;
     const isDouble = other !== undefined && other !== connection;
     if (isDouble) {
-      this.#tell(other);
+      other.observe(this.#sequence);
       other.serialAdd(add, () => undefined, timeoutMs);
     }
     const sent = { ...add, isRepeated: add.isRepeated || isDouble };
-    this.#tell(connection);
+    connection.observe(this.#sequence);
     connection.serialAdd(
       sent,
       this.#once(connection, ({ error, number }) => {
@@ -99,7 +100,7 @@ export class SerialAdder {
 
   #resolve(connection: BareClient, { name, id }: SerialAdd, done: (end: SerialAddEnd) => void): void {
     const nothing = { ttlMs: 0, isRepeated: false, expected: undefined, value: undefined };
-    this.#tell(connection);
+    connection.observe(this.#sequence);
     connection.serial(
       Opcode.resolve,
       { namespace: Namespace.counter, key: name, id, ...nothing },
@@ -111,27 +112,12 @@ export class SerialAdder {
     );
   }
 
-  /** The first of an answer, and a lost connection or a time that is long over, which stand as an error nobody knows. */
-  #once(connection: BareClient, done: (reply: BareReply) => void): (reply: BareReply) => void {
+  /** Returns the callback for a request. `done` gets an empty reply if none can come any more. */
+  #once(connection: BareClient, done: (reply: Partial<BareReply>) => void): (reply: BareReply) => void {
     const { world, timeoutMs } = this.#options;
-    const deadlineMs = world.nowMs + 3 * timeoutMs;
-    let isOver = false;
-    const end = (reply: BareReply): void => {
-      if (isOver) return;
-      isOver = true;
+    return replyOrLoss(world, connection, 3 * timeoutMs, (reply) => {
       this.#sequence = Math.max(this.#sequence, connection.counter);
-      done(reply);
-    };
-    const look = (): void => {
-      if (isOver) return;
-      if (connection.closed || world.nowMs > deadlineMs) end({ absent: false, counter: 0, node: 0, value: undefined });
-      else world.at(world.nowMs + 50, look);
-    };
-    world.at(world.nowMs + 50, look);
-    return end;
-  }
-
-  #tell(connection: BareClient): void {
-    connection.counter = Math.max(connection.counter, this.#sequence);
+      done(reply ?? {});
+    });
   }
 }

@@ -1,11 +1,10 @@
-import { type Client, createClient, type KeyWatch, type MemDbError, type WatchEvent } from '@memdb/client';
-import { TEST_KEYS } from '../../support/test-keys.js';
+import type { Client, KeyWatch, MemDbError, WatchEvent } from '@memdb/client';
 import { ABSENT, contentOf, orderOf, stampText, valueText } from '../checks/history.js';
 import { differenceOf, type Heard, missedKeys, standsOnMajority } from '../checks/watched-keys.js';
 import { WatchedLogs } from '../checks/watched-logs.js';
 import type { Begun, WorkloadContext } from '../run/workload.js';
-import { SIM_PORT } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
+import { libraryClient } from './connections.js';
 import type { CounterLoad } from './counter-load.js';
 
 /** The mean lifetime of a watching program, and the possible pauses before the next one starts. */
@@ -56,13 +55,7 @@ export class WatchActor {
     this.#prefix = random.pick(this.#counters === undefined ? ['', '', '', 'key-', 'key-1', 's'] : ['', 'counter-']);
     this.#slowShare = random.pick([0, 0, 0.002, 0.02]);
     this.#logs = new WatchedLogs(cluster, this.#prefix);
-    const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
-    this.#db = createClient({
-      ports: world.createPorts(name, true),
-      seeds,
-      key: TEST_KEYS.client,
-      connectTimeoutMs: 600_000,
-    });
+    this.#db = libraryClient(cluster, world.createPorts(name, true), { connectTimeoutMs: 600_000 });
   }
 
   /** Programs end and are slow until the virtual time `untilMs`. The last one runs until `stop`. */
@@ -112,7 +105,7 @@ export class WatchActor {
     const watch = this.#db.watch({ prefix: this.#prefix, from: this.#token, counters: this.#counters !== undefined });
     this.#watch = watch;
     this.#ask(watch, true);
-    const endMs = world.nowMs - Math.log(1 - this.#random.unit()) * LIFE_MS;
+    const endMs = world.nowMs + this.#random.exponential(LIFE_MS);
     if (endMs < this.#untilMs) world.at(endMs, () => this.#end(watch));
   }
 

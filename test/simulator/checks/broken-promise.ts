@@ -38,3 +38,8 @@ function nameOf(key: string): string {
 }
 
 const NAME_MAX = 40;
+
+/** The stack of an exception, or else the best text that it has. */
+export function errorText(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+}

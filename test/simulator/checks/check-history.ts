@@ -3,6 +3,7 @@ import type { BrokenPromises } from './broken-promise.js';
 import {
   byKey,
   type History,
+  isQuorumWrite,
   orderOf,
   type ReadEvent,
   type SeenStamp,
@@ -34,8 +35,7 @@ export function checkHistory(
 ): void {
   forEachKey(history, (key, writes, reads) => {
     checkShadowing(key, writes, broken);
-    checkReads(key, writes, reads, broken);
-    if (!evicts) checkAbsences(key, writes, reads, broken);
+    checkReads(key, writes, reads, evicts, broken);
     checkFinal(key, writes, reads, final.get(key), lasting, evicts, broken);
   });
 }
@@ -67,7 +67,7 @@ function isStamped<T extends { readonly stamp: SeenStamp | undefined }>(event: T
 }
 
 function quorumWrites(writes: readonly WriteEvent[]): Stamped<WriteEvent>[] {
-  return writes.filter(isStamped).filter((write) => write.outcome === 'acknowledged' && write.level !== LEVEL.one);
+  return writes.filter(isStamped).filter(isQuorumWrite);
 }
 
 /** One stamp of a key never has two contents. */
@@ -108,8 +108,7 @@ function checkShadowing(key: string, writes: readonly WriteEvent[], broken: Brok
       (other) =>
         other.begun < write.answered &&
         (other.outcome === 'unknown' ||
-          (other.outcome === 'acknowledged' &&
-            other.level !== LEVEL.one &&
+          (isQuorumWrite(other) &&
             other.answered > write.begun &&
             (other.stamp === undefined ||
               (other.stamp.node === write.stamp.node && orderOf(other.stamp, highest) > 0)))),
@@ -129,6 +128,7 @@ function checkReads(
   key: string,
   writes: readonly WriteEvent[],
   reads: readonly Stamped<ReadEvent>[],
+  evicts: boolean,
   broken: BrokenPromises,
 ): void {
   const quorum = reads.filter((read) => read.quorum);
@@ -156,19 +156,8 @@ function checkReads(
       broken.add(`@${stampText(read.stamp)} was read after it had been absent`, key);
     }
   });
-}
-
-/** A value that was read at quorum disappears only through a deletion that is, or may be, newer. */
-function checkAbsences(
-  key: string,
-  writes: readonly WriteEvent[],
-  reads: readonly Stamped<ReadEvent>[],
-  broken: BrokenPromises,
-): void {
-  if (writes.some(({ ttlMs }) => ttlMs > 0)) return;
-  const quorum = reads.filter((read) => read.quorum);
-  const there = quorum.filter(({ content }) => content.kind !== 'absent');
-  const absent = quorum.filter(({ content }) => content.kind === 'absent');
+  if (evicts) return;
+  // A value that was read at quorum disappears only through a deletion that is, or may be, newer.
   const deletions = writes.filter(({ value, outcome }) => value === undefined && outcome !== 'not-applied');
   forEachWithHighestBefore(there, absent, (read, highest) => {
     const isDeleted = deletions.some(
@@ -229,16 +218,11 @@ function checkFinal(
 
 /** The stamps of one node strictly increase, across its restarts too. */
 function checkStampsGrow(writes: readonly WriteEvent[], broken: BrokenPromises): void {
-  const nodes = new Map<number, Stamped<WriteEvent>[]>();
-  for (const write of writes.filter(isStamped)) {
-    if (write.outcome !== 'acknowledged') continue;
-    const known = nodes.get(write.stamp.node);
-    if (known === undefined) nodes.set(write.stamp.node, [write]);
-    else known.push(write);
-  }
-  for (const made of nodes.values()) {
+  const acknowledged = writes.filter(isStamped).filter(({ outcome }) => outcome === 'acknowledged');
+  for (const node of new Set(acknowledged.map(({ stamp }) => stamp.node))) {
+    const made = acknowledged.filter(({ stamp }) => stamp.node === node);
     const stamps = new Set(made.map((write) => write.stamp.counter));
-    if (stamps.size !== made.length) broken.add(`node ${made[0]?.stamp.node} gave one stamp twice`);
+    if (stamps.size !== made.length) broken.add(`node ${node} gave one stamp twice`);
     forEachWithHighestBefore(made, made, (write, highest) => {
       if (orderOf(write.stamp, highest) <= 0) {
         broken.add(`node ${highest.node} gave stamp ${write.stamp.counter} after ${highest.counter}`);

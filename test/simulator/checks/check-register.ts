@@ -1,5 +1,12 @@
 import { checkLinearizable, type Operation, type Verdict } from './linearizability.js';
-import { comparedBy, type RegisterInput, type RegisterOutput, registerModel, writtenBy } from './register-model.js';
+import {
+  appliedOutput,
+  comparedBy,
+  type RegisterInput,
+  type RegisterOutput,
+  registerModel,
+  writtenBy,
+} from './register-model.js';
 
 export type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 
@@ -34,7 +41,7 @@ export function settled(history: readonly RegisterOperation[]): RegisterOperatio
       const answered = seen.get(value) ?? Number.POSITIVE_INFINITY;
       if (operation.output !== undefined || answered <= operation.begun || answered === Number.POSITIVE_INFINITY)
         continue;
-      operations[at] = { ...operation, output: outputOf(operation.input), answered };
+      operations[at] = { ...operation, output: appliedOutput(operation.input), answered };
       look(operations[at]);
       isNew = true;
     }
@@ -70,10 +77,4 @@ function writersOf(history: readonly RegisterOperation[]): Map<string, number> {
   }
   for (const value of several) writers.delete(value);
   return writers;
-}
-
-/** The output of a write that is known to have been applied. */
-function outputOf(input: RegisterInput): RegisterOutput {
-  const compared = comparedBy(input);
-  return compared === undefined ? { kind: 'done' } : { kind: 'compared', applied: true, actual: compared.expected };
 }

@@ -1,6 +1,14 @@
-import { LEVEL } from '../actors/bare-client.js';
 import type { BrokenPromises } from './broken-promise.js';
-import { byKey, type Content, type History, type ReadEvent, valueText, type WriteEvent } from './history.js';
+import {
+  byKey,
+  type Content,
+  contentText,
+  endOf,
+  type History,
+  isQuorumWrite,
+  type ReadEvent,
+  type WriteEvent,
+} from './history.js';
 
 /**
  * Plain keys at quorum are regular registers (docs/design/quorum.md#reads): a quorum read must not return a write that
@@ -32,15 +40,12 @@ function checkKey(
   for (const write of [...possible].sort((a, b) => a.begun - b.begun)) {
     const content = write.value === undefined ? 'absent' : `=${write.value}`;
     for (const kind of write.value === undefined ? [content] : [content, 'present']) {
-      let known = sources.get(kind);
-      if (known === undefined) {
-        known = new Sources();
-        sources.set(kind, known);
-      }
+      const known = sources.get(kind) ?? new Sources();
+      sources.set(kind, known);
       known.add(write.begun, endOf(write));
     }
   }
-  const acknowledged = possible.filter((write) => write.outcome === 'acknowledged' && write.level !== LEVEL.one);
+  const acknowledged = possible.filter(isQuorumWrite);
   const answered = new Sources();
   for (const write of acknowledged.sort((a, b) => a.answered - b.answered)) answered.add(write.answered, write.begun);
   const expiring = possible.filter(({ ttlMs }) => ttlMs > 0);
@@ -73,18 +78,8 @@ function expiredEnd(expiring: readonly WriteEvent[], read: ReadEvent, soonMs: nu
   return latest;
 }
 
-/** The moment by which a write has had its effect. A write at `one`, or of unknown outcome, may surface at any time. */
-function endOf(write: WriteEvent): number {
-  if (write.outcome === 'unknown' || write.level === LEVEL.one) return Number.POSITIVE_INFINITY;
-  return write.answered;
-}
-
 function sourceName(content: Content): string {
   return content.kind === 'value' ? `=${content.value}` : content.kind;
-}
-
-function contentText(content: Content): string {
-  return content.kind === 'value' ? valueText(content.value) : content.kind;
 }
 
 /** A prefix maximum over pairs that are added in ascending order of their first number. */

@@ -1,6 +1,5 @@
-import { LEVEL } from '../actors/bare-client.js';
 import type { BrokenPromises } from './broken-promise.js';
-import { byKey, type History, type ScanEvent, type WriteEvent } from './history.js';
+import { byKey, endOf, type History, isQuorumWrite, type ScanEvent, type WriteEvent } from './history.js';
 
 /**
  * A scan returns every key that exists throughout the scan, and none that is surely absent throughout
@@ -60,9 +59,8 @@ export function checkCounterScan(
   if (named.size !== names.length) broken.add(`a scan of counters (${begun}) names one twice: ${names.join()}`);
   for (const { name, adds, reads } of counters) {
     const isHeld =
-      adds.some(({ level, answered, outcome }) => {
-        return level !== LEVEL.one && outcome === 'acknowledged' && answered < begun;
-      }) || reads.some(({ value, answered }) => value !== 0n && answered < begun);
+      adds.some((add) => isQuorumWrite(add) && add.answered < begun) ||
+      reads.some(({ value, answered }) => value !== 0n && answered < begun);
     if (isHeld && !forgets && !named.has(name)) broken.add(`a scan of counters (${begun}) does not name it`, name);
     if (adds.length > 0) named.delete(name);
   }
@@ -70,9 +68,7 @@ export function checkCounterScan(
 }
 
 function stateThroughout(scan: ScanEvent, writes: readonly WriteEvent[]): 'there' | 'away' | 'unclear' {
-  const settled = writes.filter(
-    (write) => write.outcome === 'acknowledged' && write.level !== LEVEL.one && write.answered < scan.begun,
-  );
+  const settled = writes.filter((write) => isQuorumWrite(write) && write.answered < scan.begun);
   // A write that ended before the latest acknowledged write began was overwritten.
   const newest = settled.reduce((latest, { begun }) => Math.max(latest, begun), 0);
   const effective = writes.filter((write) => write.begun < scan.ended && endOf(write) >= newest);
@@ -81,8 +77,4 @@ function stateThroughout(scan: ScanEvent, writes: readonly WriteEvent[]): 'there
     return effective.length > 0 ? 'there' : 'away';
   }
   return effective.every(({ value }) => value === undefined) ? 'away' : 'unclear';
-}
-
-function endOf(write: WriteEvent): number {
-  return write.outcome === 'unknown' || write.level === LEVEL.one ? Number.POSITIVE_INFINITY : write.answered;
 }

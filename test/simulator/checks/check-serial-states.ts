@@ -1,15 +1,9 @@
-import {
-  encodeSerialState,
-  keyHash,
-  Namespace,
-  partitionOfHash,
-  SerialContent,
-  type SerialState,
-} from '@memdb/protocol';
+import { encodeSerialState, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { rowOf } from '../../../src/cluster/epochs/epoch-roles.js';
-import { viewOf } from '../../../src/model/view-of.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { BrokenPromises } from './broken-promise.js';
+import { hashedKey } from './hashed-key.js';
+import { stampText } from './history.js';
 
 interface OwnerState {
   readonly node: string;
@@ -27,8 +21,7 @@ export function checkSerialStates(cluster: SimCluster, keys: readonly string[], 
     const states = statesOf(cluster, key);
     if (areSame(states)) continue;
     const texts = states.map(({ node, state: { accepted, promised, stamp, content } }) => {
-      const ballots = `${accepted.counter}/${accepted.node} (promised ${promised.counter}/${promised.node})`;
-      return `${node} ${ballots}: ${content} @${stamp.counter}/${stamp.node}`;
+      return `${node} ${stampText(accepted)} (promised ${stampText(promised)}): ${content} @${stampText(stamp)}`;
     });
     broken.add(`owners hold different states at the end: ${texts.join(', ')}`, key);
   }
@@ -50,12 +43,11 @@ function contentOf(state: SerialState): Uint8Array {
 function statesOf(cluster: SimCluster, key: string): OwnerState[] {
   const { topology } = cluster;
   if (topology === undefined) return [];
-  const bytes = new Uint8Array(Buffer.from(key));
-  const hash = keyHash(bytes, viewOf(bytes), 0, bytes.length, topology.hashSeed);
-  const row = [...rowOf(topology.owners, topology.replicas, partitionOfHash(hash, topology.partitions))];
+  const { bytes, view, hash, partition } = hashedKey(key, topology);
+  const row = rowOf(topology.owners, topology.replicas, partition);
   return cluster.names.flatMap((node) => {
     const { number, store } = cluster.node(node);
     if (store === undefined || !row.includes(number)) return [];
-    return [{ node, state: store.serial.read(Namespace.key, hash, viewOf(bytes), 0, bytes.length) }];
+    return [{ node, state: store.serial.read(Namespace.key, hash, view, 0, bytes.length) }];
   });
 }

@@ -13,32 +13,24 @@ import {
 import type { Node } from '../../../src/node/node.js';
 import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
-import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { type History, orderOf, stampText, valueText, type WriteEvent } from './history.js';
 import type { OwedWatch } from './owed-watch.js';
 import { type HeldVersion, ownersOf } from './owner-versions.js';
 
-/** Checks that inspect the nodes' stores directly, without client operations. */
-
 /** Whether all owners of all keys hold the same by now. */
-export function isConverged(world: SimWorld, cluster: SimCluster, keys: readonly string[]): boolean {
+export function isConverged(cluster: SimCluster, keys: readonly string[]): boolean {
   return keys.every((key) => {
-    const versions = ownersOf(world, cluster, key);
+    const versions = ownersOf(cluster.world, cluster, key);
     const first = versions[0];
     return versions.every((version) => version !== 'down' && first !== 'down' && isSame(version, first));
   });
 }
 
 /** Every owner of every key holds the same version, byte for byte. */
-export function checkConverged(
-  world: SimWorld,
-  cluster: SimCluster,
-  keys: readonly string[],
-  broken: BrokenPromises,
-): void {
+export function checkConverged(cluster: SimCluster, keys: readonly string[], broken: BrokenPromises): void {
   for (const key of keys) {
-    const versions = ownersOf(world, cluster, key);
+    const versions = ownersOf(cluster.world, cluster, key);
     const first = versions[0];
     if (versions.length !== cluster.replicationFactor) broken.add(`it has ${versions.length} owners`, key);
     for (const version of versions) {
@@ -126,15 +118,10 @@ export function checkLogs(
  * have flipped bits, and records that the peer is not owed. `evicts`: a deletion may replace a value under the same
  * stamp.
  */
-export function checkCursors(
-  world: SimWorld,
-  cluster: SimCluster,
-  owed: OwedWatch,
-  evicts: boolean,
-  broken: BrokenPromises,
-): void {
-  const sound = cluster.names.filter((name) => world.isRunning(name) && !world.disk(name).isDamaged);
-  const running = sound.map((name) => cluster.node(name));
+export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boolean, broken: BrokenPromises): void {
+  const { world } = cluster;
+  const healthy = cluster.names.filter((name) => world.isRunning(name) && !world.disk(name).isDamaged);
+  const running = healthy.map((name) => cluster.node(name));
   for (const node of running) {
     const { replication, store } = node;
     if (replication === undefined || store === undefined) continue;
@@ -167,14 +154,14 @@ export function checkCursors(
 }
 
 /** Whether a node lacks the key, and its purge watermark covers the record. */
-function isPurged({ store }: Node, hash: number, record: Record): boolean {
+function isPurged({ store }: Node, hash: number, record: LoggedRecord): boolean {
   if (store === undefined) return false;
   const { view } = record.segment;
   const isThere = unlessEnded(() => store.lookup(hash, view, record.keyStart, record.keyLength));
   return isThere === false && orderOf(store.found, record) >= 0;
 }
 
-interface Record {
+interface LoggedRecord {
   readonly segment: { readonly bytes: Uint8Array; readonly view: DataView };
   readonly kind: number;
   readonly keyStart: number;
@@ -184,7 +171,7 @@ interface Record {
 }
 
 /** Whether a node holds a record durably, or a newer version of its key. */
-function holds({ store }: Node, hash: number, record: Record, evicts: boolean): boolean {
+function holds({ store }: Node, hash: number, record: LoggedRecord, evicts: boolean): boolean {
   if (store === undefined) return false;
   const { view } = record.segment;
   if (record.kind === RecordKind.counterEntry) {

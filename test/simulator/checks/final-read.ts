@@ -1,12 +1,11 @@
 import type { BareReply } from '../actors/bare-client.js';
-import { LEVEL } from '../actors/bare-client.js';
+import { LEVEL, REPLIES_ALL } from '../actors/bare-client.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import { SimSession } from '../world/sim-session.js';
 import type { BrokenPromises } from './broken-promise.js';
 import type { FinalVersion } from './check-history.js';
 import type { SerialHistory } from './serial-history.js';
 
-const REPLIES_ALL = 255;
 const DEADLINE_MS = 10_000;
 
 /**

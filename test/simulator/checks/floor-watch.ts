@@ -1,11 +1,10 @@
-import { compareStamps } from '@memdb/protocol';
 import type { Store } from '../../../src/storage/store.js';
 import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { type HashedKey, hashedKey } from './hashed-key.js';
-import { type History, type SeenStamp, stampText, valueText } from './history.js';
+import { type History, orderOf, type SeenStamp, stampText, valueText } from './history.js';
 import { textOf } from './owner-versions.js';
 
 interface Held {
@@ -87,7 +86,7 @@ export class FloorWatch {
     for (const key of keys) {
       for (const other of others) {
         const held = this.#valueAt(other, key);
-        if (held === undefined || order(held.stamp, floor) > 0 || knows(store, key, held.stamp)) continue;
+        if (held === undefined || orderOf(held.stamp, floor) > 0 || knows(store, key, held.stamp)) continue;
         if (!this.#isPromised(key.key, held)) continue;
         const what = `${valueText(held.value)}@${stampText(held.stamp)}, which ${held.name} holds`;
         this.#broken.add(
@@ -130,7 +129,7 @@ export class FloorWatch {
     return (
       writes.some((write) => write.key === key && write.outcome === 'acknowledged' && write.value === value) ||
       reads.some(
-        (read) => read.key === key && read.quorum && read.stamp !== undefined && order(read.stamp, stamp) === 0,
+        (read) => read.key === key && read.quorum && read.stamp !== undefined && orderOf(read.stamp, stamp) === 0,
       )
     );
   }
@@ -153,11 +152,7 @@ function knows(store: Store, { hash, bytes, view }: HashedKey, stamp: SeenStamp)
     return isFound;
   });
   // The node's memory is damaged, but its log has the record.
-  return isThere === 'ended' || (isThere && order(store.found, stamp) >= 0);
-}
-
-function order(left: SeenStamp, right: SeenStamp): number {
-  return compareStamps(left.counter, left.node, right.counter, right.node);
+  return isThere === 'ended' || (isThere && orderOf(store.found, stamp) >= 0);
 }
 
 function partitionsOf(keys: readonly string[], store: Store): HashedKey[][] {

@@ -1,3 +1,5 @@
+import { Consistency } from '@memdb/protocol';
+
 /** Stamps as the history keeps them; (0, 0) for a key that was never written. */
 export interface SeenStamp {
   readonly counter: number;
@@ -61,6 +63,7 @@ export function orderOf(a: SeenStamp, b: SeenStamp): number {
   return a.counter - b.counter || a.node - b.node;
 }
 
+/** Formats a stamp or a ballot. */
 export function stampText(stamp: SeenStamp): string {
   return `${stamp.counter}/${stamp.node}`;
 }
@@ -68,6 +71,20 @@ export function stampText(stamp: SeenStamp): string {
 /** The first few characters of a value, and its length. */
 export function valueText(value: string | undefined): string {
   return value === undefined ? 'nothing' : `"${value.slice(0, 24)}" (${value.length})`;
+}
+
+export function contentText(content: Content): string {
+  return content.kind === 'value' ? valueText(content.value) : content.kind;
+}
+
+/** Whether a write was acknowledged at a consistency above `one`. */
+export function isQuorumWrite({ outcome, level }: { readonly outcome: string; readonly level: number }): boolean {
+  return outcome === 'acknowledged' && level !== Consistency.one;
+}
+
+/** The moment by which a write has had its effect. One at `one`, or of unknown outcome, may surface at any time. */
+export function endOf({ outcome, level, answered }: WriteEvent): number {
+  return outcome === 'unknown' || level === Consistency.one ? Number.POSITIVE_INFINITY : answered;
 }
 
 /** What the clients saw. A workload records it, and the checks judge it. */

@@ -1,6 +1,7 @@
 import type { SimWorld } from '../world/sim-world.js';
+import type { BrokenPromise } from './broken-promise.js';
 
-export interface JournalLine {
+interface JournalLine {
   readonly atMs: number;
   /** Undefined for lines that concern all keys, such as faults and the log lines of nodes. */
   readonly key: string | undefined;
@@ -15,35 +16,33 @@ const NAME_MAX = 40;
 
 /** A readable record of a run. It is off by default, so texts are passed as functions that then never run. */
 export class Journal {
-  readonly lines: JournalLine[] = [];
+  readonly on: boolean;
+  readonly #lines: JournalLine[] = [];
   readonly #world: SimWorld;
-  readonly #on: boolean;
 
   constructor(world: SimWorld, on: boolean) {
     this.#world = world;
-    this.#on = on;
-  }
-
-  get on(): boolean {
-    return this.#on;
+    this.on = on;
   }
 
   note(key: string | undefined, text: () => string): void {
-    if (this.#on) this.lines.push({ atMs: this.#world.nowMs, key, text: text() });
+    if (this.on) this.#lines.push({ atMs: this.#world.nowMs, key, text: text() });
   }
 
-  /** The last lines about a key until shortly after `atMs`, merged with the faults and node events of that time. */
-  print(key?: string, atMs: number = Number.POSITIVE_INFINITY): string[] {
+  /** The last lines about the key of a broken promise, merged with the faults and node events of that time. */
+  printAround(promise: BrokenPromise | undefined): string[] {
+    if (promise === undefined) return [];
+    const { key, atMs } = promise;
     const untilMs = atMs + BEYOND_MS;
-    const before = this.lines.filter((line) => line.atMs <= untilMs);
+    const before = this.#lines.filter((line) => line.atMs <= untilMs);
     const about = before.filter((line) => line.key === key && key !== undefined).slice(-KEY_LINES_MAX);
     const fromMs = about[0]?.atMs ?? 0;
     const others = before.filter((line) => line.key === undefined && line.atMs >= fromMs).slice(-FAULT_LINES_MAX);
-    return [...about, ...others].sort((left, right) => left.atMs - right.atMs).map((line) => format(line));
+    return [...about, ...others].sort((left, right) => left.atMs - right.atMs).map(format);
   }
 
   printAll(): string[] {
-    return this.lines.map((line) => format(line));
+    return this.#lines.map(format);
   }
 }
 

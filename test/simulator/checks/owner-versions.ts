@@ -62,31 +62,13 @@ export function versionAt(
   const isThere = unlessEnded(() => store.lookup(hash, view, 0, bytes.length));
   // A node with damaged memory would end at this lookup.
   if (isThere === 'ended') return 'down';
-  if (!isThere) {
-    // An absent key answers with the purge watermark of its partition.
-    const { counter, node } = store.found;
-    return {
-      node: name,
-      stamp: { counter, node },
-      absent: true,
-      expires: false,
-      expiresAtMs: 0,
-      durable: true,
-      text: () => undefined,
-    };
-  }
-  const { counter, node, expiresAtMs } = store.found;
-  const durable = store.found.durable && isOnDisk(world, cluster, name, store.found);
-  const text = textOf(store.found);
-  return {
-    node: name,
-    stamp: { counter, node },
-    absent: false,
-    expires: expiresAtMs !== 0,
-    expiresAtMs,
-    durable,
-    text,
-  };
+  const { found } = store;
+  // For an absent key this is the purge watermark of its partition.
+  const stamp = { counter: found.counter, node: found.node };
+  const expiresAtMs = isThere ? found.expiresAtMs : 0;
+  const durable = !isThere || (found.durable && isOnDisk(world, cluster, name, found));
+  const text = isThere ? textOf(found) : () => undefined;
+  return { node: name, stamp, absent: !isThere, expires: expiresAtMs !== 0, expiresAtMs, durable, text };
 }
 
 function versionsOf(
@@ -96,7 +78,7 @@ function versionsOf(
   { owners, replicas }: Pick<WireTopology, 'owners' | 'replicas'>,
 ): OwnerVersion[] {
   return [...rowOf(owners, replicas, hashed.partition)].map((member): OwnerVersion => {
-    const name = cluster.names.find((candidate) => cluster.node(candidate).number === member);
+    const name = cluster.nameOf(member);
     return name === undefined ? 'down' : versionAt(world, cluster, name, hashed);
   });
 }

@@ -1,11 +1,11 @@
-import { type AuditVersion, compareStamps } from '@memdb/protocol';
+import type { AuditVersion } from '@memdb/protocol';
 import { RecordKind } from '../../../src/model/record.js';
 import type { Node } from '../../../src/node/node.js';
 import type { Store } from '../../../src/storage/store.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
-import { type SeenStamp, stampText } from './history.js';
+import { orderOf, stampText } from './history.js';
 
 /** Buckets in the comparison table of a partition. */
 const BUCKETS = 64;
@@ -64,7 +64,7 @@ export class PurgeWatch {
 
   /** The store of a member, if that is in this epoch. In another epoch it may have another role in the partition. */
   #storeOf(number: number, epoch: number): Store | undefined {
-    const name = this.#cluster.names.find((candidate) => this.#cluster.node(candidate).number === number);
+    const name = this.#cluster.nameOf(number);
     if (name === undefined || !this.#world.isRunning(name) || this.#world.disk(name).isDamaged) return undefined;
     const { store, topology } = this.#cluster.node(name);
     return topology?.epoch === epoch ? store : undefined;
@@ -81,10 +81,6 @@ function deletionsOf({ audit }: Store, partition: number): AuditVersion[] {
 /** Describes what is wrong with a node's version of a key whose deletion another node erases, if anything. */
 function problemOf({ audit }: Store, partition: number, deletion: AuditVersion, isOwner: boolean): string | undefined {
   const [held] = audit.likeThose(partition, [deletion]);
-  if (held !== undefined) return order(held, deletion) >= 0 ? undefined : `holds what is older, @${stampText(held)}`;
-  return !isOwner || order(audit.floorOf(partition), deletion) >= 0 ? undefined : 'knows nothing';
-}
-
-function order(left: SeenStamp, right: SeenStamp): number {
-  return compareStamps(left.counter, left.node, right.counter, right.node);
+  if (held !== undefined) return orderOf(held, deletion) >= 0 ? undefined : `holds what is older, @${stampText(held)}`;
+  return !isOwner || orderOf(audit.floorOf(partition), deletion) >= 0 ? undefined : 'knows nothing';
 }

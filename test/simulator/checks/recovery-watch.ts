@@ -3,6 +3,7 @@ import { RecordKind } from '../../../src/model/record.js';
 import type { Node } from '../../../src/node/node.js';
 import { unlessEnded } from '../faults/flip-bits.js';
 import type { BrokenPromises } from './broken-promise.js';
+import { hashedKey } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 
 interface Remembered {
@@ -99,10 +100,8 @@ function isHeld({ store }: Node): boolean {
 /** The stamp of a key, or the purge watermark if the key is absent. */
 function versionOf({ store }: Node, key: string): SeenStamp | undefined {
   if (store === undefined) return undefined;
-  const bytes = Buffer.from(key);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const { bytes, view, hash } = hashedKey(key, store.placement);
   store.found.lsn = 0;
-  const hash = keyHash(bytes, view, 0, bytes.length, store.placement.hashSeed);
   if (unlessEnded(() => store.lookup(hash, view, 0, bytes.length)) === 'ended') return undefined;
   const { counter, node } = store.found;
   return { counter, node };

@@ -1,6 +1,6 @@
 import type { SequentialModel } from './linearizability.js';
 
-/** What clients ask of one key. A value of undefined stands for absence. */
+/** A client's request on one key. A value of undefined stands for absence. */
 export type RegisterRequest =
   | { readonly kind: 'get' }
   | { readonly kind: 'set'; readonly value: string | undefined }
@@ -67,4 +67,10 @@ export function writtenBy(input: RegisterInput): string | undefined {
 /** The expected value of a comparing request; undefined for other requests. */
 export function comparedBy(input: RegisterInput): { readonly expected: string | undefined } | undefined {
   return input.kind === 'cas' || input.kind === 'changeIf' ? input : undefined;
+}
+
+/** The output of a write that is known to have been applied. */
+export function appliedOutput(input: RegisterInput): RegisterOutput {
+  const compared = comparedBy(input);
+  return compared === undefined ? { kind: 'done' } : { kind: 'compared', applied: true, actual: compared.expected };
 }

@@ -3,10 +3,10 @@ import { stateAt } from '../../../src/storage/index/serial-states.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
-import type { ClockErrors } from './check-expiry.js';
+import { type ClockErrors, ROUNDING_MS } from './check-expiry.js';
 import { checkRegister, type RegisterOperation } from './check-register.js';
-import type { RegisterOutput, RegisterRequest } from './register-model.js';
-import { expiriesOf } from './serial-expiry.js';
+import { stampText } from './history.js';
+import { type RegisterOutput, type RegisterRequest, writtenBy } from './register-model.js';
 
 /** One operation on a serial key, as its client sees it, including all its retries. */
 export interface SerialEvent {
@@ -78,10 +78,7 @@ export function checkSerial(
   const { momentsMs } = history;
   for (const key of history.keys) {
     const events = history.events.filter((event) => event.key === key && !event.isVoid);
-    const operations = events.map(({ input, output, begun, answered }): RegisterOperation => {
-      return { input, output, begun, answered };
-    });
-    const verdict = checkRegister([...operations, ...expiriesOf(events, { momentsMs, clocks })]);
+    const verdict = checkRegister([...events, ...expiriesOf(events, momentsMs, clocks)]);
     if (verdict === 'linearizable') continue;
     const lines = events.map(({ input, ttlMs, output, begun, answered }) => {
       const expiry = ttlMs === 0 ? '' : `, for ${ttlMs} ms from ${momentsMs[begun - 1]} ms on`;
@@ -89,6 +86,42 @@ export function checkSerial(
     });
     broken.add(`the history is ${verdict}:\n${[...lines, ...acceptorLines(cluster, key)].join('\n')}`, key);
   }
+}
+
+/**
+ * Models each expiry as an operation that removes its own value and no other. The coordinator fixes the deadline while
+ * the write runs (docs/design/quorum.md#expiry-and-eviction). So the value expires no sooner than its time to live
+ * after the write began, and no later than that after the answer. Linearizability then ensures that it does not come
+ * back.
+ */
+function expiriesOf(
+  events: readonly SerialEvent[],
+  momentsMs: readonly number[],
+  clocks: ClockErrors,
+): RegisterOperation[] {
+  /** A position between the last moment before `ms` and the next one. */
+  const placeOf = (ms: number): number => {
+    const next = momentsMs.findIndex((momentMs) => momentMs > ms);
+    return next === -1 ? Number.POSITIVE_INFINITY : next + 0.5;
+  };
+  return events.flatMap(({ input, ttlMs, begun, output, answered }): RegisterOperation[] => {
+    const value = writtenBy(input);
+    if (ttlMs === 0 || value === undefined) return [];
+    const expiry = { kind: 'expire', value } as const;
+    const soonestMs = momentsMs[begun - 1] + ttlMs - ROUNDING_MS - clocks.soonMs;
+    const from = Math.max(begun, placeOf(soonestMs));
+    if (from === Number.POSITIVE_INFINITY) return [];
+    const until = output === undefined ? from : placeOf(momentsMs[answered - 1] + ttlMs + ROUNDING_MS + clocks.lateMs);
+    const isSure = output !== undefined && until !== Number.POSITIVE_INFINITY;
+    return [
+      {
+        input: expiry,
+        output: isSure ? { kind: 'done' } : undefined,
+        begun: from,
+        answered: isSure ? until : Number.POSITIVE_INFINITY,
+      },
+    ];
+  });
 }
 
 /** The states of a key in the logs of all acceptors, for the failure message. */
@@ -104,9 +137,9 @@ function acceptorLines(cluster: SimCluster, key: string): string[] {
       const ids = listOperations(operations)
         .map(({ id }) => `${id.sequence}/${id.sessionLow % 1000}`)
         .join(' ');
-      const held = `${content} ${Buffer.from(value).toString()} @${stamp.counter}/${stamp.node}`;
+      const held = `${content} ${Buffer.from(value).toString()} @${stampText(stamp)}`;
       lines.push(
-        `${name} ${cursor.lsn}: promised ${promised.counter}/${promised.node} accepted ${accepted.counter}/${accepted.node}${isVote ? '' : ' no vote'}: ${held} (${ids})`,
+        `${name} ${cursor.lsn}: promised ${stampText(promised)} accepted ${stampText(accepted)}${isVote ? '' : ' no vote'}: ${held} (${ids})`,
       );
     }
     return lines;

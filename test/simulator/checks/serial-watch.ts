@@ -32,7 +32,7 @@ import { orderOf, type SeenStamp, stampText } from './history.js';
 import type { Journal } from './journal.js';
 import { ownersOf } from './owner-versions.js';
 
-/** What the acceptor of one node has said of one key. */
+/** The highest ballots that one acceptor has reported for one key. */
 interface Told {
   hash: number;
   promised: Ballot;
@@ -108,7 +108,7 @@ export class SerialWatch {
       const known = this.#values.get(ballot) ?? value;
       this.#values.set(ballot, known);
       if (Buffer.compare(known, value) !== 0) {
-        this.#broken.add(`ballot ${accepted.counter}/${accepted.node} was proposed with two values`, text);
+        this.#broken.add(`ballot ${stampText(accepted)} was proposed with two values`, text);
       }
       const before = this.#toldBy(name, text, store);
       // Another acceptor may have sent a copy first. This is then no new acceptance, whatever was promised since.
@@ -121,7 +121,7 @@ export class SerialWatch {
         if (isAccepted) {
           const isNew = !wasAccepted && this.#voters.get(ballot)?.has(name) !== true;
           if (isNew && compareBallots(accepted, before.promised) < 0) {
-            this.#broken.add(`${name} accepts ${accepted.counter}/${accepted.node} below what it promised`, text);
+            this.#broken.add(`${name} accepts ${stampText(accepted)} below what it promised`, text);
           }
           const { promised } = proposal;
           const said = { promised, acceptedBefore: accepted, accepted, stamp, lsn: lsn ?? store.lastLsn };
@@ -139,8 +139,8 @@ export class SerialWatch {
       // By the time of the answer a later Accept may have promised more.
       const held = store.serial.read(namespace, hash, viewOf(key), 0, key.length);
       if (hasAccepted(held, accepted) && compareBallots(held.promised, proposal.promised) < 0) {
-        const what = `promises ${ballotText(held.promised)} and not ${ballotText(proposal.promised)}`;
-        this.#broken.add(`${name} has accepted ${ballotText(accepted)} and ${what}, which goes with it`, text);
+        const what = `promises ${stampText(held.promised)} and not ${stampText(proposal.promised)}`;
+        this.#broken.add(`${name} has accepted ${stampText(accepted)} and ${what}, which goes with it`, text);
       }
     };
   }
@@ -180,12 +180,12 @@ export class SerialWatch {
     const namespace = isCounter ? Namespace.counter : Namespace.key;
     const state = store.serial.read(namespace, hash, viewOf(bytes), 0, bytes.length);
     if (compareBallots(state.promised, promised) < 0) {
-      const found = `found ${ballotText(state.promised)} ${when}`;
-      this.#broken.add(`${name} had promised ${ballotText(promised)} and ${found}`, key);
+      const found = `found ${stampText(state.promised)} ${when}`;
+      this.#broken.add(`${name} had promised ${stampText(promised)} and ${found}`, key);
     }
     if (compareBallots(state.accepted, accepted) < 0) {
-      const found = `found ${ballotText(state.accepted)} ${when}`;
-      this.#broken.add(`${name} had accepted ${ballotText(accepted)} and ${found}`, key);
+      const found = `found ${stampText(state.accepted)} ${when}`;
+      this.#broken.add(`${name} had accepted ${stampText(accepted)} and ${found}`, key);
     }
   }
 
@@ -311,14 +311,14 @@ export class SerialWatch {
     const isBetween =
       compareBallots(accepted, before.acceptedBefore) > 0 && compareBallots(accepted, before.promised) < 0;
     if (isVote && isBetween) {
-      const what = `${ballotText(accepted)}, which came after it had promised ${ballotText(before.promised)}`;
+      const what = `${stampText(accepted)}, which came after it had promised ${stampText(before.promised)}`;
       this.#broken.add(`${name} votes for ${what}`, key);
     }
     if (compareBallots(accepted, before.accepted) < 0) {
-      this.#broken.add(`${name} tells ${accepted.counter}/${accepted.node} and had accepted a later one`, key);
+      this.#broken.add(`${name} tells ${stampText(accepted)} and had accepted a later one`, key);
     }
     if (ballot.counter !== 0 && compareBallots(ballot, before.promised) < 0) {
-      this.#broken.add(`${name} promises ${ballot.counter}/${ballot.node} below what it promised`, key);
+      this.#broken.add(`${name} promises ${stampText(ballot)} below what it promised`, key);
     }
   }
 
@@ -362,17 +362,13 @@ function nameOf(namespace: number, key: Uint8Array): string {
 
 /** Describes an acceptor's answer to a Prepare, an Accept or a read. A read has no ballot. */
 function answerText(ballot: Ballot, given: SerialAnswer | ReplyError): string {
-  const asked = ballot.counter === 0 ? 'a read' : ballotText(ballot);
+  const asked = ballot.counter === 0 ? 'a read' : stampText(ballot);
   if (isReplyError(given)) return `answers ${asked}: ${given.code}`;
-  if (given.kind === 'refused') return `refuses ${asked}: it promised ${ballotText(given.promised)}`;
+  if (given.kind === 'refused') return `refuses ${asked}: it promised ${stampText(given.promised)}`;
   if (given.kind === 'accepted') return `accepted what promises ${asked}`;
   const { accepted, isVote, stamp } = given.state;
   const vote = isVote || accepted.counter === 0 ? '' : ', no vote';
-  return `tells ${asked}: accepted ${ballotText(accepted)}${vote}, content @${stampText(stamp)}`;
-}
-
-function ballotText({ counter, node }: Ballot): string {
-  return `${counter}/${node}`;
+  return `tells ${asked}: accepted ${stampText(accepted)}${vote}, content @${stampText(stamp)}`;
 }
 
 function lsnOf(store: Store, namespace: number, hash: number, key: Uint8Array): number {

@@ -58,7 +58,7 @@ export class WatchedLogs {
     this.#overtaken.clear();
   }
 
-  /** What is wrong with the token of an event. */
+  /** Describes the rules that the token of an event breaks. */
   faultsOf(token: string): string[] {
     return [...positionsIn(this.#cluster, this.#prefix, token)].flatMap(([member, position]) => {
       if (position > (this.#overtaken.get(member) ?? position))

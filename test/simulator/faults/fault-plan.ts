@@ -113,7 +113,6 @@ export class FaultPlan {
   readonly #options: FaultPlanOptions;
   readonly #journal: Journal;
   readonly #random: SimRandom;
-  #untilMs = 0;
   /** The one clock that is wrong now, and when the next one may be. */
   #wrongClock: { readonly name: string; readonly byMs: number } | undefined;
   #clocksRestMs = 0;
@@ -164,8 +163,8 @@ export class FaultPlan {
   }
 
   run(untilMs: number): void {
-    this.#untilMs = untilMs;
-    this.#next();
+    const random = this.#random;
+    this.#world.repeat(random, this.#options.intervalMs, untilMs, () => this.#strike(random.pick(this.kinds)));
   }
 
   #choose(): FaultKind[] {
@@ -195,16 +194,6 @@ export class FaultPlan {
       if (world.isRunning(name)) world.resume(name);
       else this.#cluster.start([name]);
     }
-  }
-
-  #next(): void {
-    const world = this.#world;
-    const atMs = world.nowMs - Math.log(1 - this.#random.unit()) * this.#options.intervalMs;
-    if (atMs > this.#untilMs) return;
-    world.at(atMs, () => {
-      this.#strike(this.#random.pick(this.kinds));
-      this.#next();
-    });
   }
 
   #strike(kind: FaultKind): void {

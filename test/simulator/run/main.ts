@@ -33,8 +33,8 @@ async function main(args: readonly string[]): Promise<number> {
     if (options.seeds > 1) for (const line of summary.lines()) console.log(line);
     for (const report of summary.failed.slice(0, FAILURES_SHOWN)) await show(options, report);
     for (const { seed } of summary.failed.slice(FAILURES_SHOWN)) console.log(`failed too: ${command(options, seed)}`);
-    for (const what of summary.toothless) console.log(what);
-    return summary.failed.length === 0 && summary.toothless.length === 0 ? 0 : 1;
+    for (const what of summary.ineffective) console.log(what);
+    return summary.failed.length === 0 && summary.ineffective.length === 0 ? 0 : 1;
   } finally {
     pool.close();
   }

@@ -2,42 +2,24 @@ import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import { SERIAL_REMEMBERED, WATCH_LIMITS, type WatchLimits } from '../../../src/model/limits.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
+import type { ClientMix } from './workload.js';
 
 /** The cluster, load and faults of one run, drawn from its seed. */
-export interface Profile {
+export interface Profile extends ClientMix {
   readonly nodes: number;
   /** The initial replication factor, and the values that an operator may change it to (undefined: any). */
   readonly replicationFactor: number;
   readonly copies?: readonly number[];
-  readonly bareClients: number;
-  readonly realClients: number;
-  /** Clients of serial keys. */
-  readonly serialClients: number;
-  /** Share of values that expire, among those that they write. */
-  readonly serialTtlShare: number;
-  /** Operations on one serial key, before another takes its place: the checker's work grows fast with them. */
-  readonly serialKeyOperations: number;
   /** Number of operations that a serial key remembers at most. */
   readonly serialOperationsMax: number;
-  /** How often such a client, when it asks something, also sends an old operation on the same key once more. */
-  readonly serialStrayShare: number;
   readonly keys: number;
   /** Length of most keys; 0: as short as possible. */
   readonly keyBytes: number;
-  readonly largeShare: number;
-  readonly batchShare: number;
-  readonly ttlShare: number;
-  /** Share of deletions among the writes. */
-  readonly deleteShare: number;
-  readonly scanShare: number;
-  readonly valueBytesMax: number;
   readonly segmentBytes: number;
   /** Expected number of operations in the load phase. */
   readonly operations: number;
   /** Virtual duration of the load phase. */
   readonly loadMs: number;
-  /** Nobody asks anything for so long between two bursts; 0: there are no bursts. */
-  readonly silenceMs: number;
   /** Fault kinds that every run has, and whether more are drawn. Undefined: all kinds are drawn. */
   readonly faults?: { readonly always: readonly FaultKind[]; readonly others: boolean };
   /** Mean time between two faults. */
@@ -52,8 +34,6 @@ export interface Profile {
   readonly memoryBytesMax: number;
   readonly entriesMax: number;
   readonly eviction: 'reject' | 'lru';
-  /** Mean time between two backups; 0: none are taken. */
-  readonly backupMs: number;
   /** Mean time between two epochs that change only a setting; 0: there are none. */
   readonly epochMs: number;
   /** Number of counters, and the mean time between two requests to them. */
@@ -478,18 +458,8 @@ const DRAWN: readonly string[] = [
   ...Array.from({ length: 8 }, () => 'default'),
   ...['hot', 'hot', 'wide', 'wide', 'large', 'client', 'client', 'bare', 'expiry', 'scans'],
   ...['churn', 'deaths', 'full', 'slow', 'losses', 'forgetful', 'purge', 'sediment', 'lru', 'reject', 'rot', 'backup'],
-  ...[
-    'epochs',
-    'epochs',
-    'serial',
-    'serial-detours',
-    'serial-epochs',
-    'serial-moves',
-    'counters',
-    'counters',
-    'moves',
-    'moves',
-  ],
+  ...['epochs', 'epochs', 'serial', 'serial-detours', 'serial-epochs', 'serial-moves'],
+  ...['counters', 'counters', 'moves', 'moves'],
 ];
 
 /** Variants of a drawn load. A separate generator picks one, so that adding variants changes no other seed. */

@@ -1,28 +1,9 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { PROFILES } from './profiles.js';
-import { CONTEST_WORKLOAD } from './simulate-contest.js';
-import { GOSSIP_WORKLOAD } from './simulate-gossip.js';
-import { MEMORY_WORKLOAD } from './simulate-memory.js';
-import { OVERLOAD_WORKLOAD } from './simulate-overload.js';
-import { PIPELINES_WORKLOAD } from './simulate-pipelines.js';
-import { RECONNECTS_WORKLOAD } from './simulate-reconnects.js';
-import { SERVERS_WORKLOAD } from './simulate-servers.js';
-import { STARTS_WORKLOAD } from './simulate-starts.js';
-import { WISHES_WORKLOAD } from './simulate-wishes.js';
+import { SCENARIOS } from './simulate.js';
 
-const WORKLOADS: readonly string[] = [
-  ...Object.keys(PROFILES),
-  GOSSIP_WORKLOAD,
-  CONTEST_WORKLOAD,
-  STARTS_WORKLOAD,
-  WISHES_WORKLOAD,
-  SERVERS_WORKLOAD,
-  OVERLOAD_WORKLOAD,
-  RECONNECTS_WORKLOAD,
-  PIPELINES_WORKLOAD,
-  MEMORY_WORKLOAD,
-];
+const WORKLOADS: readonly string[] = [...Object.keys(PROFILES), ...SCENARIOS.keys()];
 
 export const USAGE: string = `npm run sim -- [options]
   --seed N         run this seed alone (with --seeds: begin there)

@@ -1,13 +1,10 @@
 import { withSetting } from '../../../src/cluster/changes/epoch-change.js';
-import { BrokenPromises } from '../checks/broken-promise.js';
+import { BrokenPromises, errorText } from '../checks/broken-promise.js';
 import { EpochWatch } from '../checks/epoch-watch.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
 import { SimWorld } from '../world/sim-world.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
-
-/** Named as a kind of load: `npm run sim -- --workload contest`. It is never drawn. */
-export const CONTEST_WORKLOAD = 'contest';
 
 const CONTEST_MS = 6000;
 /** Time for all nodes to reach one epoch, once proposals have stopped and all faults are healed. */
@@ -29,11 +26,11 @@ export function simulateContest({ seed }: SimulateOptions): RunReport {
   try {
     contest.execute();
   } catch (error) {
-    broken.add(error instanceof Error ? (error.stack ?? error.message) : String(error));
+    broken.add(errorText(error));
   }
   return {
     seed,
-    workload: CONTEST_WORKLOAD,
+    workload: 'contest',
     broken: broken.texts,
     trace: [],
     virtualMs: world.nowMs,
@@ -90,8 +87,8 @@ class Contest {
     this.#syncMsMax = syncMsMax;
     for (const name of this.#founders) Object.assign(world.disk(name).behaviour, { syncMsMax });
     const untilMs = world.nowMs + CONTEST_MS;
-    this.#again(untilMs, this.#random.pick([60, 150, 600]), () => this.#propose());
-    this.#again(untilMs, this.#random.pick([80, 200, 500]), () => this.#strike());
+    world.repeat(this.#random, this.#random.pick([60, 150, 600]), untilMs, () => this.#propose());
+    world.repeat(this.#random, this.#random.pick([80, 200, 500]), untilMs, () => this.#strike());
     world.run(untilMs);
     world.heal();
     world.run(world.nowMs + 1000);
@@ -101,7 +98,7 @@ class Contest {
       return epochs.size === 1 && this.#founders.every((name) => cluster.node(name).epochs?.proposing === 0);
     };
     if (!world.runUntil(agree, world.nowMs + AGREE_MS)) this.#broken.add('the nodes do not agree on an epoch');
-    for (const [name, error] of cluster.fatal) this.#broken.add(`${name} ended: ${error.stack ?? error.message}`);
+    for (const text of cluster.fatalTexts()) this.#broken.add(text);
     if (this.epochs.highest < EPOCHS_MIN) this.#broken.add(`only ${this.epochs.highest} epochs were decided`);
   }
 
@@ -125,15 +122,6 @@ class Contest {
       });
     if (!world.runUntil(settled, world.nowMs + ABORT_MS))
       this.#broken.add('a change whose joiners died is not aborted');
-  }
-
-  #again(untilMs: number, everyMs: number, act: () => void): void {
-    const atMs = this.#world.nowMs - Math.log(1 - this.#random.unit()) * everyMs;
-    if (atMs > untilMs) return;
-    this.#world.at(atMs, () => {
-      act();
-      this.#again(untilMs, everyMs, act);
-    });
   }
 
   /** Several nodes propose at once, each its own value. */

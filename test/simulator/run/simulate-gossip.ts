@@ -1,12 +1,8 @@
 import { compareClaims, compareStarts } from '../../../src/cluster/links/member.js';
 import { RELAYS, ROUND_MS } from '../../../src/cluster/links/timing.js';
 import { type GossipChange, type GossipNode, GossipWorld, nameOf } from '../world/gossip-world.js';
-import type { SimRandom } from '../world/sim-random.js';
-import { runIncidents } from './run-incidents.js';
+import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
-
-/** Named as a kind of load: `npm run sim -- --workload gossip`. It is never drawn. */
-export const GOSSIP_WORKLOAD = 'gossip';
 
 const SIZES = [3, 5, 8, 20, 3, 5, 8, 60];
 const INCIDENTS = 12;
@@ -20,7 +16,6 @@ const EXPLAINED_MS = 45_000;
 const CONVERGE_MS: number = 90 * ROUND_MS;
 const NEWS_MS: number = 15 * ROUND_MS;
 const OWES_MS: number = 5 * ROUND_MS;
-const BROKEN_MAX = 100;
 
 type Incident = (run: Run, name: string) => void;
 
@@ -30,16 +25,10 @@ type Incident = (run: Run, name: string) => void;
  * agree.
  */
 export function simulateGossip(options: SimulateOptions): RunReport {
-  return runIncidents(options, GOSSIP_WORKLOAD, INCIDENTS, new Run(options.seed));
+  return new Run(options.seed).report(options, 'gossip', INCIDENTS);
 }
 
-class Run {
-  readonly world: GossipWorld;
-  readonly broken: string[] = [];
-  readonly lines: string[] = [];
-  /** How often each incident happened. */
-  readonly counted: Record<string, number> = {};
-  readonly random: SimRandom;
+class Run extends IncidentRun<GossipWorld> {
   /** Two nodes that cannot reach each other. They must not suspect each other while enough relays reach both. */
   cutPair: readonly string[] = [];
   /** By node: until when its death, or a death that it declares, is excused. */
@@ -48,14 +37,13 @@ class Run {
   readonly #owesUntilMs: Map<string, number> = new Map();
 
   constructor(seed: number) {
-    const world = GossipWorld.formed(seed, SIZES[seed % SIZES.length]);
-    this.world = world;
-    this.random = world.random.fork('incidents');
+    super(GossipWorld.formed(seed, SIZES[seed % SIZES.length]), 'incidents');
+    const { world } = this;
     world.loss = this.random.pick([0, 0, 0.02]);
     world.onChange = (change): void => this.#onChange(change);
   }
 
-  execute(): void {
+  protected execute(): void {
     const { world, random } = this;
     for (let count = 0; count < INCIDENTS; count++) {
       const kind = random.pick(Object.keys(INCIDENT_KINDS));
@@ -63,8 +51,7 @@ class Run {
       // Some nodes must stay healthy, as contacts and relays.
       if (well.length > 2) {
         const victim = random.pick(well);
-        this.counted[kind] = (this.counted[kind] ?? 0) + 1;
-        this.note(`${kind} at ${victim}`);
+        this.begin(kind, `at ${victim}`);
         INCIDENT_KINDS[kind](this, victim);
       }
       world.run(world.nowMs + random.below(CALM_MS_MAX));
@@ -74,10 +61,10 @@ class Run {
     this.note('everything heals');
     for (const { name } of world.running) this.recovers(name);
     const converged = world.runUntil(() => world.isAgreed, CONVERGE_MS);
-    if (converged === undefined) this.#fail(`the members do not agree ${CONVERGE_MS} ms after everything healed`);
+    if (converged === undefined) this.fail(`the members do not agree ${CONVERGE_MS} ms after everything healed`);
     for (const node of world.running) {
       for (const by of node.supersededBy)
-        this.#fail(`${node.name} believes that it was started again: ${by.generation}`);
+        this.fail(`${node.name} believes that it was started again: ${by.generation}`);
     }
   }
 
@@ -102,10 +89,6 @@ class Run {
     this.world.at(this.world.nowMs + delayMs, call);
   }
 
-  note(text: string): void {
-    this.lines.push(`${(this.world.nowMs / 1000).toFixed(1)} s: ${text}`);
-  }
-
   /** Checks that news about `subject` reaches every healthy node within 15 rounds. */
   mustSpread(subject: string, what: string, isKnownAt: (name: string) => boolean): void {
     const { well } = this;
@@ -113,7 +96,7 @@ class Run {
       if (!this.well.includes(subject)) return;
       for (const name of well) {
         if (!this.well.includes(name) || this.#isExplained(name) || isKnownAt(name)) continue;
-        this.#fail(`${name} has not heard within 15 rounds that ${subject} ${what}`);
+        this.fail(`${name} has not heard within 15 rounds that ${subject} ${what}`);
       }
     });
   }
@@ -130,17 +113,17 @@ class Run {
     if (before !== undefined) {
       const later = compareStarts(member, before);
       const back = compareClaims(claim, before.claim) < 0 || member.profile.version < before.profile.version;
-      if (later < 0 || (later === 0 && back)) this.#fail(`what ${at.name} holds of ${uuid} went back`);
+      if (later < 0 || (later === 0 && back)) this.fail(`what ${at.name} holds of ${uuid} went back`);
     }
     if (claim.state === 'suspect' && claim.by === at.name && before?.claim.state === 'alive') this.#onAccused(at, uuid);
     const node = this.world.nodes.get(uuid);
     if (node?.generation === member.generation && claim.incarnation > node.swim.self.claim.incarnation) {
-      this.#fail(`${at.name} holds incarnation ${claim.incarnation} of ${uuid}, which it never had`);
+      this.fail(`${at.name} holds incarnation ${claim.incarnation} of ${uuid}, which it never had`);
     }
     if (claim.state !== 'dead' || claim.by !== at.name || node === undefined) return;
     if (!node.host.alive || node.generation !== member.generation) return;
     if (this.#isExplained(uuid) || this.#isExplained(at.name)) return;
-    this.#fail(`${at.name} declares ${uuid} dead, which is well`);
+    this.fail(`${at.name} declares ${uuid} dead, which is well`);
   }
 
   /** A healthy member may be suspected only if messages get lost, not because the accuser is slow or was paused. */
@@ -150,12 +133,7 @@ class Run {
     if (this.#isExplained(accused) || this.#isExplained(at.name)) return;
     const isCut = this.cutPair.includes(at.name) && this.cutPair.includes(accused);
     if (isCut && this.well.length < RELAYS + 2) return;
-    this.#fail(`${at.name} accuses ${accused}, which is well, ${isCut ? 'and reached by others' : 'and answers'}`);
-  }
-
-  #fail(text: string): void {
-    this.note(`BROKEN: ${text}`);
-    if (this.broken.length < BROKEN_MAX) this.broken.push(text);
+    this.fail(`${at.name} accuses ${accused}, which is well, ${isCut ? 'and reached by others' : 'and answers'}`);
   }
 }
 

@@ -1,4 +1,4 @@
-import { BrokenPromises } from '../checks/broken-promise.js';
+import { BrokenPromises, errorText } from '../checks/broken-promise.js';
 import { checkRegular } from '../checks/check-regular.js';
 import { EpochWatch } from '../checks/epoch-watch.js';
 import { Journal } from '../checks/journal.js';
@@ -8,9 +8,6 @@ import type { SimRandom } from '../world/sim-random.js';
 import { SimWorld } from '../world/sim-world.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 import { Workload } from './workload.js';
-
-/** Named as a kind of load: `npm run sim -- --workload memory`. It is never drawn. */
-export const MEMORY_WORKLOAD = 'memory';
 
 const DEATHS = 4;
 /** Time for a restarted node, which has a new identity, to take over the partitions of the dead one. */
@@ -30,14 +27,13 @@ export async function simulateMemory({ seed, trace }: SimulateOptions): Promise<
   try {
     await run.execute();
   } catch (error) {
-    broken.add(error instanceof Error ? (error.stack ?? error.message) : String(error));
+    broken.add(errorText(error));
   }
-  const first = broken.all[0];
   return {
     seed,
-    workload: MEMORY_WORKLOAD,
+    workload: 'memory',
     broken: broken.texts,
-    trace: trace === 'all' ? journal.printAll() : first === undefined ? [] : journal.print(first.key, first.atMs),
+    trace: trace === 'all' ? journal.printAll() : journal.printAround(broken.all[0]),
     virtualMs: world.nowMs,
     operations: run.load.begun,
     done: run.load.done,
@@ -121,7 +117,7 @@ class Run {
     }
     await world.play(world.nowMs + SETTLE_MS);
     for (const what of this.load.unanswered()) this.#broken.add(`never answered: ${what}`);
-    for (const [name, error] of cluster.fatal) this.#broken.add(`${name} ended: ${error.stack ?? error.message}`);
+    for (const text of cluster.fatalTexts()) this.#broken.add(text);
     const clocks = { soonMs: 0, lateMs: 0 };
     checkSerial(this.load.serial, cluster, clocks, this.#broken);
     checkRegular(this.load.history, { soonMs: 0, evicts: false }, this.#broken);

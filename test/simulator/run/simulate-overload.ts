@@ -1,13 +1,9 @@
 import { type BareClient, type BareReply, LEVEL } from '../actors/bare-client.js';
 import { SimCluster } from '../world/sim-cluster.js';
-import type { SimRandom } from '../world/sim-random.js';
 import { SimSession } from '../world/sim-session.js';
 import { SimWorld } from '../world/sim-world.js';
-import { runIncidents } from './run-incidents.js';
+import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
-
-/** Named as a kind of load: `npm run sim -- --workload overload`. It is never drawn. */
-export const OVERLOAD_WORKLOAD = 'overload';
 
 /** Disks create files at 16 MB/s, and links carry little more than the replication traffic at that rate. */
 const DISK_MS_PER_MIB = 50;
@@ -40,34 +36,28 @@ interface Answer {
  * falls.
  */
 export function simulateOverload(options: SimulateOptions): RunReport {
-  return runIncidents(options, OVERLOAD_WORKLOAD, 1, new Run(options.seed));
+  return new Run(options.seed).report(options, 'overload', 1);
 }
 
-class Run {
-  readonly world: SimWorld;
-  readonly broken: string[] = [];
-  readonly lines: string[] = [];
-  readonly counted: Record<string, number> = {};
-  readonly #random: SimRandom;
+class Run extends IncidentRun<SimWorld> {
   readonly #cluster: SimCluster;
   readonly #value: string;
   #answers: Answer[] = [];
   #sent = 0;
 
   constructor(seed: number) {
-    this.world = new SimWorld(seed);
-    this.#random = this.world.random.fork('overload');
+    super(new SimWorld(seed), 'overload');
     this.world.network.behaviour.windowBytes = WINDOW_BYTES;
-    this.#value = 'v'.repeat(this.#random.pick([20_000, 50_000]));
+    this.#value = 'v'.repeat(this.random.pick([20_000, 50_000]));
     this.#cluster = new SimCluster(this.world, { nodes: 3, segmentBytes: 16 * 1024 * 1024 });
   }
 
-  execute(): void {
+  protected execute(): void {
     const { world } = this;
     const cluster = this.#cluster;
     cluster.start();
     cluster.awaitReady();
-    const sessions = Array.from({ length: 1 + this.#random.below(5) }, (_, at) => new SimSession(cluster, `c${at}`));
+    const sessions = Array.from({ length: 1 + this.random.below(5) }, (_, at) => new SimSession(cluster, `c${at}`));
     const clients = sessions.flatMap((session) => cluster.names.map((name) => session.to(name)));
     world.run(world.nowMs + REST_MS);
     for (const name of cluster.names) {
@@ -82,7 +72,7 @@ class Run {
     this.#answers = [];
     this.#ask(clients, perSecond / 2, REST_MS);
     const late = this.#answers.filter(({ reply, tookMs }) => reply.error !== undefined || tookMs > QUIET_MS_MAX);
-    if (late.length > 0) this.broken.push(`${late.length} writes are late or refused a second after the load fell`);
+    if (late.length > 0) this.fail(`${late.length} writes are late or refused a second after the load fell`);
   }
 
   /** Sends `perSecond` writes a second for `ms`, regardless of the answers. */
@@ -106,16 +96,16 @@ class Run {
     const done = this.#answers.filter(({ reply, atMs }) => reply.error === undefined && atMs >= sinceMs);
     const refused = this.#answers.filter(({ reply }) => reply.error !== undefined);
     const text = `${who}, ${this.#value.length} bytes: ${done.length} of ${possible} possible writes done, ${refused.length} refused`;
-    this.lines.push(text);
-    if (done.length < GOODPUT_PART_MIN * possible) this.broken.push(text);
+    this.note(text);
+    if (done.length < GOODPUT_PART_MIN * possible) this.fail(text);
     const wrong = refused.find(({ reply: { error }, tookMs }) => {
       return error?.code !== 'overloaded' || error.outcome !== 'not-applied' || tookMs > REFUSED_MS_MAX;
     });
-    if (wrong !== undefined) this.broken.push(`${wrong.reply.error?.message} after ${wrong.tookMs.toFixed(0)} ms`);
+    if (wrong !== undefined) this.fail(`${wrong.reply.error?.message} after ${wrong.tookMs.toFixed(0)} ms`);
     this.world.run(this.world.nowMs + REST_MS);
     const session = new SimSession(this.#cluster, 'reader');
     for (const { key } of refused.slice(-READ_BACK)) {
-      if (!session.get('n1', key).absent) this.broken.push(`${key} was refused, and is there`);
+      if (!session.get('n1', key).absent) this.fail(`${key} was refused, and is there`);
     }
   }
 }

@@ -1,13 +1,9 @@
 import { Pipeline } from '../actors/pipeline.js';
 import { SimCluster } from '../world/sim-cluster.js';
-import type { SimRandom } from '../world/sim-random.js';
 import { SimSession } from '../world/sim-session.js';
 import { SimWorld } from '../world/sim-world.js';
-import { runIncidents } from './run-incidents.js';
+import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
-
-/** Named as a kind of load: `npm run sim -- --workload pipelines`. It is never drawn. */
-export const PIPELINES_WORKLOAD = 'pipelines';
 
 const BURSTS = 40;
 const BURST_MAX = 24;
@@ -21,24 +17,16 @@ const ANSWERED_MS = 20_000;
  * order.
  */
 export function simulatePipelines(options: SimulateOptions): RunReport {
-  return runIncidents(options, PIPELINES_WORKLOAD, BURSTS, new Run(options.seed));
+  return new Run(options.seed).report(options, 'pipelines', BURSTS);
 }
 
-class Run {
-  readonly world: SimWorld;
-  readonly broken: string[] = [];
-  readonly lines: string[] = [];
-  readonly counted: Record<string, number> = {};
-  readonly #random: SimRandom;
-
+class Run extends IncidentRun<SimWorld> {
   constructor(seed: number) {
-    this.world = new SimWorld(seed);
-    this.#random = this.world.random.fork('pipelines');
+    super(new SimWorld(seed), 'pipelines');
   }
 
-  execute(): void {
-    const { world } = this;
-    const random = this.#random;
+  protected execute(): void {
+    const { world, random } = this;
     const nodes = random.pick([1, 3, 3, 5]);
     const replicationFactor = random.pick([1, 3, 3, 3]);
     const cluster = new SimCluster(world, { nodes, replicationFactor: Math.min(nodes, replicationFactor) });
@@ -57,15 +45,15 @@ class Run {
       const connection = new SimSession(cluster, name).to(node);
       return new Pipeline(`${name} at ${node}`, random.fork(name), connection, keys, random.pick([0, 0.1, 0.5, 1]));
     });
-    this.lines.push(`${nodes} nodes, ${replicationFactor} copies, ${pipelines.length} clients`);
+    this.note(`${nodes} nodes, ${replicationFactor} copies, ${pipelines.length} clients`);
     for (let burst = 0; burst < BURSTS; burst++) {
       for (const pipeline of pipelines) pipeline.send(random.below(BURST_MAX));
       world.run(world.nowMs + random.pick([0, 0.2, 1, 5, 50]));
     }
     const areAnswered = (): boolean => pipelines.every(({ asked, answered }) => asked === answered);
-    if (!world.runUntil(areAnswered, world.nowMs + ANSWERED_MS)) this.broken.push('some operations are not answered');
+    if (!world.runUntil(areAnswered, world.nowMs + ANSWERED_MS)) this.fail('some operations are not answered');
     this.counted.operations = pipelines.reduce((sum, { answered }) => sum + answered, 0);
-    for (const { wrong } of pipelines) this.broken.push(...wrong);
-    for (const [name, error] of cluster.fatal) this.broken.push(`${name} ended: ${error.stack ?? error.message}`);
+    for (const { wrong } of pipelines) for (const text of wrong) this.fail(text);
+    for (const text of cluster.fatalTexts()) this.fail(text);
   }
 }

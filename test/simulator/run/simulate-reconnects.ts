@@ -1,13 +1,9 @@
-import { type Client, createClient } from '@memdb/client';
-import { TEST_KEYS } from '../../support/test-keys.js';
-import { SIM_PORT, SimCluster } from '../world/sim-cluster.js';
-import type { SimRandom } from '../world/sim-random.js';
+import type { Client } from '@memdb/client';
+import { libraryClient } from '../actors/connections.js';
+import { SimCluster } from '../world/sim-cluster.js';
 import { SimWorld } from '../world/sim-world.js';
-import { runIncidents } from './run-incidents.js';
+import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
-
-/** Named as a kind of load: `npm run sim -- --workload reconnects`. It is never drawn. */
-export const RECONNECTS_WORKLOAD = 'reconnects';
 
 const INCIDENTS = 2;
 /** Time allowed in addition to all handshakes, for a client's last backoff and last failed attempt. */
@@ -23,51 +19,44 @@ const NOTICED_MS = 50;
  * waits for one. All clients must get in, at the cost of few more handshakes than there are clients.
  */
 export function simulateReconnects(options: SimulateOptions): RunReport {
-  return runIncidents(options, RECONNECTS_WORKLOAD, INCIDENTS, new Run(options.seed));
+  return new Run(options.seed).report(options, 'reconnects', INCIDENTS);
 }
 
-class Run {
-  readonly world: SimWorld;
-  readonly broken: string[] = [];
-  readonly lines: string[] = [];
-  readonly counted: Record<string, number> = {};
-  readonly #random: SimRandom;
+class Run extends IncidentRun<SimWorld> {
   readonly #cluster: SimCluster;
   readonly #clients: Client[] = [];
   readonly #count: number;
   readonly #handshakeMs: number;
 
   constructor(seed: number) {
-    this.world = new SimWorld(seed);
-    this.#random = this.world.random.fork('reconnects');
-    this.#count = 100 + this.#random.below(60);
+    super(new SimWorld(seed), 'reconnects');
+    this.#count = 100 + this.random.below(60);
     // All handshakes together take two to four times a client's first timeout.
-    this.#handshakeMs = this.#random.between(6000, 12_000) / this.#count;
+    this.#handshakeMs = this.random.between(6000, 12_000) / this.#count;
     this.#cluster = new SimCluster(this.world, {
-      nodes: this.#random.pick([1, 3]),
+      nodes: this.random.pick([1, 3]),
       handshakeMs: this.#handshakeMs,
     });
   }
 
-  execute(): void {
+  protected execute(): void {
     const cluster = this.#cluster;
     cluster.start();
     cluster.awaitReady();
-    const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
     for (let index = 0; index < this.#count; index++) {
       const ports = this.world.createPorts(`client-${index}`);
-      this.#clients.push(createClient({ ports, seeds, key: TEST_KEYS.client, connectTimeoutMs: 10 * SPARE_MS }));
+      this.#clients.push(libraryClient(cluster, ports, { connectTimeoutMs: 10 * SPARE_MS }));
     }
     // A new client dials the seeds as well as the nodes.
     this.#allGetIn('the first start', 2 * cluster.names.length);
     for (let count = 0; count < INCIDENTS; count++) {
-      const kind = this.#random.pick(['one', 'all', 'broken']);
-      this.counted[kind] = (this.counted[kind] ?? 0) + 1;
-      const hit = kind === 'all' ? cluster.names : [this.#random.pick(cluster.names)];
+      const kind = this.random.pick(['one', 'all', 'broken']);
+      this.begin(kind);
+      const hit = kind === 'all' ? cluster.names : [this.random.pick(cluster.names)];
       if (kind === 'broken') this.#breakConnections(hit[0]);
       else {
         for (const name of hit) cluster.crash(name, { powerLoss: false });
-        this.world.run(this.world.nowMs + this.#random.pick([NOTICED_MS, 500, 10_000]));
+        this.world.run(this.world.nowMs + this.random.pick([NOTICED_MS, 500, 10_000]));
         cluster.start(hit);
       }
       this.#allGetIn(kind, hit.length);
@@ -90,7 +79,7 @@ class Run {
     while (missing() > 0 && world.nowMs < startMs + 2 * workMs + SPARE_MS) world.run(world.nowMs + LOOK_MS);
     const pairs = this.#cluster.keyPairs - pairsBefore;
     const text = `${what}: ${this.#count} clients of ${nodes} nodes dial ${dials} times, their handshakes with one take ${workMs.toFixed(0)} ms: ${missing()} are not in after ${(world.nowMs - startMs).toFixed(0)} ms and ${pairs} handshakes`;
-    this.lines.push(text);
-    if (missing() > 0 || pairs > HANDSHAKES_MAX * this.#count * dials) this.broken.push(text);
+    this.note(text);
+    if (missing() > 0 || pairs > HANDSHAKES_MAX * this.#count * dials) this.fail(text);
   }
 }

@@ -1,15 +1,11 @@
 import type { WireRequest, WireTopology } from '@memdb/protocol';
 import { BareClient, LEVEL } from '../actors/bare-client.js';
 import { SIM_PORT, type SimCluster } from '../world/sim-cluster.js';
-import type { SimRandom } from '../world/sim-random.js';
 import { SIM_PROCESSES_MAX, SimServers } from '../world/sim-servers.js';
 import { SimSession } from '../world/sim-session.js';
 import { type SimPorts, SimWorld } from '../world/sim-world.js';
-import { runIncidents } from './run-incidents.js';
+import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
-
-/** Named as a kind of load: `npm run sim -- --workload servers`. It is never drawn. */
-export const SERVERS_WORKLOAD = 'servers';
 
 const INCIDENTS = 4;
 const COPIES = 3;
@@ -24,17 +20,12 @@ const PAUSES_MS = [10, 300, 700, 1500, 4000];
  * acknowledged write is lost.
  */
 export function simulateServers(options: SimulateOptions): RunReport {
-  return runIncidents(options, SERVERS_WORKLOAD, INCIDENTS, new Run(options.seed));
+  return new Run(options.seed).report(options, 'servers', INCIDENTS);
 }
 
-class Run {
-  readonly world: SimWorld;
+class Run extends IncidentRun<SimWorld> {
   readonly servers: SimServers;
   readonly cluster: SimCluster;
-  readonly random: SimRandom;
-  readonly broken: string[] = [];
-  readonly lines: string[] = [];
-  readonly counted: Record<string, number> = {};
   /** By node UUID: the machine that started the node. A renewed server counts as another machine. */
   readonly #machines: Map<string, string> = new Map();
   readonly #renewals: number[] = [];
@@ -44,8 +35,7 @@ class Run {
   #written = 0;
 
   constructor(seed: number) {
-    this.world = new SimWorld(seed);
-    this.random = this.world.random.fork('servers');
+    super(new SimWorld(seed), 'servers');
     const processes = Array.from({ length: this.random.pick([1, 2, 3, 3, 4]) }, () => this.anyCount());
     this.servers = new SimServers(this.world, processes, {
       dropMs: () => this.random.pick(PAUSES_MS),
@@ -53,23 +43,22 @@ class Run {
         const server = this.servers.serverOf(name);
         this.#machines.set(uuid, `${server}.${this.#renewals[server] ?? 0}`);
       },
-      onLine: (name, { level, event, fields }) => {
-        if (level !== 'debug') this.note(`${name} logs ${event} ${JSON.stringify(fields)}`);
-        if (event === 'epoch') this.#checkCopies(this.cluster.node(name).topology);
+      onLine: (name, line) => {
+        this.noteLine(name, line);
+        if (line.event === 'epoch') this.#checkCopies(this.cluster.node(name).topology);
       },
     });
     this.cluster = this.servers.cluster;
     this.#ports = this.world.createPorts('writer');
   }
 
-  execute(): void {
+  protected execute(): void {
     this.settle('the start');
     this.#write();
     for (let count = 0; count < INCIDENTS; count++) {
       // With fewer than three servers, the death of one leaves no majority.
       const kind = this.random.pick(Object.keys(INCIDENT_KINDS).slice(0, this.servers.all.length < 3 ? 2 : undefined));
-      this.counted[kind] = (this.counted[kind] ?? 0) + 1;
-      this.note(`${kind}: ${this.servers.processes}`);
+      this.begin(kind, `${this.servers.processes}`);
       this.wait();
       INCIDENT_KINDS[kind](this);
       this.settle(kind);
@@ -93,7 +82,7 @@ class Run {
   settle(after: string, servers?: readonly number[]): void {
     if (!this.servers.settle(servers)) this.fail(`not all serve after ${after}`);
     for (const [name, error] of this.cluster.fatal) this.fail(`${name} ended after ${after}: ${error.message}`);
-    if (this.broken.length > 0) throw new Error('the run stops, since later incidents would only repeat this failure');
+    this.stopIfBroken();
   }
 
   /** Asks a random process of the servers `others` for a change. */
@@ -116,15 +105,6 @@ class Run {
       return this.#machines.get(nodes.find(({ number }) => number === owner)?.uuid ?? '');
     });
     return Array.from({ length: partitions }, (_, at) => machines.slice(at * replicas, (at + 1) * replicas).sort());
-  }
-
-  fail(text: string): void {
-    this.note(`BROKEN: ${text}`);
-    this.broken.push(text);
-  }
-
-  note(text: string): void {
-    this.lines.push(`${this.world.nowMs.toFixed(1)} ${text}`);
   }
 
   #checkCopies(topology: WireTopology | undefined): void {

@@ -2,14 +2,10 @@ import { MemDbError } from '@memdb/protocol';
 import { withSetting } from '../../../src/cluster/changes/epoch-change.js';
 import { LEVEL } from '../actors/bare-client.js';
 import { SimCluster } from '../world/sim-cluster.js';
-import type { SimRandom } from '../world/sim-random.js';
 import { SimSession } from '../world/sim-session.js';
 import { SimWorld } from '../world/sim-world.js';
-import { runIncidents } from './run-incidents.js';
+import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
-
-/** Named as a kind of load: `npm run sim -- --workload starts`. It is never drawn. */
-export const STARTS_WORKLOAD = 'starts';
 
 const INCIDENTS = 6;
 /** A machine that starts copies of other nodes' data directories. */
@@ -31,45 +27,34 @@ type Incident = (run: Run, name: string) => void;
  * the rest.
  */
 export function simulateStarts(options: SimulateOptions): RunReport {
-  return runIncidents(options, STARTS_WORKLOAD, INCIDENTS, new Run(options.seed));
+  return new Run(options.seed).report(options, 'starts', INCIDENTS);
 }
 
-class Run {
-  readonly world: SimWorld;
+class Run extends IncidentRun<SimWorld> {
   readonly cluster: SimCluster;
-  readonly random: SimRandom;
   readonly names: readonly string[];
-  readonly broken: string[] = [];
-  readonly lines: string[] = [];
-  /** How often each incident happened. */
-  readonly counted: Record<string, number> = {};
   /** By node: the host on which it was started last. */
   readonly #hosts: Map<string, string> = new Map();
   #moves = 0;
   #writes = 0;
 
   constructor(seed: number) {
-    const world = new SimWorld(seed);
-    this.world = world;
-    this.random = world.random.fork('incidents');
+    super(new SimWorld(seed), 'incidents');
     const nodes = this.random.pick([3, 3, 4, 5]);
-    this.cluster = new SimCluster(world, {
+    this.cluster = new SimCluster(this.world, {
       nodes,
-      onLine: (name, { level, event, fields }) => {
-        if (level !== 'debug') this.#note(`${name} logs ${event} ${JSON.stringify(fields)}`);
-      },
+      onLine: (name, line) => this.noteLine(name, line),
     });
     this.names = this.cluster.names;
     this.cluster.start();
     this.cluster.awaitReady();
   }
 
-  execute(): void {
+  protected execute(): void {
     for (let count = 0; count < INCIDENTS; count++) {
       const kind = this.random.pick(Object.keys(INCIDENT_KINDS));
       const name = this.random.pick(this.names);
-      this.counted[kind] = (this.counted[kind] ?? 0) + 1;
-      this.#note(`${kind} at ${name}`);
+      this.begin(kind, `at ${name}`);
       INCIDENT_KINDS[kind](this, name);
       this.#allServe(kind);
     }
@@ -153,11 +138,6 @@ class Run {
     return error.code === 'duplicate-node';
   }
 
-  fail(text: string): void {
-    this.#note(`BROKEN: ${text}`);
-    this.broken.push(text);
-  }
-
   #allServe(kind: string): void {
     const { cluster, world, names } = this;
     const isMet = (): boolean =>
@@ -168,11 +148,7 @@ class Run {
       });
     if (!world.runUntil(isMet, world.nowMs + SERVES_MS)) this.fail(`not all serve after ${kind}`);
     for (const [name, error] of cluster.fatal) this.fail(`${name} ended after ${kind}: ${error.message}`);
-    if (this.broken.length > 0) throw new Error('the run stops, since later incidents would only repeat this failure');
-  }
-
-  #note(text: string): void {
-    this.lines.push(`${this.world.nowMs.toFixed(1)} ${text}`);
+    this.stopIfBroken();
   }
 }
 

@@ -1,12 +1,8 @@
 import type { WireRequest, WireTopology } from '@memdb/protocol';
 import { SimCluster } from '../world/sim-cluster.js';
-import type { SimRandom } from '../world/sim-random.js';
 import { SimWorld } from '../world/sim-world.js';
-import { runIncidents } from './run-incidents.js';
+import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
-
-/** Named as a kind of load: `npm run sim -- --workload wishes`. It is never drawn. */
-export const WISHES_WORKLOAD = 'wishes';
 
 const INCIDENTS = 6;
 /** Time for all begun changes to finish and all started nodes to serve. */
@@ -24,45 +20,37 @@ type Incident = (run: Run) => void;
  * nodes, aborts, or asks for the opposite. A node that is back must stay a member, and the last request must win.
  */
 export function simulateWishes(options: SimulateOptions): RunReport {
-  return runIncidents(options, WISHES_WORKLOAD, INCIDENTS, new Run(options.seed));
+  return new Run(options.seed).report(options, 'wishes', INCIDENTS);
 }
 
-class Run {
-  readonly world: SimWorld;
+class Run extends IncidentRun<SimWorld> {
   readonly cluster: SimCluster;
-  readonly random: SimRandom;
-  readonly broken: string[] = [];
-  readonly lines: string[] = [];
-  /** How often each incident happened. */
-  readonly counted: Record<string, number> = {};
   /** Since when each node serves. */
   readonly #servesSince: Map<string, number> = new Map();
   #topology: WireTopology | undefined;
 
   constructor(seed: number) {
-    this.world = new SimWorld(seed);
-    this.random = this.world.random.fork('wishes');
+    super(new SimWorld(seed), 'wishes');
     this.cluster = new SimCluster(this.world, {
       nodes: this.random.pick([3, 3, 4, 5]),
       partitions: 8,
       onEnd: (name) => this.#servesSince.delete(name),
-      onLine: (name, { level, event, fields }) => {
-        if (level !== 'debug') this.note(`${name} logs ${event} ${JSON.stringify(fields)}`);
-        if (event === 'epoch') this.#onEpoch(name);
+      onLine: (name, line) => {
+        this.noteLine(name, line);
+        if (line.event === 'epoch') this.#onEpoch(name);
       },
     });
     this.cluster.start();
     this.cluster.awaitReady();
   }
 
-  execute(): void {
+  protected execute(): void {
     for (let count = 0; count < INCIDENTS; count++) {
       const kind = this.random.pick(Object.keys(INCIDENT_KINDS));
-      this.counted[kind] = (this.counted[kind] ?? 0) + 1;
-      this.note(kind);
+      this.begin(kind);
       INCIDENT_KINDS[kind](this);
       this.settle(kind);
-      if (this.broken.length > 0) throw new Error('the run stops, since later incidents would only repeat this failure');
+      this.stopIfBroken();
     }
   }
 
@@ -134,15 +122,6 @@ class Run {
     };
     if (!world.runUntil(isSettled, world.nowMs + SETTLED_MS)) this.fail(`not all serve after ${kind}`);
     for (const [name, error] of cluster.fatal) this.fail(`${name} ended after ${kind}: ${error.message}`);
-  }
-
-  fail(text: string): void {
-    this.note(`BROKEN: ${text}`);
-    this.broken.push(text);
-  }
-
-  note(text: string): void {
-    this.lines.push(`${this.world.nowMs.toFixed(1)} ${text}`);
   }
 
   #serves(name: string): boolean {

@@ -2,9 +2,9 @@ import type { ServerPart } from '@memdb/protocol';
 import { testUuid } from '../../support/test-keys.js';
 import { CounterLoad } from '../actors/counter-load.js';
 import { Mover } from '../actors/mover.js';
-import { Operator } from '../actors/operator.js';
+import { proposeSettings } from '../actors/operator.js';
 import { WatchActor } from '../actors/watch-actor.js';
-import { BrokenPromises } from '../checks/broken-promise.js';
+import { BrokenPromises, errorText } from '../checks/broken-promise.js';
 import { checkExpiry } from '../checks/check-expiry.js';
 import { checkHistory, checkStamps } from '../checks/check-history.js';
 import { checkRegular } from '../checks/check-regular.js';
@@ -28,15 +28,15 @@ import { SimCluster } from '../world/sim-cluster.js';
 import { SimWorld } from '../world/sim-world.js';
 import { Activity } from './activity.js';
 import { MUST_RISE, PROFILES, type Profile, profileNameOf } from './profiles.js';
-import { CONTEST_WORKLOAD, simulateContest } from './simulate-contest.js';
-import { GOSSIP_WORKLOAD, simulateGossip } from './simulate-gossip.js';
-import { MEMORY_WORKLOAD, simulateMemory } from './simulate-memory.js';
-import { OVERLOAD_WORKLOAD, simulateOverload } from './simulate-overload.js';
-import { PIPELINES_WORKLOAD, simulatePipelines } from './simulate-pipelines.js';
-import { RECONNECTS_WORKLOAD, simulateReconnects } from './simulate-reconnects.js';
-import { SERVERS_WORKLOAD, simulateServers } from './simulate-servers.js';
-import { STARTS_WORKLOAD, simulateStarts } from './simulate-starts.js';
-import { simulateWishes, WISHES_WORKLOAD } from './simulate-wishes.js';
+import { simulateContest } from './simulate-contest.js';
+import { simulateGossip } from './simulate-gossip.js';
+import { simulateMemory } from './simulate-memory.js';
+import { simulateOverload } from './simulate-overload.js';
+import { simulatePipelines } from './simulate-pipelines.js';
+import { simulateReconnects } from './simulate-reconnects.js';
+import { simulateServers } from './simulate-servers.js';
+import { simulateStarts } from './simulate-starts.js';
+import { simulateWishes } from './simulate-wishes.js';
 import { busyShare, Workload } from './workload.js';
 
 /** The load continues this long after all faults are healed, so that even the hardest run completes some work. */
@@ -97,20 +97,28 @@ export interface RunReport {
   readonly hash: string;
 }
 
+type Simulation = (options: SimulateOptions) => RunReport | Promise<RunReport>;
+
+/** Loads with a script and checks of their own. They run only when named: `npm run sim -- --workload gossip`. */
+export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simulation>([
+  ['gossip', simulateGossip],
+  ['contest', simulateContest],
+  ['starts', simulateStarts],
+  ['wishes', simulateWishes],
+  ['servers', simulateServers],
+  ['overload', simulateOverload],
+  ['reconnects', simulateReconnects],
+  ['pipelines', simulatePipelines],
+  ['memory', simulateMemory],
+]);
+
 /**
  * Runs real nodes and clients under a random load and random faults, all from one seed. Then it heals the faults, and
  * checks what the clients saw and what the nodes hold. An exception in a node counts as a broken promise.
  */
 export async function simulate(options: SimulateOptions): Promise<RunReport> {
-  if (options.workload === GOSSIP_WORKLOAD) return simulateGossip(options);
-  if (options.workload === CONTEST_WORKLOAD) return simulateContest(options);
-  if (options.workload === STARTS_WORKLOAD) return simulateStarts(options);
-  if (options.workload === WISHES_WORKLOAD) return simulateWishes(options);
-  if (options.workload === SERVERS_WORKLOAD) return simulateServers(options);
-  if (options.workload === OVERLOAD_WORKLOAD) return simulateOverload(options);
-  if (options.workload === MEMORY_WORKLOAD) return simulateMemory(options);
-  if (options.workload === RECONNECTS_WORKLOAD) return simulateReconnects(options);
-  if (options.workload === PIPELINES_WORKLOAD) return simulatePipelines(options);
+  const scenario = SCENARIOS.get(options.workload ?? '');
+  if (scenario !== undefined) return scenario(options);
   const world = new SimWorld(options.seed);
   const broken = new BrokenPromises(world);
   const journal = new Journal(world, options.trace !== undefined);
@@ -119,8 +127,8 @@ export async function simulate(options: SimulateOptions): Promise<RunReport> {
   try {
     await run.execute();
   } catch (error) {
-    run.nameFatal();
-    broken.add(error instanceof Error ? (error.stack ?? error.message) : String(error));
+    run.reportFatal();
+    broken.add(errorText(error));
   }
   const { load } = run;
   const unknown = load.history.writes.filter(({ outcome }) => outcome === 'unknown').length;
@@ -129,7 +137,7 @@ export async function simulate(options: SimulateOptions): Promise<RunReport> {
     seed: options.seed,
     workload,
     broken: broken.texts,
-    trace: traceOf(journal, broken, options),
+    trace: options.trace === 'all' ? journal.printAll() : journal.printAround(broken.all[0]),
     virtualMs: world.nowMs,
     operations: load.begun,
     done: load.done,
@@ -139,12 +147,6 @@ export async function simulate(options: SimulateOptions): Promise<RunReport> {
     activity: run.activity(),
     hash: world.traceHash(),
   };
-}
-
-function traceOf(journal: Journal, broken: BrokenPromises, { trace }: SimulateOptions): string[] {
-  if (trace === 'all') return journal.printAll();
-  const first = broken.all[0];
-  return trace === undefined || first === undefined ? [] : journal.print(first.key, first.atMs);
 }
 
 function checkShare(load: Workload, unknown: number, broken: BrokenPromises): void {
@@ -172,7 +174,8 @@ class Run {
   readonly #forgets: boolean;
   /** Durability is `sync`. Otherwise it is `interval`, and there are no power cuts unless `#forgets`. */
   readonly #lasting: boolean;
-  readonly #operator: Operator | undefined;
+  readonly #journal: Journal;
+  readonly #epochMs: number;
   readonly #mover: Mover | undefined;
   readonly #late: LateEpochs;
   readonly #owed: OwedWatch;
@@ -186,13 +189,15 @@ class Run {
     const profile = maker(random);
     this.#world = world;
     this.#broken = broken;
+    this.#journal = journal;
+    this.#epochMs = profile.epochMs;
     this.#forgets = profile.forgets;
     this.#lasting = !random.chance(0.15) && !this.#forgets;
     this.#loadMs = options.minutes === undefined ? profile.loadMs : options.minutes * 60_000;
     this.#keys = keysOf(profile.keys, profile.keyBytes);
     this.#evicts = profile.eviction === 'lru';
     this.#activity = new Activity(MUST_RISE[workload] ?? []);
-    const watch = new RecoveryWatch(this.#keys, this.#forgets, broken);
+    const recovery = new RecoveryWatch(this.#keys, this.#forgets, broken);
     const epochs = new EpochWatch(broken);
     const { nodes, replicationFactor, spares, valueBytesMax, segmentBytes, partitions, compression } = profile;
     const { memoryBytesMax, entriesMax, eviction, serialOperationsMax } = profile;
@@ -218,13 +223,13 @@ class Run {
       partOf: profile.sparesAreProcesses === true ? (name) => partOf(names.indexOf(name), profile) : undefined,
       onEnd: (name, node) => {
         bitRot.onEnd(name);
-        watch.onEnd(name, node);
+        recovery.onEnd(name, node);
         this.load.custody.onEnd(name);
         this.#activity.onEnd(this.#cluster, name);
       },
       onStarting: (name) => this.#mover?.onStarting(name),
       onRecovered: (name, node) => {
-        watch.onStart(name, node);
+        recovery.onStart(name, node);
         this.#serialWatch?.onStart(name, node);
       },
       isExpectedEnd: (error, name) => FaultPlan.isExpectedEnd(error) || bitRot.hasStruck(name),
@@ -251,22 +256,15 @@ class Run {
     this.#cluster.start();
     this.#cluster.awaitReady();
     const { syncMsMax, faultMs, faults } = profile;
-    this.#cluster.names.map((name) => Object.assign(world.disk(name).behaviour, { syncMsMax }));
+    for (const name of names) world.disk(name).behaviour.syncMsMax = syncMsMax;
     const bitRot = new BitRot(world, this.#cluster, journal);
     this.#bitRot = bitRot;
-    const faultOptions = {
-      powerLoss: this.#lasting || this.#forgets,
-      intervalMs: faultMs,
-      kinds: faults,
-      bitRot,
-      older,
-    };
+    const powerLoss = this.#lasting || this.#forgets;
+    const faultOptions = { powerLoss, intervalMs: faultMs, kinds: faults, bitRot, older };
     this.faults = new FaultPlan(world, this.#cluster, faultOptions, journal);
-    const { epochMs } = profile;
-    if (epochMs !== 0) this.#operator = new Operator(world, this.#cluster, journal, epochMs);
     if (profile.moveMs !== 0) {
       const onWiped = (name: string): void => {
-        watch.forget(name);
+        recovery.forget(name);
         this.#serialWatch?.forget(name);
       };
       this.#mover = new Mover(world, this.#cluster, journal, {
@@ -278,24 +276,11 @@ class Run {
     }
     const clients = profile.bareClients + profile.realClients + profile.serialClients;
     const workloadOptions = {
-      bareClients: profile.bareClients,
-      realClients: profile.realClients,
-      serialClients: profile.serialClients,
-      serialTtlShare: profile.serialTtlShare,
-      serialKeyOperations: profile.serialKeyOperations,
-      serialStrayShare: profile.serialStrayShare,
+      ...profile,
       keys: this.#keys,
       // One action makes about 1.4 operations, because of batches and bursts.
       intervalMs: (clients * profile.loadMs * 1.4 * busyShare(profile.silenceMs)) / profile.operations,
-      silenceMs: profile.silenceMs,
-      valueBytesMax,
       keyBytesMax: KEY_BYTES_MAX,
-      largeShare: profile.largeShare,
-      batchShare: profile.batchShare,
-      ttlShare: profile.ttlShare,
-      deleteShare: profile.deleteShare,
-      scanShare: profile.scanShare,
-      backupMs: profile.backupMs,
       evicts: this.#evicts,
       movesClocks: this.faults.movesClocks,
       forgets: this.#forgets,
@@ -329,10 +314,10 @@ class Run {
     this.#counters.run(endMs + CALM_MS);
     for (const watcher of this.#watchers) watcher.run(endMs + CALM_MS);
     this.faults.run(endMs);
-    this.#operator?.run(endMs);
+    if (this.#epochMs !== 0) proposeSettings(this.#cluster, this.#journal, this.#epochMs, endMs);
     this.#mover?.run(endMs);
     if (this.#mover !== undefined) this.#late.run(endMs);
-    if (this.#mover !== undefined || this.#operator !== undefined) this.load.custody.run(endMs + CALM_MS);
+    if (this.#mover !== undefined || this.#epochMs !== 0) this.load.custody.run(endMs + CALM_MS);
     this.#floors.run(endMs + CALM_MS);
     for (let check = 1; check <= CURSOR_CHECKS; check++) {
       await world.play(endMs - (this.#loadMs * (CURSOR_CHECKS - check)) / CURSOR_CHECKS);
@@ -371,8 +356,8 @@ class Run {
   }
 
   /** Reports the nodes that ended unexpectedly. */
-  nameFatal(): void {
-    for (const [name, error] of this.#cluster.fatal) this.#broken.add(`${name} ended: ${error.stack ?? error.message}`);
+  reportFatal(): void {
+    for (const text of this.#cluster.fatalTexts()) this.#broken.add(text);
   }
 
   /** Drives the pending change of ownership on while `goesOn` is true. */
@@ -386,11 +371,12 @@ class Run {
 
   #checkCursors(): void {
     // A peer may lose what it has acknowledged.
-    if (!this.#forgets) checkCursors(this.#world, this.#cluster, this.#owed, this.#evicts, this.#broken);
+    if (!this.#forgets) checkCursors(this.#cluster, this.#owed, this.#evicts, this.#broken);
   }
 
-  get #isConverged(): boolean {
-    return isConverged(this.#world, this.#cluster, this.#keys) && this.#counters.isConverged;
+  #converge(isEqual: () => boolean): void {
+    const world = this.#world;
+    for (let waitedMs = 0; waitedMs < CONVERGE_MS && !isEqual(); waitedMs += STEP_MS) world.run(world.nowMs + STEP_MS);
   }
 
   #judge(): void {
@@ -399,7 +385,7 @@ class Run {
     const broken = this.#broken;
     const { history } = this.load;
     for (const what of this.load.unanswered()) broken.add(`never answered: ${what}`);
-    this.nameFatal();
+    this.reportFatal();
     const idle = (): boolean =>
       cluster.members.every(
         (name) => cluster.node(name).replication?.streams.every((stream) => stream?.idle !== false) === true,
@@ -413,10 +399,8 @@ class Run {
       broken.add(`a flipped bit is still there ${ROT_HEALED_MS / 1000} s after everything healed`);
     }
     cluster.awaitReady();
-    for (let waitedMs = 0; waitedMs < CONVERGE_MS && !this.#isConverged; waitedMs += STEP_MS) {
-      world.run(world.nowMs + STEP_MS);
-    }
-    checkConverged(world, cluster, this.#keys, broken);
+    this.#converge(() => isConverged(cluster, this.#keys) && this.#counters.isConverged);
+    checkConverged(cluster, this.#keys, broken);
     this.#counters.judge(this.#mover?.hasRemovedDead !== true);
     this.#floors.look();
     const expiring = this.faults.movesClocks ? history.writes.filter(({ ttlMs }) => ttlMs > 0) : [];
@@ -424,10 +408,9 @@ class Run {
     readSerial(cluster, this.load.serial, broken);
     world.run(world.nowMs + 500);
     // The final reads may have made a key serial or decided a value. Replica comparison spreads that.
-    const isEqual = (): boolean => serialIsConverged(cluster, this.load.serial.keys);
-    for (let waitedMs = 0; waitedMs < CONVERGE_MS && !isEqual(); waitedMs += STEP_MS) world.run(world.nowMs + STEP_MS);
+    this.#converge(() => serialIsConverged(cluster, this.load.serial.keys));
     checkSerialStates(cluster, this.load.serial.keys, broken);
-    checkConverged(world, cluster, this.#keys, broken);
+    checkConverged(cluster, this.#keys, broken);
     const evicts = this.#evicts;
     const clocks = this.faults.clockErrors(world.nowMs);
     const serialKeys = new Set(this.load.serial.keys);

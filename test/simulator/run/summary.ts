@@ -45,7 +45,7 @@ export class Summary {
   }
 
   /** One message for each fault kind and load that never had its effect, despite enough runs. */
-  get toothless(): string[] {
+  get ineffective(): string[] {
     const faults = [...this.#drawn].flatMap(([kind, runs]) =>
       runs >= RUNS_FOR_PROOF && (this.#bit.get(kind) ?? 0) === 0 ? [`the fault ${kind} was drawn and never bit`] : [],
     );

@@ -2,13 +2,13 @@ import { BackupActor } from '../actors/backup-actor.js';
 import { BareActor } from '../actors/bare-actor.js';
 import { LEVEL } from '../actors/bare-client.js';
 import { ClientActor } from '../actors/client-actor.js';
-import { PipelineOrder } from '../actors/pipeline-order.js';
 import { SerialActor } from '../actors/serial-actor.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import { CustodyWatch } from '../checks/custody-watch.js';
 import type { EpochWatch } from '../checks/epoch-watch.js';
 import {
   type Content,
+  contentText,
   History,
   type SeenStamp,
   stampText,
@@ -18,6 +18,7 @@ import {
 } from '../checks/history.js';
 import type { Journal } from '../checks/journal.js';
 import { ownersOf } from '../checks/owner-versions.js';
+import { PipelineOrder } from '../checks/pipeline-order.js';
 import { writtenBy } from '../checks/register-model.js';
 import { type SerialEvent, SerialHistory } from '../checks/serial-history.js';
 import type { SerialWatch } from '../checks/serial-watch.js';
@@ -25,7 +26,8 @@ import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
 
-export interface WorkloadOptions {
+/** The clients of a run, and the mix of their requests. */
+export interface ClientMix {
   /** Clients that speak the bare protocol. They choose their coordinator, and may misbehave. */
   readonly bareClients: number;
   /** Programs that use the client library. */
@@ -38,13 +40,9 @@ export interface WorkloadOptions {
   readonly serialKeyOperations: number;
   /** Chance that a serial client resends an old operation along with a new one. */
   readonly serialStrayShare: number;
-  readonly keys: readonly string[];
-  /** Mean time between two requests of one client, outside of silences. */
-  readonly intervalMs: number;
   /** Length of the silence between two bursts of requests; 0: the load is continuous. */
   readonly silenceMs: number;
   readonly valueBytesMax: number;
-  readonly keyBytesMax: number;
   /** Share of values of any size up to the limit; the others are short. */
   readonly largeShare: number;
   /** Share of batches among the operations of the client library. */
@@ -57,6 +55,13 @@ export interface WorkloadOptions {
   readonly scanShare: number;
   /** Mean time between two backups; 0: none are taken. */
   readonly backupMs: number;
+}
+
+export interface WorkloadOptions extends ClientMix {
+  readonly keys: readonly string[];
+  /** Mean time between two requests of one client, outside of silences. */
+  readonly intervalMs: number;
+  readonly keyBytesMax: number;
   /** Values may be evicted at any time. */
   readonly evicts: boolean;
   /** Wall clocks jump or drift. */
@@ -168,9 +173,7 @@ export class Workload {
   }
 
   unanswered(): string[] {
-    return [...this.#actors, ...(this.#backups === undefined ? [] : [this.#backups])].flatMap((actor) =>
-      actor.unanswered(),
-    );
+    return [...this.#actors, this.#backups].flatMap((actor) => actor?.unanswered() ?? []);
   }
 
   /** Half of all requests go to the first few keys. */
@@ -249,13 +252,8 @@ export class Workload {
     this.#order.acknowledged(line, write, write.stamp, broken);
     if (write.level === LEVEL.one) return;
     const promised = { stamp: write.stamp, isAbsent: write.value === undefined || write.ttlMs > 0 };
-    this.custody.onPromised(
-      write.key,
-      promised,
-      write.begunMs,
-      write.level === LEVEL.all,
-      `write ${write.id}, acknowledged`,
-    );
+    const what = `write ${write.id}, acknowledged`;
+    this.custody.onPromised(write.key, promised, write.begunMs, write.level === LEVEL.all, what);
   }
 
   failWrite(write: WriteEvent, outcome: Exclude<WriteOutcome, 'acknowledged'>, why: string): void {
@@ -293,7 +291,7 @@ export class Workload {
     }
     this.history.reads.push({ key, quorum, begun: moment, answered, begunMs, answeredMs, stamp, content });
     this.context.journal.note(key, () => {
-      const what = content.kind === 'value' ? valueText(content.value) : content.kind;
+      const what = contentText(content);
       return `read ${quorum ? 'at quorum' : 'at one'} (begun at ${moment}): ${what} @${stamp ? stampText(stamp) : '?'}`;
     });
   }
@@ -305,7 +303,7 @@ export class Workload {
 
   #next(actor: Actor): void {
     const { world, options } = this.context;
-    const atMs = this.#afterSilence(world.nowMs - Math.log(1 - this.#random.unit()) * options.intervalMs);
+    const atMs = this.#afterSilence(world.nowMs + this.#random.exponential(options.intervalMs));
     if (atMs > this.#untilMs) return;
     world.at(atMs, () => {
       actor.act();

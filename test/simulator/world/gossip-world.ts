@@ -251,23 +251,19 @@ export class GossipNode {
     const next = this.#queue.shift();
     if (next === undefined) return;
     const stallMs = this.slowness > 1 && this.#random.chance(STALL_CHANCE) ? STALL_MS : 0;
-    if (this.slowness === 1) {
-      next.call();
-      this.#act();
-      this.#serve();
-      return;
-    }
-    this.#isBusy = true;
-    this.#world.schedule((next.costMs + stallMs) * this.slowness, this.host, () => {
+    const finish = (): void => {
       this.#isBusy = false;
       next.call();
       this.#act();
       this.#serve();
-    });
+    };
+    this.#isBusy = true;
+    if (this.slowness === 1) finish();
+    else this.#world.schedule((next.costMs + stallMs) * this.slowness, this.host, finish);
   }
 
   #work(): void {
-    const waitMs = -Math.log(1 - this.#random.unit()) * WORK_INTERVAL_MS;
+    const waitMs = this.#random.exponential(WORK_INTERVAL_MS);
     this.#world.schedule(this.slowness > 1 ? waitMs : 1000, this.host, () => {
       if (this.slowness > 1) this.#do(WORK_MS, () => {});
       this.#work();

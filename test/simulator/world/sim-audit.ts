@@ -1,6 +1,6 @@
-import { keyHash, partitionOfHash } from '@memdb/protocol';
 import { RecordKind } from '../../../src/model/record.js';
 import type { Store } from '../../../src/storage/store.js';
+import { hashedKey } from '../checks/hashed-key.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { SimWorld } from './sim-world.js';
 
@@ -15,14 +15,12 @@ export function storeOf(cluster: SimCluster, name: string): Store {
 
 /** The hash of a key in this cluster. */
 export function hashOf(cluster: SimCluster, key: string): number {
-  const { hashSeed } = storeOf(cluster, cluster.names[0]).placement;
-  const bytes = new Uint8Array(Buffer.from(key));
-  return keyHash(bytes, new DataView(bytes.buffer), 0, bytes.length, hashSeed);
+  return hashedKey(key, storeOf(cluster, cluster.names[0]).placement).hash;
 }
 
 /** The partition of a key in this cluster. */
 export function partitionOf(cluster: SimCluster, key: string): number {
-  return partitionOfHash(hashOf(cluster, key), storeOf(cluster, cluster.names[0]).placement.partitions);
+  return hashedKey(key, storeOf(cluster, cluster.names[0]).placement).partition;
 }
 
 /** Keys `prefix-0`, `prefix-1` … that lie in one partition with `key`. */
@@ -45,9 +43,8 @@ export function smuggle(
 ): void {
   const store = storeOf(cluster, name);
   const bytes = Buffer.from(key + (value ?? ''));
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const length = Buffer.byteLength(key);
-  const hash = keyHash(bytes, view, 0, length, store.placement.hashSeed);
+  const { hash } = hashedKey(key, store.placement);
   const kind = value === undefined ? RecordKind.tombstone : RecordKind.value;
   store.append(kind, counter, node, hash, bytes, 0, length, bytes, length, bytes.length - length, 0);
   store.commit();

@@ -113,6 +113,11 @@ export class SimCluster {
     return node;
   }
 
+  /** The name of the node with this member number. */
+  nameOf(member: number): string | undefined {
+    return this.names.find((name) => this.node(name).number === member);
+  }
+
   ports(name: string): SimPorts {
     const ports = this.#ports.get(name);
     if (ports === undefined) throw new Error(`${name} was never started`);
@@ -243,6 +248,11 @@ export class SimCluster {
     });
     if (!this.world.runUntil(() => done, this.world.nowMs + 10_000)) throw new Error(`${name} did not stop`);
     this.stop(name);
+  }
+
+  /** One message for each node that ended without a fault to explain it. */
+  fatalTexts(): string[] {
+    return [...this.fatal].map(([name, error]) => `${name} ended: ${error.stack ?? error.message}`);
   }
 
   /** The last lines that nodes logged, for messages of failed tests. */

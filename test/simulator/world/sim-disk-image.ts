@@ -25,7 +25,7 @@ export interface SimDiskBehaviour {
   capacityBytes: number;
 }
 
-export const DISK_BEHAVIOUR: Readonly<SimDiskBehaviour> = {
+const DISK_BEHAVIOUR: Readonly<SimDiskBehaviour> = {
   syncMsMin: 0.2,
   syncMsMax: 3,
   slowChance: 0,
@@ -99,11 +99,6 @@ export class SimDiskImage {
     if (!this.#names.has(path)) return;
     if (!this.#durable.has(path)) this.#durable.set(path, this.#names.get(path));
     this.#names.delete(path);
-  }
-
-  /** Makes one name durable. */
-  syncName(path: string): void {
-    this.#durable.delete(path);
   }
 
   /** Makes the names in a directory durable. */

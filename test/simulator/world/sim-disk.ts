@@ -71,7 +71,7 @@ export class SimDisk implements Disk {
     const { faults, trace } = this.#context;
     const image = ownImage(this.#context);
     const name = normal(path);
-    this.#mustHaveParent(name);
+    if (!image.hasDirectory(parentOf(name))) throw new DiskError('missing', name, `no directory for ${name}`);
     trace.bytes(bytes, 0, bytes.length);
     // The old file stays until the new one is complete.
     if (bytes.length > image.freeBytes()) {
@@ -117,7 +117,7 @@ export class SimDisk implements Disk {
         done(new DiskError('missing', path, `no directory for ${path}`));
         return;
       }
-      if (!sameContent(bytes, expected)) throw new Error(`what replaces ${path} changed before it was done`);
+      if (Buffer.compare(bytes, expected) !== 0) throw new Error(`what replaces ${path} changed before it was done`);
       trace.bytes(bytes, 0, bytes.length);
       if (bytes.length > image.freeBytes()) {
         faults.bump('disk-full');
@@ -264,11 +264,8 @@ export class SimDisk implements Disk {
   }
 
   #syncFails(): boolean {
-    const { random, faults, image } = this.#context;
-    const { behaviour } = image;
-    const fails = behaviour.failSyncs > 0 || random.chance(behaviour.syncErrorChance);
-    if (behaviour.failSyncs > 0) behaviour.failSyncs--;
-    if (fails) faults.bump('sync-failed');
+    const fails = nextSyncFails(this.#context);
+    if (fails) this.#context.faults.bump('sync-failed');
     return fails;
   }
 
@@ -276,12 +273,6 @@ export class SimDisk implements Disk {
     const file = this.#context.image.file(normal(path));
     if (file === undefined) throw new DiskError('missing', path, `no file ${path}`);
     return file;
-  }
-
-  #mustHaveParent(path: string): void {
-    if (!this.#context.image.hasDirectory(parentOf(path))) {
-      throw new DiskError('missing', path, `no directory for ${path}`);
-    }
   }
 }
 
@@ -337,8 +328,7 @@ class SimDiskFile implements DiskFile {
     const slow = random.chance(behaviour.slowChance);
     if (slow) faults.bump('sync-slow');
     const delayMs = random.between(behaviour.syncMsMin, behaviour.syncMsMax) + (slow ? behaviour.slowMs : 0);
-    const fails = behaviour.failSyncs > 0 || random.chance(behaviour.syncErrorChance);
-    if (behaviour.failSyncs > 0) behaviour.failSyncs--;
+    const fails = nextSyncFails(this.#context);
     const layer = this.#file.beginSync();
     const finish = (): void => {
       if (!fails) {
@@ -373,8 +363,10 @@ function ownImage({ image, host }: SimDiskContext): SimDiskImage {
   return image;
 }
 
-function sameContent(left: Uint8Array, right: Uint8Array): boolean {
-  return Buffer.compare(left, right) === 0;
+function nextSyncFails({ image: { behaviour }, random }: SimDiskContext): boolean {
+  if (behaviour.failSyncs <= 0) return random.chance(behaviour.syncErrorChance);
+  behaviour.failSyncs--;
+  return true;
 }
 
 function normal(path: string): string {

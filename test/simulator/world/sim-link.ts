@@ -88,10 +88,7 @@ export class SimLink {
   latencyMs(bytes = 0): number {
     if (this.#detourMs > 0 && bytes > 0) this.#faults.bump('bytes-delayed', bytes);
     let latencyMs =
-      this.#detourMs +
-      this.#queueMs(bytes) +
-      this.#baseMs -
-      Math.log(1 - this.#random.unit()) * this.#behaviour.jitterMs;
+      this.#detourMs + this.#queueMs(bytes) + this.#baseMs + this.#random.exponential(this.#behaviour.jitterMs);
     if (this.#random.chance(this.#behaviour.spikeChance)) {
       this.#faults.bump('latency-spike');
       latencyMs += this.#behaviour.spikeMs;

@@ -74,6 +74,11 @@ export class SimRandom implements Random {
     return low + this.unit() * (high - low);
   }
 
+  /** Exponentially distributed, like the time between independent events. */
+  exponential(mean: number): number {
+    return -Math.log(1 - this.unit()) * mean;
+  }
+
   /** True with this probability. Draws nothing for 0. */
   chance(probability: number): boolean {
     return probability > 0 && this.unit() < probability;

@@ -5,6 +5,12 @@ import type { SimTrace } from './sim-trace.js';
 /** Cancelled events are removed from the heap when they exceed both this number and half of the heap. */
 const CANCELLED_MIN = 1024;
 
+interface Entry {
+  readonly atMs: number;
+  readonly sequence: number;
+  readonly event: SimEvent;
+}
+
 /**
  * Virtual time: a binary heap of events, ordered by time and then by when they were scheduled. Time stands still
  * while an event runs. After each event comes the end of its turn, as in a real event loop.
@@ -15,10 +21,7 @@ export class SimScheduler {
   /** The host of the event that ran last; undefined for an event of the world. */
   lastHost: SimHost | undefined;
   readonly #trace: SimTrace;
-  #times: Float64Array<ArrayBuffer> = new Float64Array(1024);
-  #sequences: Float64Array<ArrayBuffer> = new Float64Array(1024);
-  #events: SimEvent[] = [];
-  #size = 0;
+  #heap: Entry[] = [];
   #nextSequence = 0;
   #cancelled = 0;
   #endOfTurn: (() => void)[] = [];
@@ -32,7 +35,7 @@ export class SimScheduler {
   schedule(event: SimEvent, atMs: number): void {
     if (event.scheduled) throw new Error('the event is scheduled already');
     event.scheduled = true;
-    this.#push(Math.max(atMs, this.nowMs), this.#nextSequence++, event);
+    this.#push({ atMs: Math.max(atMs, this.nowMs), sequence: this.#nextSequence++, event });
   }
 
   cancel(event: SimEvent): void {
@@ -40,7 +43,7 @@ export class SimScheduler {
     event.cancelled = true;
     if (!event.scheduled) return;
     this.#cancelled++;
-    if (this.#cancelled > CANCELLED_MIN && this.#cancelled * 2 > this.#size) this.#sweep();
+    if (this.#cancelled > CANCELLED_MIN && this.#cancelled * 2 > this.#heap.length) this.#sweep();
   }
 
   endOfTurn(host: SimHost, callback: () => void): void {
@@ -53,18 +56,13 @@ export class SimScheduler {
     host.busyUntilMs = Math.max(host.busyUntilMs, this.nowMs) + ms;
   }
 
-  /** Time of the next event; Infinity when there is none. */
-  nextMs(): number {
-    return this.#size === 0 ? Number.POSITIVE_INFINITY : this.#times[0];
-  }
-
   /** Runs the next event and its end of turn. False when there is none at or before `untilMs`. */
   step(untilMs: number): boolean {
     // Ends the turn of code that a test called outside of any event.
     if (this.#endOfTurn.length > 0) this.#finishTurn();
-    if (this.#size === 0 || this.#times[0] > untilMs) return false;
-    this.nowMs = this.#times[0];
-    const event = this.#pop();
+    if (this.#heap.length === 0 || this.#heap[0].atMs > untilMs) return false;
+    const { atMs, event } = this.#pop();
+    this.nowMs = atMs;
     event.scheduled = false;
     if (event.cancelled) {
       this.#cancelled--;
@@ -146,86 +144,50 @@ export class SimScheduler {
     }
   }
 
-  #push(atMs: number, sequence: number, event: SimEvent): void {
-    if (this.#size === this.#times.length) this.#grow();
-    const times = this.#times;
-    const sequences = this.#sequences;
-    const events = this.#events;
-    let at = this.#size++;
+  #push(entry: Entry): void {
+    const heap = this.#heap;
+    let at = heap.length;
     while (at > 0) {
       const parent = (at - 1) >> 1;
-      if (times[parent] < atMs || (times[parent] === atMs && sequences[parent] < sequence)) break;
-      times[at] = times[parent];
-      sequences[at] = sequences[parent];
-      events[at] = events[parent];
+      if (isBefore(heap[parent], entry)) break;
+      heap[at] = heap[parent];
       at = parent;
     }
-    times[at] = atMs;
-    sequences[at] = sequence;
-    events[at] = event;
+    heap[at] = entry;
   }
 
-  #pop(): SimEvent {
-    const times = this.#times;
-    const sequences = this.#sequences;
-    const events = this.#events;
-    const first = events[0];
-    const last = --this.#size;
-    const atMs = times[last];
-    const sequence = sequences[last];
-    const event = events[last];
-    events.pop();
-    if (last === 0) return first;
+  #pop(): Entry {
+    const heap = this.#heap;
+    const first = heap[0];
+    const last = heap[heap.length - 1];
+    heap.pop();
+    if (last === first) return first;
     let at = 0;
-    for (;;) {
-      let child = at * 2 + 1;
-      if (child >= last) break;
-      const right = child + 1;
-      if (
-        right < last &&
-        (times[right] < times[child] || (times[right] === times[child] && sequences[right] < sequences[child]))
-      ) {
-        child = right;
-      }
-      if (atMs < times[child] || (atMs === times[child] && sequence < sequences[child])) break;
-      times[at] = times[child];
-      sequences[at] = sequences[child];
-      events[at] = events[child];
+    for (let child = 1; child < heap.length; child = at * 2 + 1) {
+      if (child + 1 < heap.length && isBefore(heap[child + 1], heap[child])) child++;
+      if (isBefore(last, heap[child])) break;
+      heap[at] = heap[child];
       at = child;
     }
-    times[at] = atMs;
-    sequences[at] = sequence;
-    events[at] = event;
+    heap[at] = last;
     return first;
-  }
-
-  #grow(): void {
-    const times = new Float64Array(this.#size * 2);
-    times.set(this.#times);
-    this.#times = times;
-    const sequences = new Float64Array(this.#size * 2);
-    sequences.set(this.#sequences);
-    this.#sequences = sequences;
   }
 
   /** Removes the events that will never run: cancelled ones (mostly request timers), and those of dead processes. */
   #sweep(): void {
-    const size = this.#size;
-    const times = this.#times.slice(0, size);
-    const sequences = this.#sequences.slice(0, size);
-    const events = this.#events;
-    this.#events = [];
-    this.#size = 0;
-    for (let index = 0; index < size; index++) {
-      const event = events[index];
-      if (!event.cancelled && (event.host === undefined || event.host.alive)) {
-        this.#push(times[index], sequences[index], event);
-      } else {
-        event.scheduled = false;
-      }
+    const entries = this.#heap;
+    this.#heap = [];
+    for (const entry of entries) {
+      const { event } = entry;
+      if (!event.cancelled && event.host?.alive !== false) this.#push(entry);
+      else event.scheduled = false;
     }
     this.#cancelled = 0;
   }
+}
+
+function isBefore(one: Entry, other: Entry): boolean {
+  return one.atMs < other.atMs || (one.atMs === other.atMs && one.sequence < other.sequence);
 }
 
 /** Runs code of a process, and passes an exception to its `onUncaught`. */

@@ -64,11 +64,9 @@ export class RecordingTelemetry implements Telemetry {
 
 class RecordedHistogram implements Histogram {
   count = 0;
-  sumSeconds = 0;
 
-  observe(seconds: number): void {
+  observe(): void {
     this.count++;
-    this.sumSeconds += seconds;
   }
 }
 

@@ -205,6 +205,16 @@ export class SimWorld {
     this.#scheduler.schedule(new SimCall(undefined, SIM_EVENT.world, call), atMs);
   }
 
+  /** Calls `act` at random times, `meanMs` apart on average, until the virtual time `untilMs`. */
+  repeat(random: SimRandom, meanMs: number, untilMs: number, act: () => void): void {
+    const atMs = this.nowMs + random.exponential(meanMs);
+    if (atMs > untilMs) return;
+    this.at(atMs, () => {
+      act();
+      this.repeat(random, meanMs, untilMs, act);
+    });
+  }
+
   /** Runs all events up to `untilMs`, and advances the time to it. */
   run(untilMs: number): void {
     while (this.#scheduler.step(untilMs));

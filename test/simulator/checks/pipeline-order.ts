@@ -1,5 +1,5 @@
-import type { BrokenPromises } from '../checks/broken-promise.js';
-import { orderOf, type SeenStamp, stampText, type WriteEvent } from '../checks/history.js';
+import type { BrokenPromises } from './broken-promise.js';
+import { orderOf, type SeenStamp, stampText, type WriteEvent } from './history.js';
 
 interface Acknowledged {
   readonly write: WriteEvent;
@@ -12,11 +12,8 @@ export class PipelineOrder {
 
   /** Checks an acknowledged write. `line`: the connection or client that keeps writes to one key in order. */
   acknowledged(line: object, write: WriteEvent, stamp: SeenStamp, broken: BrokenPromises): void {
-    let keys = this.#lines.get(line);
-    if (keys === undefined) {
-      keys = new Map();
-      this.#lines.set(line, keys);
-    }
+    const keys = this.#lines.get(line) ?? new Map<string, Acknowledged[]>();
+    this.#lines.set(line, keys);
     const others = keys.get(write.key) ?? [];
     for (const other of others.slice(-RECENT)) {
       const [first, second] = other.write.id < write.id ? [other, { write, stamp }] : [{ write, stamp }, other];
