@@ -25,7 +25,7 @@ export interface Assignment {
   readonly load: Int32Array;
   /** `partitions × replicas` owners. */
   readonly owners: Int32Array;
-  /** Who owned each partition before, `formerReplicas` entries each; -1 for nodes that are gone. */
+  /** The previous owners of each partition, `formerReplicas` entries each; -1 for nodes that are gone. */
   readonly former: Int32Array;
   readonly formerReplicas: number;
 }
@@ -91,7 +91,7 @@ export function ownedBefore(assignment: Assignment, partition: number, owner: nu
   return false;
 }
 
-/** Whether the owner of `slot` may go without a node of its host in its place. */
+/** Whether `slot` may go to another host, without its current host falling below its minimum of replicas. */
 export function mayLeaveHost(assignment: Assignment, slot: number): boolean {
   const { owners, replicas, hostOf, hosts, domains } = assignment;
   const host = hostOf[owners[slot]];
@@ -103,8 +103,8 @@ export function mayLeaveHost(assignment: Assignment, slot: number): boolean {
 }
 
 /**
- * Whether `node` may take over `slot`: it does not hold the partition, its host and zone have room, and the host of
- * the owner now keeps what it must have.
+ * Whether `node` may take over `slot`: it does not hold the partition yet, its host and zone have room, and the current
+ * owner's host keeps its minimum of replicas.
  */
 export function mayTake(assignment: Assignment, slot: number, node: number): boolean {
   const { owners, replicas, domains, hostOf, zoneOf } = assignment;

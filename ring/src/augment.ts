@@ -49,7 +49,7 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
   }
   while (level.length > 0) {
     const dearer: number[] = [];
-    // The list grows while it is walked: what costs nothing more is met in this round.
+    // The list grows during the loop, so vertices at no extra cost are visited in this round.
     for (const vertex of level) {
       if (vertex < 0) {
         offer(~vertex);
@@ -99,7 +99,7 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
   }
 }
 
-/** Marks of a node that no slot leads to yet, and of one that needs none. */
+/** Marks in `reachedBy`: a node that the search has not reached yet, and a node where it starts. */
 const unreached = -1;
 const source = -2;
 

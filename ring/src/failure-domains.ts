@@ -1,11 +1,11 @@
 import type { RingNode } from './topology.js';
 
 /**
- * Who fails together: every node belongs to a host, every host to a zone.
+ * Groups of nodes that fail together: every node belongs to a host, every host to a zone.
  *
  * A partition has at most `hostCap` replicas on one host and `zoneCap` in one zone. Both are the smallest numbers with
- * which all replicas find a place, so 1 where there are enough hosts or zones. Where there are not enough hosts, no
- * host has `hostCap` replicas while another that has room is two behind: `hostFloor` are the replicas it has at least.
+ * which all replicas find a place, so 1 where there are enough hosts or zones. With too few hosts, `hostFloor` spreads
+ * the replicas evenly: each host gets at least `hostCap` - 1, as far as it has nodes.
  */
 export interface FailureDomains {
   readonly hostOf: Uint16Array;
@@ -24,8 +24,8 @@ export interface FailureDomains {
 /**
  * Groups nodes by host and zone and finds the caps for `replicas` copies.
  *
- * A host is in one zone: when its nodes name different ones, the first node (by id) decides, for two replicas on
- * one machine are the worse mistake.
+ * A host is in one zone. When its nodes name different ones, the first node (by id) decides, because two replicas on
+ * one machine would be the worse mistake.
  *
  * @param nodes in canonical order
  * @param replicas at most `nodes.length`

@@ -26,7 +26,7 @@ export function keepFormerOwners(assignment: Assignment): void {
   }
 }
 
-/** A slot of a placeholder that the node may take: one kept for its host if there is one. Below 0: none. */
+/** A placeholder's slot that the node may take, preferably one reserved for its host; -1 if there is none. */
 function placeholderFor(assignment: Assignment, partition: number, node: number): number {
   const { owners, replicas, nodes, hostOf } = assignment;
   let found = -1;

@@ -4,7 +4,7 @@ import { checkTable, type Placement } from './topology.js';
 export interface Movement {
   /** Slots whose owner did not hold the partition before: each is one copy of a partition that has to be made. */
   readonly moved: number;
-  /** The fewest that any table with these loads would move: what nodes hold now beyond what they held before. */
+  /** The fewest slots that any table with these loads would move: the sum of the nodes' gains. */
   readonly necessary: number;
 }
 

@@ -33,8 +33,8 @@ function rankLoads(assignment: Assignment, rank: number): Int32Array {
 }
 
 /**
- * One pass over the partitions that gives the rank to the owner which has it least for what it should have, where
- * that brings both nearer to `wanted`. Leaves a handful of chains to be found, instead of one per slot.
+ * A quick first pass: in each partition, an owner that has the rank more often than `wanted` swaps with the owner that
+ * is furthest below. This leaves only a handful of chains to search for, instead of one per slot.
  */
 function exchangeDirectly(assignment: Assignment, rank: number, held: Int32Array, wanted: Int32Array): void {
   const { owners, partitions, replicas } = assignment;
@@ -63,8 +63,8 @@ function exchange(assignment: Assignment, held: Int32Array, first: number, slot:
 }
 
 /**
- * Takes the rank once from a node that has it too often and gives it, along a shortest chain of exchanges, to one
- * that may have it more often; or, when nobody has it too often, feeds one that has it too seldom.
+ * Moves the rank, along a shortest chain of exchanges, from a node above its upper bound to one below it. If no node is
+ * above its upper bound, it does the same with the lower bounds.
  *
  * @returns false when every node is within bounds
  */

@@ -23,7 +23,7 @@ interface Level {
  * a table with exactly these loads always exists (a flow with whole bounds that has a fractional solution, here each
  * partition with a node's part of the slots, has a whole one).
  *
- * Who is rounded up is free, and used to keep data where it is: first those that hold more already.
+ * Members that already hold more than their share are rounded up first, which keeps data where it is.
  *
  * @param shares the part of all partitions for each node, as from fair-share.ts
  * @param held slots that each node holds now
@@ -94,7 +94,7 @@ function apportion(level: Level, group: readonly number[], total: number): void 
       left--;
     }
   }
-  // Only when rounding made several shares whole that together are a hair less.
+  // Needed only when the tolerance rounded several shares up, so that their sum exceeds the total.
   for (const { member } of ranked.reverse()) {
     if (left < 0 && quotas[member] > least(member)) {
       quotas[member]--;

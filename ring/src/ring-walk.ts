@@ -1,13 +1,13 @@
 import { type Assignment, mayTake, swap } from './assignment.js';
 import { partitionStarts, type TokenRing } from './token-ring.js';
 
-/** A ring being walked: who is on it, and a short cut past those that want nothing. */
+/** The state of one round of walks along the ring. */
 interface Walk {
   readonly assignment: Assignment;
   readonly ring: TokenRing;
   /** First token of each partition. */
   readonly starts: Uint32Array;
-  /** For each token one at or after it, up to which all nodes have their quota. Links grow as they are followed. */
+  /** For each token, a later token to jump to; the nodes in between have their quota. Jumps lengthen with use. */
   readonly skip: Uint32Array;
   /** The partition whose walk met the node last. */
   readonly metBy: Int32Array;
@@ -17,12 +17,12 @@ interface Walk {
 
 /**
  * Fills and moves slots by walking the ring: each partition looks, from its start clockwise, for nodes below their
- * quota, and gives them the slots of owners above theirs, slots of nobody first. This is the preference list of Dynamo
- * (DeCandia et al. 2007, section 4.6) with the rule of consistent hashing with bounded loads (Mirrokni, Thorup,
+ * quota, and gives them the slots of owners above theirs, placeholders' slots first. This is the preference list of
+ * Dynamo (DeCandia et al. 2007, section 4.6) with the rule of consistent hashing with bounded loads (Mirrokni, Thorup,
  * Zadimoghaddam 2016): a full node is passed over.
  *
  * The first round looks only at as many nodes as a partition has replicas, the next at four times as many, the last
- * at all, so that partitions which come late in a round are not left with strangers. No step is undone, so a few
+ * at all, so that partitions which come late in a round are not left with distant nodes. No step is undone, so a few
  * slots may be left over that no single step can place: augment.ts moves others out of their way.
  */
 export function walkRing(assignment: Assignment, ring: TokenRing): void {
@@ -69,7 +69,7 @@ function walkFrom(walk: Walk, partition: number, reach: number): void {
   }
 }
 
-/** The first token at or after this one whose node is below its quota; there is one. Union-find with path halving. */
+/** The first token from here on whose node is below its quota; one must exist. Union-find with path halving. */
 function firstWanting(walk: Walk, from: number): number {
   const { skip, ring } = walk;
   const { load, quotas } = walk.assignment;
@@ -93,7 +93,7 @@ function hasDonor(assignment: Assignment, partition: number): boolean {
   return false;
 }
 
-/** The slot of this partition that `node` should take: one of nobody, else that of the owner most above its quota. */
+/** The slot of this partition that `node` should take: a placeholder's, else that of the owner most above quota. */
 function slotToGive(assignment: Assignment, partition: number, node: number): number {
   const { owners, replicas, load, quotas, nodes } = assignment;
   let best = -1;

@@ -1,10 +1,10 @@
 import { type Assignment, mayTake, ownedBefore, swap } from './assignment.js';
 
 /**
- * Takes back every copy that need not be made. The steps before place a slot at a time and never look back, so a slot
- * may have gone where it costs a copy that an exchange among several nodes would have spared.
+ * Avoids unnecessary copies. The earlier steps place one slot at a time and never undo that, so a slot may cost a copy
+ * that an exchange among several nodes would have saved.
  *
- * Such an exchange is a cycle in which each node gives a slot to the next, and more copies are spared than made. When
+ * Such an exchange is a cycle in which each node gives a slot to the next, and more copies are saved than made. When
  * there is none, no table with these loads copies less (Klein's theorem on flows of minimum cost).
  */
 export function saveCopies(assignment: Assignment): void {
@@ -23,8 +23,8 @@ interface Step {
  * The search of Bellman and Ford for a negative cycle, from all nodes at once: a step costs 1 when it takes a slot from
  * a former owner, and spares 1 when it gives one back to a former owner.
  *
- * Steps are checked one by one, and yet all those of a cycle are allowed together: two that need the same room on a host
- * or in a zone could each lead to either node, and then the cheaper one leads to both.
+ * Steps are checked one by one, and yet all those of a cycle are allowed together: two that need the same room on a
+ * host or in a zone could each lead to either node, and then the cheaper one leads to both.
  */
 function sparingCycle(assignment: Assignment): Step[] {
   const { owners, replicas, nodes, former, formerReplicas } = assignment;

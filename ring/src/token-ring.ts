@@ -18,7 +18,7 @@ export interface TokenRing {
 
 /**
  * Gives every node its tokens: as many as its weight asks for, at places that follow from its id alone, so that
- * they stay where they are whoever comes or goes (Karger et al. 1997; virtual nodes as in Dynamo, section 4.2).
+ * they stay where they are when other nodes come or go (Karger et al. 1997; virtual nodes as in Dynamo, section 4.2).
  *
  * @param nodes in canonical order; the ring names them by index
  */

@@ -1,8 +1,8 @@
-/** A member of the ring: what placement has to know about one node. */
+/** A node, as placement sees it. */
 export interface RingNode {
   /** Stable, unique name. Tokens are derived from it, so a node that changes its id is a new node. */
   readonly id: string;
-  /** Share of the load relative to the other nodes; finite and above zero. A node of weight 2 gets twice the slots of one of weight 1. */
+  /** Relative share of the load; finite and above zero. Weight 2 gets twice the slots of weight 1. */
   readonly weight: number;
   /** Name of the zone (rack, data centre). Nodes that name no zone are together in one zone, `''`. */
   readonly zone: string;

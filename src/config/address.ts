@@ -5,8 +5,8 @@ export interface Address {
 }
 
 /**
- * Reads `host:port`; an IPv6 host stands in brackets (`[::1]:10000`), and `*` is every interface. Returns undefined when
- * `text` is not an address with a port from 1 to 65535.
+ * Reads `host:port`; an IPv6 host stands in brackets (`[::1]:10000`), and `*` is every interface. Returns undefined
+ * when `text` is not an address with a port from 1 to 65535.
  */
 export function parseAddress(text: string): Address | undefined {
   const match = /^(?:\[([0-9A-Fa-f:.]+(?:%[\w.-]+)?)\]|([^\s:[\]/@]+)):(\d{1,5})$/.exec(text.trim());
@@ -31,7 +31,7 @@ export function isWildcard(host: string): boolean {
   return /^(0\.0\.0\.0|\[::\]|\[::ffff:0:0\])$/.test(plainHost(host));
 }
 
-/** The one spelling that URLs have for a host: `0` is 0.0.0.0, and `0:0:0:0:0:0:0:1` is [::1]. */
+/** The host in the canonical form of URLs: `0` becomes 0.0.0.0, and `0:0:0:0:0:0:0:1` becomes [::1]. */
 function plainHost(host: string): string {
   const address = host.replace(/%.*$/, '');
   const url = `http://${address.includes(':') ? `[${address}]` : address}/`;

@@ -6,17 +6,17 @@ import * as kind from './setting-kind.js';
 const KiB = 2 ** 10;
 const GiB = 2 ** 30;
 
-/** What a whole cluster agrees on while it runs: what is undefined is left to the configuration of each node. */
+/** Cluster-wide settings that can change at run time. For an undefined one each node uses its own configuration. */
 export interface ClusterSettings {
   readonly requestTimeoutMs: number | undefined;
   readonly inflightMax: number | undefined;
   readonly connectionsMax: number | undefined;
   readonly logLevel: ConfiguredLogLevel | undefined;
-  /** One operation in so many is followed through the cluster. */
+  /** One operation in this many is traced through the cluster. */
   readonly followedEvery: number | undefined;
-  /** Of those that are followed, what takes longer is logged. */
+  /** Traced operations that take longer than this are logged. */
   readonly slowOperationMs: number | undefined;
-  /** Bytes a second that each node takes of partitions that move to it; 0: no bound. */
+  /** Bytes per second that each node fetches of partitions that move to it; 0: no limit. */
   readonly transferBytesPerSecond: number | undefined;
 }
 
@@ -53,13 +53,13 @@ function setting<T>(name: string, settingKind: SettingKind<T>, help: string): Cl
   return { name, kind: settingKind, help };
 }
 
-/** Names of all settings that a cluster may agree on, with what each is for. */
+/** Name and description of every cluster-wide setting. */
 export function clusterSettingNames(): { readonly name: string; readonly allowed: string; readonly help: string }[] {
   return Object.values(schema).map(({ name, kind: { allowed }, help }) => ({ name, allowed, help }));
 }
 
 /**
- * Why the whole cluster cannot have that setting, as a sentence; undefined when it can. Without a value it is taken away.
+ * A sentence that says why a cluster-wide setting is invalid; undefined if it is valid. An undefined `value` unsets it.
  *
  * @example clusterSettingRefusal('log.level', 'loud') = 'log.level is "loud" and must be one of "debug", …'
  */
@@ -75,7 +75,7 @@ export function clusterSettingRefusal(name: string, value: string | undefined): 
   return `${name} is "${value}" and must be ${found.kind.allowed}`;
 }
 
-/** A value that can be, as every version reads it: "32mb" is "32000000B". */
+/** A valid value in the canonical form that every release can read: "32mb" becomes "32000000B". */
 export function clusterSettingText(name: string, value: string): string {
   const { kind: found } = Object.values(schema).find((candidate) => candidate.name === name) ?? {};
   const parsed = found?.parse(value);
@@ -83,7 +83,7 @@ export function clusterSettingText(name: string, value: string): string {
   return String(JSON.parse((found as SettingKind<unknown>).format(parsed)));
 }
 
-/** The values that a topology carries. One that a newer version set, and this one does not know, counts for nothing. */
+/** Parses the settings of a topology. Unknown ones, which a newer release may have set, are ignored. */
 export function clusterSettings(
   settings: readonly { readonly name: string; readonly value: string }[],
 ): ClusterSettings {

@@ -20,13 +20,13 @@ export interface MemDbConfig {
     /** Failure domain: a partition never has two replicas on one host while other hosts are available. */
     readonly host: string;
     readonly weight: number;
-    /** Nodes that `memdb server` runs; "auto" is resolved. */
+    /** Number of nodes that `memdb server` runs; "auto" is already resolved. */
     readonly processes: number;
   };
   readonly cluster: {
     readonly name: string;
     readonly seeds: readonly Address[];
-    /** The first so many entries of `seeds` form epoch 1 together. */
+    /** This many entries at the start of `seeds` form epoch 1 together. */
     readonly founders: number;
     readonly replicationFactor: number;
     readonly partitions: number;
@@ -51,13 +51,13 @@ export interface MemDbConfig {
     readonly inflightMax: number;
     readonly requestTimeoutMs: number;
   };
-  /** Files in PEM. Without certificate and key a node speaks no TLS; the manager dials with it when any is named. */
+  /** PEM files. A node uses TLS only with certificate and key; the manager dials with TLS if any file is set. */
   readonly tls: {
     readonly certFile: string | undefined;
     readonly keyFile: string | undefined;
     /** Undefined: the authorities that Node.js knows. */
     readonly caFile: string | undefined;
-    /** What becomes of connections without TLS, where there is a certificate. */
+    /** Whether a node with a certificate also accepts connections without TLS. */
     readonly plain: PlainConnections;
   };
   /** For clients of Redis; undefined: there is no endpoint for them. */

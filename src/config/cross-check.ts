@@ -5,8 +5,8 @@ import type { MachineFacts } from './schema.js';
 import { formatBytes } from './units.js';
 
 /**
- * What a segment takes beside its one longest record, rounded up: 64 KiB that storage keeps free for records of its
- * own while the disk is full, segment header, batch headers, record header and padding.
+ * Space that a segment needs beside its longest record, rounded up: 64 KiB that storage reserves for its own records
+ * while the disk is full, plus segment header, batch headers, record header and padding.
  */
 const segmentOverheadBytesMax = 128 * 1024;
 
@@ -18,7 +18,7 @@ export interface BrokenRule {
   readonly message: string;
 }
 
-/** What is valid and will hurt one day: a sentence for each. */
+/** Warnings about settings that are valid but risky, one sentence each. */
 export function warningsAbout({ node, cluster }: MemDbConfig): string[] {
   const warnings: string[] = [];
   const [first, ...others] = cluster.seeds.map(formatAddress);
@@ -37,7 +37,7 @@ export function warningsAbout({ node, cluster }: MemDbConfig): string[] {
   return warnings;
 }
 
-/** Checks what no single setting can know. */
+/** Checks the rules that involve more than one setting. */
 export function crossCheck(config: MemDbConfig, machine: MachineFacts): BrokenRule[] {
   const broken: BrokenRule[] = [];
   const { node, cluster, storage, limits, tls, redis, manager } = config;
@@ -122,7 +122,7 @@ export function crossCheck(config: MemDbConfig, machine: MachineFacts): BrokenRu
   return broken.length === 0 && node.processes > 1 ? brokenByProcesses(config) : broken;
 }
 
-/** What suits one process may not suit several. */
+/** Checks the additional rules for a server with several processes. */
 function brokenByProcesses({ node, storage, redis }: MemDbConfig): BrokenRule[] {
   const { processes, listen, advertise } = node;
   const messages: string[] = [];

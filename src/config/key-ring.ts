@@ -3,7 +3,7 @@ import { parse as parseToml, TomlError } from 'smol-toml';
 import type { Random } from '../ports/random.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
 
-/** Who a shared key lets in. */
+/** The kind of caller that a shared key admits. */
 export type KeyRole = 'client' | 'node' | 'admin';
 export const keyRoles: readonly KeyRole[] = ['client', 'node', 'admin'];
 
@@ -15,9 +15,9 @@ export interface SharedKey {
 }
 
 const secretBytes = 32;
-/** The id travels in the handshake with 8 bits of length, and in URLs. */
+/** The id is sent in the handshake with an 8-bit length, and appears in URLs. */
 export const keyIdPattern: RegExp = /^[A-Za-z0-9._-]{1,64}$/;
-/** Rotation needs two or three per role; every dialer may try only one, so this only bounds a mistake. */
+/** Only guards against a mistake: rotation needs two or three keys per role, and a dialer tries just one. */
 const keysMax = 256;
 
 /**
@@ -127,7 +127,7 @@ function readKey(entry: unknown, place: string, report: (message: string) => voi
   return validId && role !== undefined && secret !== undefined ? { id, role, secret } : undefined;
 }
 
-/** Undefined when it is none: the message of a keys file names the place instead. */
+/** Undefined if the text is not a valid secret. The caller reports where in the file it is. */
 function readSecret(text: string): Uint8Array | undefined {
   try {
     return parseSecret(text);

@@ -5,7 +5,7 @@ import { ConfigError, type ConfigProblem } from './config-error.js';
 import { crossCheck, warningsAbout } from './cross-check.js';
 import { type AnySetting, assemble, type MachineFacts, type Setting, settings } from './schema.js';
 
-/** Where values come from, weakest first: file, environment, flags. Nothing is read here; the caller read it. */
+/** The sources of values, weakest first: file, environment, flags. The caller has already read them. */
 export interface ConfigSources {
   readonly file?: { readonly name: string; readonly text: string };
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -16,7 +16,7 @@ export interface ConfigSources {
 
 export interface LoadedConfig {
   readonly config: MemDbConfig;
-  /** Sentences about what looks odd and was ignored. */
+  /** Sentences about values that are risky, were ignored or were lowered. */
   readonly warnings: readonly string[];
   /** `section.key` → where its value came from; a key that is absent has its default. */
   readonly origins: ReadonlyMap<string, string>;
@@ -94,7 +94,7 @@ class Merge {
     this.origins.set(name, source);
   }
 
-  /** What older nodes took, and no node can do, starts a node all the same. */
+  /** Lowers values that older releases accepted but no node supports, with a warning, so that the node still starts. */
   lowerToHonoured(processes: number): void {
     for (const [name, value] of this.values) {
       const { honoured: ofOne, format } = settingByName.get(name)?.kind ?? {};

@@ -28,16 +28,16 @@ export interface Setting<T> {
   readonly help: string;
 }
 
-/** The same with its type forgotten, for code that treats all settings alike. */
+/** A setting of any type, for code that treats all settings alike. */
 export type AnySetting = Setting<unknown>;
 
 /** A value travels in one frame and stays in one record (28 bits of length); above this, latency suffers for all. */
 const valueBytesHardMax = 64 * MiB;
 
-/** What the machine says when the configuration does not. */
+/** Facts about the machine that defaults and checks depend on. */
 export interface MachineFacts {
   readonly hostName: string;
-  /** The package that compresses; none by default. Asked only where it matters: it has to be loaded. */
+  /** Name of the installed compression package, if any. A function, because finding out loads the package. */
   readonly codec?: () => string | undefined;
   /** Cores that a server may use; one by default. */
   readonly cores?: () => number;

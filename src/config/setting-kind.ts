@@ -7,7 +7,7 @@ export interface SettingKind<T> {
   readonly allowed: string;
   /** The value, or undefined when `raw` is not allowed. */
   parse(raw: unknown): T | undefined;
-  /** The most that a node honours, where older ones took more and did not: what is above it is lowered to it. */
+  /** The highest value that a node supports. Older releases accepted more, so a higher value is lowered to this. */
   readonly honoured?: T;
   /** The value as a TOML literal that `parse` reads back. */
   format(value: T): string;
@@ -37,7 +37,7 @@ export function integer(minimum: number, maximum: number): SettingKind<number> {
   };
 }
 
-/** A whole number that the program may be left to choose. */
+/** A whole number, or "auto". */
 export function integerOrAuto(minimum: number, maximum: number): SettingKind<number | 'auto'> {
   const number = integer(minimum, maximum);
   return {
@@ -64,8 +64,8 @@ export function decimal(minimum: number, maximum: number): SettingKind<number> {
 }
 
 /**
- * A size in bytes. `zeroMeans` names the meaning of 0 when it is allowed below `minimum`. What is above `maximum`, up to
- * `accepted`, is lowered.
+ * A size in bytes. With `zeroMeans`, 0 is allowed too and has that meaning. Values above `maximum`, up to `accepted`,
+ * are parsed and later lowered to `maximum`.
  */
 export function bytes(
   minimum: number,
@@ -116,7 +116,7 @@ export const address: SettingKind<Address> = {
   format: (value) => JSON.stringify(formatAddress(value)),
 };
 
-/** An address whose absence has a meaning, written as `word`. */
+/** An address, or `word`, which is read as null. */
 export function addressOr(word: string): SettingKind<Address | null> {
   return {
     allowed: `${address.allowed}, or "${word}"`,
@@ -154,7 +154,7 @@ export function origins(lengthMax: number): SettingKind<readonly string[]> {
   };
 }
 
-/** A word as it is written here: "Sync " is "sync", and a switch that is true is "on". */
+/** Normalizes a word: "Sync " becomes "sync", true and "yes" become "on", false and "no" become "off". */
 function plainWord(raw: unknown): unknown {
   const word = typeof raw === 'string' ? raw.trim().toLowerCase() : raw;
   if (word === true || word === 'true' || word === 'yes') return 'on';

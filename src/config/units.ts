@@ -1,4 +1,4 @@
-/** By their names in small letters. Letters alone are binary, as in GNU tools. */
+/** By lower-case name. Single letters are binary units, as in GNU tools. */
 const bytesPerUnit: ReadonlyMap<string, number> = new Map([
   ['b', 1],
   ...['k', 'm', 'g', 't'].flatMap((letter, index): [string, number][] => [
@@ -22,7 +22,7 @@ function unit(factor: number, ...names: readonly string[]): [string, number][] {
   return names.flatMap((name) => (name.length > 2 ? [name, `${name}s`] : [name])).map((name) => [name, factor]);
 }
 
-/** Reads a size such as "16MiB", "4 KiB", "1.5gb" or "512" (bytes). Undefined when it is none. */
+/** Reads a size such as "16MiB", "4 KiB", "1.5gb" or "512" (bytes). Undefined if the text is not a size. */
 export function parseBytes(text: string): number | undefined {
   return scaled(text.toLowerCase(), bytesPerUnit, 'b');
 }
@@ -40,7 +40,7 @@ function scaled(text: string, units: ReadonlyMap<string, number>, unitless: stri
   const factor = name === undefined ? undefined : units.get(name);
   if (factor === undefined) return undefined;
   const exact = Number(match[1]) * factor;
-  // "1.1GiB" is no whole number of bytes, and "1.5" bytes are none at all.
+  // "1.1GiB" is rounded to whole bytes, but "1.5" bytes is invalid.
   const value = factor === 1 ? exact : Math.round(exact);
   return Number.isSafeInteger(value) ? value : undefined;
 }

@@ -28,7 +28,7 @@ import type { NodeConfig, NodePorts } from './options.js';
 import type { NodeComponents } from './recovery.js';
 import { StorageShare } from './share.js';
 
-/** What a node has once it belongs to a cluster. */
+/** The components that exist once the node belongs to a cluster. */
 export interface ClusterComponents {
   readonly epochs: Epochs;
   readonly replica: Replica;
@@ -39,7 +39,7 @@ export interface ClusterComponents {
   readonly transfers: Transfers;
   /** Undefined where the node is the only one of its server. */
   readonly share: StorageShare | undefined;
-  /** How far this node is with joining, as a sentence; undefined once it is a member. */
+  /** A sentence about this node's progress with joining; undefined once it is a member. */
   readonly joining: () => string | undefined;
 }
 
@@ -56,13 +56,13 @@ export interface ClusterOptions {
   readonly part: ServerPart | undefined;
   /** The epoch this node is in. */
   readonly epoch: () => number;
-  /** What this node tells of itself, its epoch and its log excepted. */
+  /** This node's gossip profile, except for its epoch and log end. */
   readonly describe: () => Omit<SelfDescription, 'epoch' | 'logEnd'>;
   readonly link: PeerLinkContext;
   readonly operations: Operations;
-  /** An epoch is in force from now on: told before anything else of the cluster is. */
+  /** Called when an epoch comes into force, before any of these components hears of it. */
   readonly onEpoch: (topology: WireTopology) => void;
-  /** This node must end: it is a copy, or another one has its place. */
+  /** This node must stop, because its directory is a copy or another process has taken its place. */
   readonly onRefused: (error: MemDbError) => void;
 }
 
@@ -75,7 +75,7 @@ function placesOf({ nodes }: WireTopology): Place[] {
   return nodes.map(({ number, uuid, address }) => ({ number, uuid, address }));
 }
 
-/** Takes part in the cluster of that topology: dials its members and coordinates requests among them. */
+/** Builds and wires the cluster components for that topology, and starts to dial its members. */
 export function joinCluster(options: ClusterOptions): ClusterComponents {
   const { ports, config, components, turn, topology, number: self, link, part } = options;
   const { timers, telemetry } = ports;
@@ -87,7 +87,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const membership = new Membership({
     context: link,
     clock: options.clock,
-    // Nothing is heard before `start`: by then there is a replication.
+    // No event fires before `membership.start`, when all the components used here exist.
     events: {
       onLinked: (peer) => epochs.onUp(peer),
       onUp: (peer) => replication.onUp(peer),

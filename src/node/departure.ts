@@ -1,9 +1,9 @@
 import type { WireTopology } from '@memdb/protocol';
 import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 
-/** Why a node is no longer part of its cluster, for the one who runs it. */
+/** Why a node is no longer part of its cluster, for its operator. */
 export interface Departure {
-  /** It left: it handed over all it had, and ends as it should. Otherwise it was removed. */
+  /** True if the node left after handing over all its data; false if it was removed. */
   readonly isOrderly: boolean;
   /** It holds no data. */
   readonly isEmpty: boolean;
@@ -11,8 +11,8 @@ export interface Departure {
 }
 
 /**
- * What became of a node that an epoch does not name; `last` is the one before, as far as it was known. `isEmpty`: it holds
- * no data. A node that leaves drops what it has handed over, so one that still holds data was removed before it was done.
+ * Explains why the new epoch does not list this node. `last` is the previous epoch, if known. A leaving node drops what
+ * it has handed over, so one that still holds data was removed before it had finished.
  */
 export function departureOf(number: number, last: WireTopology | undefined, isEmpty: boolean): Departure {
   const standing = last === undefined ? undefined : nodeOf(last, number)?.standing;

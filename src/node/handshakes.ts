@@ -64,8 +64,8 @@ export class NodeHandshakes {
   }
 
   /**
-   * No URL says which role its key has, so commands begin as a client, and an administrator's key is refused for that. The
-   * node checks the key all the same, since a caller that has a valid one is no cause for alarm.
+   * No URL says which role its key has, so commands begin as a client, and an administrator's key is refused for that.
+   * The node checks the key all the same, since a caller that has a valid one is no cause for alarm.
    */
   #secretOf(role: Role, keyId: string): Uint8Array | undefined {
     const { keys } = this.#options;

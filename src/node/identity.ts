@@ -3,7 +3,7 @@ import type { Disk } from '../ports/disk.js';
 import type { Random } from '../ports/random.js';
 import { IDENTITY_FILE, readIdentity } from '../storage/recovery/identity-file.js';
 
-/** Who this node is. The identity is made with the data directory, so a node that lost its directory is a new node. */
+/** A node's identity is created with its data directory, so a node that lost its directory is a new node. */
 export interface Identity {
   readonly uuid: string;
   /** How often the directory was started, this start included. */

@@ -32,12 +32,11 @@ import { makeServer, type Serving } from './serving.js';
 import { NodeSettings } from './settings.js';
 import { nodeStatus, registerGauges } from './status.js';
 
-/** What a node is doing. Changed by `Node` only. */
 type Phase = 'new' | 'running' | 'draining' | 'stopped';
 
-/** How often a draining node looks whether everything is answered. */
+/** How often a draining node checks whether all requests are answered. */
 const DRAIN_POLL_MS = 10;
-/** How often a starting node looks whether its disk has room for clients, or is full. */
+/** How often a starting node checks whether its log is ready for writes, or the disk is full. */
 const DISK_POLL_MS = 10;
 
 /**
@@ -55,7 +54,7 @@ export class Node {
   readonly #options: NodeOptions;
   #config: NodeConfig;
   readonly #settings: NodeSettings;
-  /** What time it is for values that expire, and for people. */
+  /** The wall clock for expiry and for times shown to operators. */
   readonly #clock: MajorityClock;
   readonly #turn: Turn;
   readonly #handshakes: NodeHandshakes;
@@ -72,10 +71,10 @@ export class Node {
   #number = 0;
   #address: Address;
   #drainTimer: Timer | undefined;
-  /** Who waits until everything is closed: none of them may end the process before. */
+  /** Callbacks of the `stop` calls that wait until everything is closed, since any of them may end the process. */
   #stopping: ((error?: Error) => void)[] | undefined;
   #hasDeparted = false;
-  /** A mark of the clock's lease was written and is to be synced at the end of this turn. */
+  /** Set when a lease of the Lamport clock was logged. Called after the sync at the end of this turn. */
   #leaseDone: (() => void) | undefined;
 
   constructor(options: NodeOptions) {
@@ -137,8 +136,8 @@ export class Node {
   }
 
   /**
-   * Whether a majority confirmed that this node is still itself: nothing about data is answered before. Hot, so no getter: the
-   * engine calls its runtime for each private one, 40 ns a time.
+   * Whether a majority confirmed that this node is still itself: nothing about data is answered before. Hot, so no
+   * getter: the engine calls its runtime for each private one, 40 ns a time.
    */
   #isAdmitted(): boolean {
     return this.#cluster?.membership.admitted === true;
@@ -193,10 +192,7 @@ export class Node {
     this.#turn.wake();
   }
 
-  /**
-   * Calls `begin` once stamps can be given and the log has room for what clients write, or it is known that the disk is full:
-   * then there is only reading.
-   */
+  /** Calls `begin` once the node can issue stamps and the log has room, or the disk is full and it can only read. */
   #whenStarted(begin: () => void): void {
     const { lamport, store } = this.#recovered();
     let hasStamps = false;
@@ -226,7 +222,7 @@ export class Node {
     return this.#founding?.waiting ?? 'waiting for the disk';
   }
 
-  /** What the node knows of itself, for people. */
+  /** The answer to the `status` operation. */
   status(): object {
     return nodeStatus(this);
   }
@@ -274,7 +270,7 @@ export class Node {
     poll();
   }
 
-  /** Syncs and closes everything at once; what was accepted and not answered has an unknown outcome for its client. */
+  /** Syncs and closes everything at once. Clients get an unknown outcome for requests that were not yet answered. */
   stop(done: (error?: Error) => void): void {
     if (this.#phase === 'stopped') {
       if (this.#stopping === undefined) done();
@@ -396,7 +392,7 @@ export class Node {
     });
   }
 
-  /** What the configuration says of this node. */
+  /** This node's address, zone, host and weight, as configured. */
   #description(): Omit<NodeRecord, 'uuid'> {
     const { http, zone, host, weight } = this.#config.node;
     const address = formatAddress(this.#address);
@@ -468,9 +464,9 @@ export class Node {
     if (transfers !== undefined) transfers.bytesPerSecond = bytesPerSecond || Number.MAX_SAFE_INTEGER;
   }
 
-  /** The cluster goes on without this node. */
+  /** Ends this node, because the cluster no longer lists it. */
   #depart(last: WireTopology | undefined): void {
-    // It may hear of later epochs, which do not name it either, until its log is closed.
+    // Until its log is closed the node may hear of later epochs, which do not list it either.
     if (this.#hasDeparted) return;
     this.#hasDeparted = true;
     const departure = departureOf(this.#number, last, this.#recovered().store.audit.isEmpty);
@@ -488,7 +484,7 @@ export class Node {
     this.#turn.wake();
   }
 
-  /** What became ready in this turn leaves: to the peers first, they sync while this node does. */
+  /** Sends and writes all output of this turn. Peers come first, so that they sync while this node does. */
   #endOfTurn(): void {
     this.#cluster?.replication.flush();
     this.#cluster?.membership.flush();

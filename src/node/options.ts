@@ -13,7 +13,7 @@ import type { ScriptRequest, ScriptResult } from '../redis/lua/script.js';
 import type { Durability, EvictionMode } from '../storage/store.js';
 import type { Departure } from './departure.js';
 
-/** What the node needs of the configuration; `MemDbConfig` has it all. */
+/** The part of `MemDbConfig` that a node needs. */
 export interface NodeConfig {
   readonly node: {
     readonly listen: Address;
@@ -49,16 +49,16 @@ export interface NodeConfig {
     readonly connectionsMax: number;
     readonly inflightMax: number;
     readonly requestTimeoutMs: number;
-    /** Operations that a serial key remembers at most, 63 to 1023; no setting: simulations have it forget sooner. */
+    /** Most operations that a serial key remembers, 63 to 1023. Not a setting; the simulator lowers it. */
     readonly serialOperationsMax?: number;
-    /** No setting either. */
+    /** Not a setting either. */
     readonly watch?: WatchLimits;
   };
 }
 
 export type KeyRoleName = 'client' | 'node' | 'admin';
 
-/** The shared keys; their owner may change them at any time. */
+/** The shared keys. They may change at any time, so they are looked up for each handshake. */
 export interface NodeKeys {
   secret(role: KeyRoleName, id: string): Uint8Array | undefined;
   /** The key with which this node introduces itself in a role. */
@@ -76,12 +76,12 @@ export interface NodePorts {
   readonly telemetry: Telemetry;
 }
 
-/** Where clients of Redis connect, and by which keys they may. */
+/** The endpoint for Redis clients: its address, and the keys that it accepts. */
 export interface RedisOptions {
   readonly listen: Address;
   readonly transport: Transport;
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
-  /** What runs their scripts. */
+  /** Starts the thread that runs Lua scripts. */
   readonly startScripts: StartThread<ScriptRequest, ScriptResult>;
   /** Resolves when the other processes of the server know a script that a client has loaded. */
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
@@ -91,27 +91,27 @@ export interface NodeOptions extends NodePorts {
   readonly config: NodeConfig;
   readonly keys: NodeKeys;
   /**
-   * An invariant broke, or the disk failed for good: the process must end, nothing more is acknowledged. A `MemDbError`:
-   * other nodes refuse this one, and its sentence says what to do.
+   * Called when an invariant broke or the disk failed for good. The process must end; nothing more is acknowledged. A
+   * `MemDbError` means that other nodes refuse this one, and its message says what to do.
    */
   readonly onFatal: (error: Error) => void;
-  /** The cluster goes on without this node, which is to be drained. It drains itself where nobody listens. */
+  /** Called when the cluster no longer lists this node; the callee drains it. By default the node drains itself. */
   readonly onDeparted?: (departure: Departure) => void;
-  /** What the whole cluster agreed on, whenever an epoch comes into force. The limits apply by themselves. */
+  /** Called with the cluster-wide settings of each new epoch. The node applies the limits among them itself. */
   readonly onAgreed?: (settings: ClusterSettings) => void;
   /** How handshakes agree on keys; default: in JavaScript. */
   readonly keyAgreement?: KeyAgreement;
-  /** What it speaks with other nodes and with clients; default: exactly the version of this program. */
+  /** The protocol versions that the node speaks; default: only that of this program. */
   readonly protocolVersions?: { readonly min: number; readonly max: number };
   /** Bits of `Feature` that it offers to nodes and clients; default: all that this program knows. */
   readonly features?: number;
   /** Undefined: no client of Redis can connect. */
   readonly redis?: RedisOptions | undefined;
   /**
-   * Which of the processes of a server the node is; undefined: it is alone. The bounds on memory, entries and connections are
-   * those of the server then, and a process beyond the last one leaves the cluster.
+   * Which process of a multi-process server this node is; undefined if it runs alone. The configured limits on memory,
+   * entries and connections then apply to the whole server, and a surplus process leaves the cluster.
    */
   readonly part?: ServerPart | undefined;
-  /** The process, where the node has one of its own: only there can it be killed on request. */
+  /** The operating-system process, if the node has its own. Only then can the node be killed on request. */
   readonly process?: HostProcess;
 }

@@ -14,7 +14,7 @@ export function previewOf(
   const recordBytes = liveBytes / Math.max(1, keys + tombstones);
   const held = Array.from({ length: topology.partitions }, (_, partition) => store.audit.keysOf(partition));
   const here = held.filter((count) => count > 0);
-  // Hashing spreads keys evenly: what this node does not hold is as large as what it does.
+  // Hashing spreads keys evenly, so partitions held elsewhere are about as large as those held here.
   const usual = here.reduce((sum, count) => sum + count, 0) / Math.max(1, here.length);
   const uuid = new Uint8Array(16);
   random.fill(uuid);

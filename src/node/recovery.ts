@@ -12,7 +12,7 @@ import { Store } from '../storage/store.js';
 import { type Identity, takeIdentity } from './identity.js';
 import type { NodeOptions } from './options.js';
 
-/** What a node has from its data directory alone, before it knows of a cluster. */
+/** The components that need only the data directory, and exist before the node knows a cluster. */
 export interface NodeComponents {
   readonly identity: Identity;
   readonly store: Store;
@@ -22,7 +22,7 @@ export interface NodeComponents {
   readonly operationLog: OperationLog;
 }
 
-/** What the recovered components ask of the node and tell it. */
+/** Callbacks from those components to the node. */
 export interface RecoveryWiring {
   /** The epoch every reply carries; 0 before founding. */
   readonly epoch: () => number;
@@ -30,7 +30,7 @@ export interface RecoveryWiring {
   /** The lowest LSN that is still read from the log. */
   readonly readLsn: () => number;
   readonly onDurable: (lsn: number) => void;
-  /** A mark of the clock's lease was written; `done` is to be called once it is synced. */
+  /** Called when a lease of the Lamport clock was logged. The node calls `done` once it is synced. */
   readonly onLease: (done: () => void) => void;
 }
 
@@ -67,8 +67,8 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
   registerBounds(options, store);
   const lamport = new LamportClock({
     start: Math.max(leaseMark(store), store.highestCounter()),
-    // Synced at the end of the turn: in mode `interval` a sync announces what it wrote at once, and a stamp may be
-    // asked for in the middle of answering what was announced before.
+    // The sync waits for the end of the turn. In mode `interval` a sync calls `onDurable` synchronously, and a stamp
+    // may be needed in the middle of an earlier `onDurable` call.
     lease: (mark, done) => {
       saveMark(store, mark);
       wiring.onLease(done);
@@ -79,7 +79,7 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
   return { identity, store, lamport, replies, held: new HeldReplies(replies), operationLog };
 }
 
-/** Gauges of what a node may still use: alerts compare them with what it holds. */
+/** Gauges of free disk space and the memory limit, which alerts compare with the node's usage. */
 function registerBounds({ disk, telemetry }: NodeOptions, { bounds }: Store): void {
   if (disk !== undefined) {
     const help = 'Bytes that the file system of the data directory has left.';
@@ -100,13 +100,13 @@ function freeBytesOf(disk: Disk): number | undefined {
 
 const LEASE = 'clock-lease';
 
-/** The durable mark below which stamps may have been used; 0 in a new directory. */
+/** The saved lease: earlier runs used only stamps below it. 0 in a new directory. */
 function leaseMark(store: Store): number {
   const value = store.meta(LEASE);
   return value === undefined ? 0 : readCounter(viewOf(value), 0);
 }
 
-/** Writes the mark; it holds once synced. */
+/** Logs a lease, which is valid once it is synced. */
 function saveMark(store: Store, mark: number): void {
   const value = new Uint8Array(8);
   writeCounter(viewOf(value), 0, mark);

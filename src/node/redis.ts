@@ -20,7 +20,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServ
   const { ports, redis, turn, components, operations, limits } = wiring;
   const { timers, telemetry } = ports;
   const { store, lamport } = components;
-  /** Keys are spread evenly over the partitions. */
+  /** Estimates the keys of the whole cluster from those held here; keys are spread evenly over the partitions. */
   const keyCount = (): number => {
     const { topology, number } = node;
     const owned = topology?.owners.filter((owner) => owner === number).length ?? 0;
@@ -43,7 +43,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServ
   return server;
 }
 
-/** What INFO tells, in the sections and under the names that tools look for. */
+/** The answer to INFO, with the section and field names that Redis tools expect. */
 function factsOf(
   node: NodeState,
   server: RedisServer,

@@ -31,19 +31,19 @@ export interface ServingOptions {
   readonly cluster: () => ClusterComponents | undefined;
 }
 
-/** What answers requests. */
+/** The components that answer requests. */
 export interface Serving {
   readonly server: Server;
   readonly operations: Operations;
   readonly snapshots: SnapshotSessions;
 }
 
-/** Makes all that answers requests of clients, administrators and other nodes; it does not listen yet. */
+/** Builds the server for clients, administrators and other nodes; it does not listen yet. */
 export function makeServer(node: NodeState, options: ServingOptions): Serving {
   const { ports, turn, components, founding, handshake, limits, closing, cluster } = options;
   const { transport, timers, telemetry, random, clock, process } = ports;
   const { identity, store, lamport, replies, held, operationLog } = components;
-  /** Nothing about data is answered before a majority has confirmed that this node is still itself. Hot. */
+  /** No data is served before a majority has admitted this start (`AdmissionClient`). Hot. */
   const admitted = (): ClusterComponents | undefined => {
     const joined = cluster();
     return joined?.membership.admitted === true ? joined : undefined;

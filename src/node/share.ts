@@ -6,14 +6,14 @@ import type { Store } from '../storage/store.js';
 import type { NodeConfig } from './options.js';
 
 const STEP_MS = 1000;
-/** The bound on memory falls no faster than to this part in a step: what was handed over is freed when compaction gets to it. */
+/** Each step lowers the memory limit to no less than this fraction, since compaction frees handed-over data late. */
 const FALLS_TO = 0.97;
-/** And it does not stay further above what is in use. */
+/** That slow descent keeps the limit at most this factor above the memory in use. */
 const SPARE = 1.5;
 
 export interface StorageShareOptions {
   readonly uuid: string;
-  /** Its bounds are those of the whole server. */
+  /** The limits of the whole server. */
   readonly totals: NodeConfig['storage'];
   readonly store: Store;
   readonly timers: Timers;
@@ -23,8 +23,9 @@ export interface StorageShareOptions {
 }
 
 /**
- * Gives one process of a server the part of `max_memory` and `max_entries` that it holds of the server's partitions. Equal parts
- * would not do: when one process becomes four, the first holds everything until it has handed over.
+ * Divides a server's `max_memory` and `max_entries` among its processes, in proportion to the partitions that each
+ * holds. Equal parts would not work: when one process becomes four, the first holds everything until it has handed
+ * over.
  */
 export class StorageShare {
   readonly #options: StorageShareOptions;
@@ -36,7 +37,7 @@ export class StorageShare {
     this.update();
   }
 
-  /** Called by itself, and when an epoch has come into force, after `holdings` knows of it. */
+  /** Recomputes the limits. Runs on a timer, and for each new epoch once `holdings` reflects it. */
   update(): void {
     const { totals, store, timers } = this.#options;
     const share = this.#share();
@@ -52,7 +53,7 @@ export class StorageShare {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
   }
 
-  /** Above 0: a bound of 0 would be none. */
+  /** This process's fraction of the server's partitions. Never 0, because a limit of 0 means no limit. */
   #share(): number {
     const { uuid, holdings } = this.#options;
     const topology = this.#options.topology();

@@ -11,7 +11,7 @@ import type { ReplicationComponents } from '../server/replication-components.js'
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 
-/** What `Node` shows of itself. The components are undefined until they are opened. */
+/** A read-only view of `Node`. The components are undefined until they are opened. */
 export interface NodeState {
   readonly uuid: string;
   readonly number: number;
@@ -31,7 +31,7 @@ export interface NodeState {
   ready(): string | undefined;
 }
 
-/** What a node tells of itself: the `status` operation, as JSON. */
+/** The answer to the `status` operation, sent as JSON. */
 export function nodeStatus(node: NodeState): object {
   const { topology, membership, replication, store } = node;
   return {

@@ -29,26 +29,23 @@ import { departingOf, newOwnersOf, ProgressPoll } from './progress-poll.js';
 import { isAboutPending, type QueuedRequest, RequestQueue } from './request-queue.js';
 import { lacksSiblings, olderMemberRefusal } from './whole-servers.js';
 
-/** How often a node that has something to do about the next epoch looks after it; idle, it does not look at all. */
+/** Interval between steps while this node has work to do for the next epoch. No timer runs while it is idle. */
 const STEP_MS = 100;
-/** Requests for owners to change are collected for so long: nodes that start together join together. */
+/** Requests to change owners are collected for this long, so that nodes that start together join together. */
 const COLLECT_MS = 250;
-/** The processes of a server wait for each other for so long: one of them may never ask. */
+/** Longest wait of a joining process for the other processes of its server, since one of them may never ask. */
 const SIBLINGS_MS = 30_000;
-/** What is asked of this node is passed on to the one that proposes this often, for as long as it does not show. */
+/** Interval at which waiting requests are forwarded to the driver, until an epoch reflects them. */
 const PASS_ON_MS = 500;
 /**
- * A voter that does not drive steps in this often, for so long, times the number of voters: whatever keeps the driver from
- * its work, a change waits for it some seconds only, and all the others together ask little.
+ * A voter that is not the driver steps in for `STEP_IN_FOR_MS`, once in `STEP_IN_EVERY_MS` × the number of voters. So a
+ * stuck driver delays a change by seconds only, and the other voters together send few requests.
  */
 const STEP_IN_EVERY_MS = 5000;
 const STEP_IN_FOR_MS = 1500;
-/**
- * An operator who brings back several dead nodes starts one after the other. So once one is back, the removal of the others waits
- * for so long.
- */
+/** When a dead node returns, the removal of other dead nodes waits this long: an operator restarts them one by one. */
 const RETURN_MS = 10_000;
-/** A proposer tells of a decided epoch at once. A voter that accepted it and hears nothing for so long proposes it again. */
+/** A voter proposes a value that it accepted again after this long without news. Decisions are announced at once. */
 const UNDECIDED_MS = 3000;
 
 export interface ChangesOptions {
@@ -57,28 +54,28 @@ export interface ChangesOptions {
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
-  /** "host:port" where a member is now. */
+  /** The current "host:port" of a member. */
   readonly addressOf: (node: WireNode) => string;
   readonly turn: Turn;
   readonly timers: Timers;
   readonly random: Random;
   readonly telemetry: Telemetry;
-  /** How far this node is with the change in force. */
+  /** This node's progress with the pending change. */
   readonly progress: () => TransferProgress;
-  /** This node asks to leave for as long as it is a member: its server has fewer processes now. */
+  /** True if this node is a surplus process of its server. It then keeps asking to leave. */
   readonly leaves: boolean;
   /** See `NextEpochFacts`. */
   readonly forgets: boolean;
-  /** Whether a former owner has handed over what it had. */
+  /** Whether a former owner has handed the partition over. */
   readonly isReleased: (entry: WireFormerOwner) => boolean;
   /** Why a setting cannot have that value, as a sentence; undefined when it can. */
   readonly settingRefusal: (name: string, value: string | undefined) => string | undefined;
 }
 
 /**
- * What makes epochs follow each other: takes requests, and proposes one step after the other until all of them show. The
- * lowest voter that can be reached drives; the others pass on to it what is asked of them. Any voter may step in, because
- * only what is decided counts: two that drive at once are slower and do no harm.
+ * Queues requests for changes, and proposes one epoch after another until all requests are reflected. The reachable
+ * voter with the lowest number is the driver, and the other nodes forward their requests to it. Any voter may step in:
+ * Paxos decides one value, so two drivers at once are slower but safe.
  */
 export class Changes {
   readonly #options: ChangesOptions;
@@ -86,10 +83,10 @@ export class Changes {
   readonly #poll: ProgressPoll;
   #timer: Timer | undefined;
   #passedOnMs: number = Number.NEGATIVE_INFINITY;
-  /** While requests wait: the nodes that are away, and when one of them was back last. */
+  /** Tracked while requests wait: the unreachable nodes, and the last time that one of them returned. */
   readonly #away: Set<number> = new Set();
   #returnedMs: number = Number.NEGATIVE_INFINITY;
-  /** When this node steps in although another one drives. */
+  /** When this node next proposes although it is not the driver. */
   #stepInMs: number = Number.POSITIVE_INFINITY;
   /** When this node accepted a value for the next epoch, or found it in its log. */
   #acceptedMs: number;
@@ -106,15 +103,12 @@ export class Changes {
     this.onEpoch();
   }
 
-  /** What was asked of this node, and shows in no epoch yet. */
+  /** Requests queued at this node that no epoch reflects yet. */
   get waiting(): readonly WireRequest[] {
     return this.#queue.all.map(({ request }) => request);
   }
 
-  /**
-   * Why a change waits, for people: owners are away without whom the pending one is not done, and no other begins. Undefined
-   * when all are there.
-   */
+  /** A sentence that names the unreachable owners which block the pending or next change, if there are any. */
   get hindrance(): string | undefined {
     const { epochs, reachable } = this.#options;
     const { nodes, owners, pending } = epochs.current;
@@ -128,14 +122,14 @@ export class Changes {
   }
 
   /**
-   * Keeps a request for a change until an epoch shows it. Returns why it is refused, as a sentence; undefined when it is kept,
-   * or shows already. `isPassedOn`: another node, which keeps it too, passed it on.
+   * Queues a request until an epoch reflects it. Returns a sentence if it is refused; undefined if it is queued or
+   * already reflected. `isPassedOn`: the request was forwarded by another node, which keeps it queued too.
    */
   ask(request: WireRequest, isPassedOn: boolean): string | undefined {
     const { current } = this.#options.epochs;
     if (isTakenUp(current, request)) {
       if (isAboutPending(request)) return this.#withdraws(request, isPassedOn) ? undefined : this.#overRefusal(request);
-      // The operator wants it to stay as it is. A request that waits to change it is older, and void.
+      // The operator asks for the current state, which cancels an older queued request to change it.
       if (!isPassedOn) this.#queue.remove(request);
       return undefined;
     }
@@ -154,7 +148,7 @@ export class Changes {
     this.#wake();
   }
 
-  /** Another epoch is in force. */
+  /** Called when a new epoch comes into force. */
   onEpoch(): void {
     const { current } = this.#options.epochs;
     this.#poll.onEpoch(current.epoch);
@@ -164,7 +158,7 @@ export class Changes {
     this.#wake();
   }
 
-  /** A reply on a peer link. True when it belonged to changes. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's reply; false if it is not about changes. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     if (opcode === Opcode.epochChange) return true;
@@ -201,7 +195,7 @@ export class Changes {
       : `node ${other.number} answers at ${address} already; give each node its own`;
   }
 
-  /** Where no change is pending, an operator who aborts means what waits to begin. What another node passes on is older. */
+  /** An abort while no change is pending withdraws the queued requests. A forwarded abort is stale, and does not. */
   #withdraws({ kind }: WireRequest, isPassedOn: boolean): boolean {
     if (kind !== 'abort' || isPassedOn) return false;
     const count = this.#queue.withdraw();
@@ -209,7 +203,7 @@ export class Changes {
     return count > 0;
   }
 
-  /** A node that was to be removed as dead, and is back while that waits, is one that was brought back: it stays. */
+  /** Drops obsolete requests, including those to remove or replace a dead node that has come back. */
   #sweep(topology: WireTopology, nowMs: number): void {
     this.#queue.sweep(topology, nowMs);
     this.#watchReturns(topology, nowMs);
@@ -232,13 +226,13 @@ export class Changes {
     }
   }
 
-  /** What may be taken up now, of all that waits. */
+  /** The queued requests that may go into an epoch now. */
   #due(nowMs: number): QueuedRequest[] {
     const areReturning = nowMs - this.#returnedMs < RETURN_MS;
     return this.#queue.all.filter(({ request }) => !areReturning || !isForTheDead(request));
   }
 
-  /** What is asked about the pending change shows already. An operator who asks for it twice may have meant another change. */
+  /** Refuses a pause, resume or abort that would change nothing: the operator may have meant another change. */
   #overRefusal(request: WireRequest): string | undefined {
     const { pending } = this.#options.epochs.current;
     if (pending === undefined) return 'no change is pending';
@@ -303,7 +297,7 @@ export class Changes {
     this.#stepInMs = turn.nowMs + everyMs * (0.5 + random.uint32() / 2 ** 32);
   }
 
-  /** What is to follow the epoch in force, as things are now. */
+  /** Computes the next epoch from the current requests and progress; undefined if there is nothing to change. */
   readonly #compose = (): WireTopology | undefined => {
     const { epochs, forgets, isReleased, reachable, turn } = this.#options;
     const { current } = epochs;
@@ -315,7 +309,7 @@ export class Changes {
     );
     const isReady = due.some(({ request, sinceMs }) => !isChange(request) || nowMs - sinceMs >= COLLECT_MS);
     return nextEpoch(withoutReleased(current, isReleased), {
-      // What came last goes along with what has waited long enough.
+      // Recent requests go into the same epoch as those that have waited long enough.
       requests: isReady ? due.map(({ request }) => request) : [],
       isComplete: current.pending !== undefined && this.#poll.isComplete(current),
       drained: this.#poll.drained(current),

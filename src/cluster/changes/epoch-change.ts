@@ -4,13 +4,13 @@ import { nodeOf, rowOf, votersOf } from '../epochs/epoch-roles.js';
 import type { NodeRecord } from '../epochs/founding-vote.js';
 import { placeNodes } from '../epochs/place-nodes.js';
 
-/** A request that changes who owns what. An operator makes it, or a node for itself. */
+/** A request that changes partition ownership. It comes from an operator, or from a node about itself. */
 export type ChangeRequest = Exclude<WireRequest, { readonly kind: 'set' | 'pause' | 'resume' | 'abort' }>;
 
-/** A weight travels in hundredths with 16 bits. */
+/** A weight is encoded in hundredths, in 16 bits. */
 const WEIGHT_MAX = 655.35;
 
-/** Why a request cannot be taken up in this epoch, as a sentence; undefined when it can. */
+/** A sentence that says why the request is invalid in this epoch; undefined if it is valid. */
 export function refusalOf(topology: WireTopology, request: ChangeRequest): string | undefined {
   switch (request.kind) {
     case 'join': {
@@ -46,7 +46,7 @@ function weightRefusal(weight: number): string | undefined {
   return weight >= 0.01 && weight <= WEIGHT_MAX ? undefined : `a weight is 0.01 to ${WEIGHT_MAX}`;
 }
 
-/** The topology without the former owners that have handed over all they had: the next epoch does not name them. */
+/** The topology without the `former` entries whose partitions have been handed over. */
 export function withoutReleased(topology: WireTopology, isReleased: (entry: WireFormerOwner) => boolean): WireTopology {
   return { ...topology, former: topology.former.filter((entry) => !isReleased(entry)) };
 }
@@ -62,7 +62,7 @@ export function beginChange(topology: WireTopology, requests: readonly ChangeReq
   return began(topology, [], requests);
 }
 
-/** `before`: changes that are part of it already; the nodes that join by them are in the topology. */
+/** `before`: changes carried over from the pending change. Their joining nodes are already in `topology`. */
 function began(
   topology: WireTopology,
   before: readonly WireChange[],
@@ -74,7 +74,7 @@ function began(
   }
   const joiners = joinersOf(topology, requests);
   const going = new Set(requests.flatMap((request) => (request.kind === 'remove' ? [request.node] : [])));
-  // A node that was to leave, and is removed now, hands over nothing any more.
+  // A node that was leaving and is now removed no longer hands anything over.
   const kept = before.filter((change) => change.kind !== 'leave' || !going.has(change.node));
   const changes = [...kept, ...changesOf(requests, joiners)];
   const begun: WireTopology = {
@@ -98,8 +98,8 @@ function began(
 }
 
 /**
- * The epoch in which another change is pending: `kept` of the present one, and what is asked for now. Nodes that are joining
- * go on joining. The change is aborted when nothing of it is left.
+ * The epoch that replaces the pending change by its `kept` part plus the new requests. Joining nodes keep joining. If
+ * both lists are empty, the change is aborted.
  */
 export function amendChange(
   topology: WireTopology,
@@ -113,12 +113,12 @@ export function amendChange(
   return next.pending === undefined ? next : { ...next, pending: { ...next.pending, isPaused: pending.isPaused } };
 }
 
-/** The epoch in which the new owners alone own everything: every one of them is complete. */
+/** The epoch that commits the pending change. The caller has checked that every new owner is complete. */
 export function commitChange(topology: WireTopology): WireTopology {
   return settle({ ...topology, epoch: topology.epoch + 1 });
 }
 
-/** The epoch in which all is as it was before the change. Nodes that were joining do not come back. */
+/** The epoch that restores the state before the pending change. Joining nodes are removed for good. */
 export function abortChange(topology: WireTopology): WireTopology {
   const joiners = topology.nodes.filter(({ standing }) => standing === 'joining');
   return {
@@ -130,7 +130,7 @@ export function abortChange(topology: WireTopology): WireTopology {
   };
 }
 
-/** The epoch in which the pending change stands still, or goes on. */
+/** The epoch that pauses or resumes the pending change. */
 export function pauseChange(topology: WireTopology, isPaused: boolean): WireTopology {
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
@@ -143,7 +143,7 @@ export function retire(topology: WireTopology, numbers: readonly number[]): Wire
   return withoutNodes({ ...topology, epoch: topology.epoch + 1 }, gone);
 }
 
-/** The epoch in which a setting of the whole cluster has another value; undefined takes it away. */
+/** The epoch in which a cluster-wide setting has a new value; undefined unsets it. */
 export function withSetting(topology: WireTopology, name: string, value: string | undefined): WireTopology {
   const others = topology.settings.filter((setting) => setting.name !== name);
   const settings = value === undefined ? others : [...others, { name, value }];
@@ -185,7 +185,7 @@ function withoutNodes(topology: WireTopology, gone: readonly WireNode[]): WireTo
   };
 }
 
-/** Nodes that owned a partition, and do no longer. */
+/** The list of former owners once `owners` is committed. */
 function formerAfter(topology: WireTopology, owners: Uint16Array, replicas: number): WireFormerOwner[] {
   const owns = (partition: number, node: number): boolean => rowOf(owners, replicas, partition).includes(node);
   const former = topology.former.filter(({ partition, node }) => !owns(partition, node));
@@ -222,7 +222,7 @@ function changesOf(requests: readonly ChangeRequest[], joiners: readonly WireNod
       case 'leave':
       case 'remove':
       case 'replace':
-        // Asked twice, it goes once: the first request counts.
+        // If a node is named twice, the first request counts.
         if (going.has(request.node)) break;
         going.add(request.node);
         changes.push({ kind: request.kind === 'leave' ? 'leave' : 'remove', node: request.node });
@@ -247,7 +247,7 @@ function nextNodes(topology: WireTopology, changes: readonly WireChange[]): Wire
     .map((node) => changedNode(topology, node, changes));
 }
 
-/** Weight and place are those of the server: what is changed for one of its nodes is changed for all. */
+/** Weight, zone and host belong to the server, so a change for one of its nodes applies to all of them. */
 function changedNode(topology: WireTopology, node: WireNode, changes: readonly WireChange[]): WireNode {
   let { weight, zone, host } = node;
   const isSibling = (number: number): boolean => serverOf(nodeOf(topology, number)?.uuid ?? '') === serverOf(node.uuid);

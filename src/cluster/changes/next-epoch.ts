@@ -14,27 +14,27 @@ import {
 import { newOwnersOf } from './progress-poll.js';
 import { withSiblings } from './whole-servers.js';
 
-/** What is known beside the topology when the next epoch is composed. */
+/** The inputs of `nextEpoch` beside the topology. */
 export interface NextEpochFacts {
-  /** What is asked for, in the order in which it came. */
+  /** Queued requests, in order of arrival. */
   readonly requests: readonly WireRequest[];
-  /** Every new owner said, in this very epoch, that it holds all it is to hold. */
+  /** Every new owner has reported, in the current epoch, that it holds all its partitions. */
   readonly isComplete: boolean;
-  /** Nodes that said, in this very epoch, that they have handed over all they had. */
+  /** Nodes that have reported, in the current epoch, that they have handed over all their data. */
   readonly drained: ReadonlySet<number>;
   /**
-   * A change waits for each of its owners, so none is begun that would wait for one that is away. An operator brings that back,
-   * or removes or replaces it.
+   * A change waits for each of its owners, so no change begins that needs an unreachable one. The operator has to
+   * restart, remove or replace that node.
    */
   readonly reachable: (node: number) => boolean;
-  /** Nodes keep nothing on disk, so one that has started again is another node, and what it was is gone for good. */
+  /** True with `durability = "none"`: a restarted node is a new node, and the old one never comes back. */
   readonly forgets: boolean;
 }
 
 /**
- * The epoch that is to follow, one step: what is asked about the pending change first, then its commit, then nodes that
- * may go, settings, and the next change. Undefined when there is nothing to do. A pure function: what it returns is
- * proposed, and only what is decided counts.
+ * Computes the next epoch, or undefined when there is nothing to do. It takes one step, by priority: abort, pause,
+ * resume or amend the pending change; commit it; retire drained nodes; change a setting; begin the next change. A pure
+ * function: the result is only a proposal until Paxos decides it.
  */
 export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTopology | undefined {
   const open = facts.requests.filter((request) => !isTakenUp(topology, request));
@@ -65,28 +65,28 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
   return next === undefined || awaited(topology, next, facts).length > 0 ? undefined : next;
 }
 
-/** A node that asks to join at the address of one that is away takes its place. */
+/** A node that asks to join at the address of an unreachable node replaces that node. */
 function successions(topology: WireTopology, requests: readonly WireRequest[], facts: NextEpochFacts): WireRequest[] {
   const addresses = new Set(requests.flatMap((request) => (request.kind === 'join' ? [request.record.address] : [])));
   const gone = topology.nodes.filter(({ number, address }) => addresses.has(address) && !facts.reachable(number));
   return gone.map(({ number, standing }): WireRequest => {
     if (topology.pending === undefined) return { kind: 'replace', node: number };
-    // A pending change does not wait for a dead node. The one in its place joins by the next change.
+    // Free the pending change from the dead node. Its successor joins in the next change.
     return standing === 'joining' ? { kind: 'abort' } : { kind: 'remove', node: number };
   });
 }
 
-/** Nodes for which a change would wait although they are away. Those that join are there: they asked. */
+/** Unreachable nodes that the change `next` would wait for. Joining nodes count as reachable: they just asked. */
 function awaited(topology: WireTopology, next: WireTopology, { reachable }: NextEpochFacts): number[] {
   return newOwnersOf(next).filter((node) => nodeOf(topology, node) !== undefined && !reachable(node));
 }
 
-/** Whether a node that is to be removed as dead answers. Then it was brought back, and stays with all that only it holds. */
+/** Whether a node that is being removed as dead answers again. It then stays, with any data that only it holds. */
 function isBack(topology: WireTopology, node: number, { reachable }: NextEpochFacts): boolean {
   return nodeOf(topology, node) !== undefined && reachable(node);
 }
 
-/** The pending change without owners that died, when an operator removes them: it would wait for them for ever. */
+/** The pending change without the dead owners that an operator removes. Otherwise it would wait for them for ever. */
 function amendedBy(
   topology: WireTopology,
   requests: readonly WireRequest[],
@@ -106,13 +106,13 @@ export function isChange(request: WireRequest): request is ChangeRequest {
   return !['set', 'pause', 'resume', 'abort'].includes(request.kind);
 }
 
-/** A node is replaced by one that joins in the same change: until there is one, the replacement waits. */
+/** Leaves out `replace` requests that have no matching `join` yet: both must be part of one change. */
 function withoutUnpaired(requests: readonly ChangeRequest[]): ChangeRequest[] {
   let joins = requests.filter(({ kind }) => kind === 'join').length;
   return requests.filter(({ kind }) => kind !== 'replace' || joins-- > 0);
 }
 
-/** All requests as one change; without those that cannot go together with the ones before them. */
+/** Begins one change for all requests, leaving out those that conflict with earlier ones. */
 function begun(
   topology: WireTopology,
   requests: readonly ChangeRequest[],
@@ -123,7 +123,7 @@ function begun(
     beginChange(topology, withSiblings(topology, chosen, reachable));
   return (
     composed(sound, begin) ??
-    // Two nodes leave a cluster of two: the first to ask may.
+    // If both nodes of a two-node cluster ask to leave, only the first may.
     composed(withoutUnpaired(together(sound, begin)), begin)
   );
 }

@@ -4,14 +4,14 @@ import { beginChange, commitChange, refusalOf } from './epoch-change.js';
 import { isChange } from './next-epoch.js';
 import { withSiblings } from './whole-servers.js';
 
-/** Partitions named in a preview; the rest is counted. */
+/** Most partitions that a preview lists by number; the rest are only counted. */
 const LISTED_MAX = 16;
 
 export interface PreviewFacts {
-  /** Bytes that a partition takes on one node, as far as this node can tell. */
+  /** Estimated bytes of one copy of a partition. */
   readonly bytesOf: (partition: number) => number;
   readonly reachable: (node: number) => boolean;
-  /** For a node that does not exist yet. */
+  /** Stands in for the replacement node, which does not exist yet. */
   readonly freshUuid: string;
 }
 
@@ -20,12 +20,12 @@ export interface PreviewOfNode {
   readonly address: string;
   readonly partitionsBefore: number;
   readonly partitionsAfter: number;
-  /** Partitions that it takes, and their bytes. */
+  /** Number of partitions that the node receives, and their bytes. */
   readonly taken: number;
   readonly bytesTaken: number;
 }
 
-/** What a change would do: for people and tools, as JSON. */
+/** The effect that a change would have. Sent as JSON to operators and tools. */
 export interface ChangePreview {
   /** The epoch that it is computed from. */
   readonly epoch: number;
@@ -35,7 +35,7 @@ export interface ChangePreview {
   readonly copies: number;
   readonly bytes: number;
   readonly nodes: readonly PreviewOfNode[];
-  /** Owners of each partition afterwards, and how many are wanted. */
+  /** Owners per partition after the change, and the wanted number. */
   readonly replicas: number;
   readonly replicationFactor: number;
   /** Partitions with fewer live owners than a majority: now, or among those after the change. */
@@ -90,7 +90,7 @@ function changed(
   return beginChange(topology, [...requests, { kind: 'join', record }]);
 }
 
-/** What is pending, for a request about that. */
+/** The preview of a request that changes no owners shows the pending change. */
 function pendingOf(topology: WireTopology, request: WireRequest): WireTopology {
   if (request.kind !== 'set' && topology.pending === undefined) throw new RangeError('no change is pending');
   return topology;

@@ -1,19 +1,19 @@
 import type { TransferProgress, WireTopology } from '@memdb/protocol';
 
-/** A node is asked again after this, and where many are asked after so long for each: 1000 nodes twice in 4 seconds. */
+/** Polls are `ASK_AGAIN_MS` apart, or `ASK_EACH_MS` per polled node if that is longer: 2 s for 1000 nodes. */
 const ASK_AGAIN_MS = 250;
 const ASK_EACH_MS = 2;
 
 export interface ProgressPollOptions {
   readonly self: number;
   readonly own: () => TransferProgress;
-  /** Asks another node; what it answers comes to `onProgress`. Does nothing while it cannot be reached. */
+  /** Sends the question to a node, if it is reachable. The answer arrives at `onProgress`. */
   readonly ask: (node: number) => void;
 }
 
 /**
- * How far the nodes are with the change in force, as they said in its very epoch. What was said in another one counts
- * for nothing (docs/design/owners.md#epochs).
+ * Polls the nodes for their progress with the pending change. Only answers given in the current epoch count
+ * (docs/design/owners.md#epochs).
  */
 export class ProgressPoll {
   readonly #options: ProgressPollOptions;
@@ -25,7 +25,6 @@ export class ProgressPoll {
     this.#options = options;
   }
 
-  /** Another epoch is in force. */
   onEpoch(epoch: number): void {
     this.#epoch = epoch;
     this.#askedMs = Number.NEGATIVE_INFINITY;
@@ -37,7 +36,7 @@ export class ProgressPoll {
     if (epoch === this.#epoch) this.#progress.set(node, progress);
   }
 
-  /** Asks the nodes that have not said yet that they are done. Called often, it asks now and then only. */
+  /** Polls the nodes that have not yet reported that they are done. Limits its own rate. */
   step(topology: WireTopology, nowMs: number): void {
     const open = [...newOwnersOf(topology).filter((node) => !this.#isFilled(node)), ...this.#notDrained(topology)];
     if (nowMs - this.#askedMs < Math.max(ASK_AGAIN_MS, open.length * ASK_EACH_MS)) return;
@@ -48,12 +47,12 @@ export class ProgressPoll {
     }
   }
 
-  /** Whether every new owner said that it holds all it is to hold. */
+  /** Whether every new owner has reported that it holds all its partitions. */
   isComplete(topology: WireTopology): boolean {
     return newOwnersOf(topology).every((node) => this.#isFilled(node));
   }
 
-  /** Nodes that have left, and said that they have handed over all they had. */
+  /** Departing nodes that have reported that they have handed over all their data. */
   drained(topology: WireTopology): Set<number> {
     return new Set(departingOf(topology).filter((node) => this.#progress.get(node)?.isDrained === true));
   }

@@ -1,35 +1,34 @@
 import { isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 
-/** Requests that wait at one node: far more than people ask for, and than nodes join through one contact at a time. */
+/** Most queued requests per node: far more than operators make, or than nodes join through one contact at a time. */
 export const QUEUED_REQUESTS_MAX = 256;
 
-/** A node that joins asks every second: one that does not any more is gone, and is not admitted. */
+/** Lifetime of a join request. A joining node repeats it every second; one that stops is gone and must not join. */
 const JOIN_KEPT_MS = 5000;
-/** What another node passed on is passed on again, twice a second, for as long as it is wanted. */
+/** Lifetime of a forwarded request. The other node repeats it twice a second while it is wanted. */
 const PASSED_ON_KEPT_MS = 5000;
-/** Needs no waiting: the very next epoch can have it. Later it might undo what was asked for since. */
+/** Lifetime of a request that the very next epoch can reflect. Applied later, it might undo a newer request. */
 const AT_ONCE_KEPT_MS = 15_000;
-/** Waits for the change that is pending, however long that takes, and then for so long for what else it needs. */
+/** Lifetime of an operator's request to change owners. It counts from the end of the pending change, if any. */
 const OPERATOR_KEPT_MS = 600_000;
 
 export interface QueuedRequest {
   readonly request: WireRequest;
-  /** Since when it waits, and until when; monotonic milliseconds. */
+  /** Arrival and expiry, in monotonic milliseconds. */
   readonly sinceMs: number;
   readonly untilMs: number;
-  /** The change that was pending when it was asked for; 0 for none. */
+  /** The epoch that began the change which was pending at arrival; 0 for none. */
   readonly begun: number;
   /** An operator asked this node for a change of owners, and need not ask again. */
   readonly isOperators: boolean;
 }
 
 /**
- * What was asked of this node, or passed on to it, and shows in no epoch yet. In memory only: a node that joins, and one that
- * passes on, go on asking until it shows, and are held for gone when they do not. What an operator asked for stays as long
- * as a change is pending.
+ * Requests that this node received and no epoch reflects yet. Kept in memory only: joining and forwarding nodes repeat
+ * their requests, which expire when they stop. An operator's request does not expire while a change is pending.
  */
 export class RequestQueue {
-  /** By what they are about: the latest request counts. In the order in which they were first asked. */
+  /** By subject, in order of first arrival. A newer request replaces an older one with the same subject. */
   readonly #requests: Map<string, QueuedRequest> = new Map();
   /** When a change was last seen pending. */
   #pendingMs: number = Number.NEGATIVE_INFINITY;
@@ -38,12 +37,12 @@ export class RequestQueue {
     return this.#requests.size;
   }
 
-  /** In the order in which they came. */
+  /** In order of arrival. */
   get all(): QueuedRequest[] {
     return [...this.#requests.values()];
   }
 
-  /** Keeps a request; false when too many wait. `isPassedOn`: by a node that keeps it too. */
+  /** Queues a request; false when the queue is full. `isPassedOn`: forwarded by a node that keeps it too. */
   add(topology: WireTopology, request: WireRequest, isPassedOn: boolean, nowMs: number): boolean {
     const subject = subjectOf(request);
     const known = this.#requests.get(subject);
@@ -65,14 +64,14 @@ export class RequestQueue {
     this.#requests.delete(subjectOf(request));
   }
 
-  /** Lets go of all that operators asked for. Returns how much that was. */
+  /** Drops all requests except joins, and returns how many it dropped. */
   withdraw(): number {
     const before = this.#requests.size;
     for (const [subject, { request }] of this.#requests) if (request.kind !== 'join') this.#requests.delete(subject);
     return before - this.#requests.size;
   }
 
-  /** Lets go of what shows in the epoch in force, of what cannot be any more, and of what was kept long enough. */
+  /** Drops requests that the current epoch reflects, that no longer apply, or that have expired. */
   sweep(topology: WireTopology, nowMs: number): void {
     if (topology.pending !== undefined) this.#pendingMs = nowMs;
     for (const [subject, { request, untilMs, begun, isOperators }] of this.#requests) {
@@ -83,17 +82,16 @@ export class RequestQueue {
   }
 }
 
-/** Whether a request is about the change that is pending, and not about what is to be. */
 export function isAboutPending({ kind }: WireRequest): boolean {
   return kind === 'pause' || kind === 'resume' || kind === 'abort';
 }
 
-/** Whether an operator asks for other owners: that waits for its turn. */
+/** Whether this is an operator's request to change owners, which has to wait for the pending change. */
 function isForOwners(request: WireRequest): boolean {
   return request.kind !== 'join' && request.kind !== 'set' && !isAboutPending(request);
 }
 
-/** Whether the node that a request is about has gone since. */
+/** Whether the request names a node that is no longer in the topology. */
 function isNodeGone({ nodes }: WireTopology, request: WireRequest): boolean {
   return 'node' in request && nodes.every(({ number }) => number !== request.node);
 }

@@ -3,11 +3,11 @@ import { nodeOf } from '../epochs/epoch-roles.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { ChangeRequest } from './epoch-change.js';
 
-/** What changes have to know of servers that run several nodes (docs/design/owners.md#servers). */
+/** Rules for changes that involve servers with several nodes (docs/design/owners.md#servers). */
 
 /**
- * The requests, and what they mean for the other nodes of the servers that they name. A server leaves with its first node. It
- * is removed with any of its nodes when none of them can be reached.
+ * Adds the requests that are implied for the other nodes of a server. When its first node leaves, all leave. When any
+ * of its nodes is removed or replaced and the others are unreachable too, all are removed.
  */
 export function withSiblings(
   topology: WireTopology,
@@ -30,8 +30,8 @@ export function withSiblings(
 }
 
 /**
- * Whether a node asks to join while other processes of its server have not asked yet. They join in one change: the first alone
- * would be given all that the server is to hold, which may not fit into it.
+ * Whether this is a join request of a process whose siblings have not all asked yet. They must join in one change,
+ * because the first alone would be given the server's whole share, which may not fit into its memory.
  */
 export function lacksSiblings(
   topology: WireTopology,
@@ -46,7 +46,7 @@ export function lacksSiblings(
   return joining.length + there.length < processesOf(uuid);
 }
 
-/** Why a process of a server cannot join, as a sentence: a member would give that server two copies, and a vote for each process. */
+/** Refuses a multi-process server while an older member would give each process its own copy and vote. */
 export function olderMemberRefusal(uuid: string, links: readonly (PeerLink | undefined)[]): string | undefined {
   if (processesOf(uuid) === 1) return undefined;
   const older = links.find((link) => link?.isUp === true && (link.features & Feature.servers) === 0);

@@ -12,22 +12,22 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import { votersOf } from './epoch-roles.js';
 import { beginRound, onAccepted, onPromise, onRefused, propose, type Round } from './paxos.js';
 
-/** An attempt that has not come to an end by then is given up for another one. */
+/** Timeout of one attempt. */
 const ATTEMPT_MS = 1500;
-/** Pause before another attempt, drawn from 50 to 100 % of this times the attempts so far: two proposers part by it. */
+/** The pause between attempts is 50 to 100 % of this × the attempts so far. The jitter separates rival proposers. */
 const PAUSE_MS = 100;
 const PAUSES_MAX = 8;
 
 export interface EpochProposerOptions {
   readonly self: number;
-  /** Restart count: no ballot of an earlier run is used again. */
+  /** Restart count. It is part of each ballot, so that no ballot of an earlier run is reused. */
   readonly generation: number;
   readonly timers: Timers;
   readonly random: Random;
-  /** Sends to a voter, this node included; answers come to `onPromise` and `onAcceptance` with this attempt's number. */
+  /** Sends to a voter, this node included. Answers come to `onPromise` and `onAcceptance`, with `attempt`. */
   readonly sendPrepare: (voter: number, attempt: number, epoch: number, ballot: Ballot) => void;
   readonly sendAccept: (voter: number, attempt: number, epoch: number, ballot: Ballot, value: Uint8Array) => void;
-  /** An epoch was decided, the own or another. */
+  /** Called with the decided value, which may be another proposer's. */
   readonly onDecided: (encoded: Uint8Array) => void;
 }
 
@@ -42,21 +42,21 @@ interface Wanted {
   readonly voters: readonly number[];
 }
 
-/** What is to follow the epoch in force, as things are now; undefined when nothing is any more. */
+/** Computes the value to propose from the current state; undefined if there is nothing to propose any more. */
 export type Compose = () => WireTopology | undefined;
 
 /**
- * Proposes the epoch that follows the one in force, and goes on until some value is decided for it. `paxos.ts`
- * has the rules of a round; here are voters, timers and ballots.
+ * Proposes the next epoch, and retries until some value is decided for it. `paxos.ts` has the rules of one round; this
+ * class adds voters, timers and ballots.
  *
- * Invariant: a ballot is used for one attempt only: its counter grows within a run, and the run has its own count.
+ * Invariant: each ballot is used for one attempt only. Its counter rises within a run, and it holds the restart count.
  */
 export class EpochProposer {
   readonly #options: EpochProposerOptions;
   #state: ProposerState = { kind: 'idle' };
   /** The highest ballot counter used or heard of. */
   #counter = 0;
-  /** Numbers the attempts of this run: answers to earlier ones are told apart. */
+  /** Number of the current attempt, used to ignore answers to earlier ones. */
   #attempt = 0;
   #tries = 0;
 
@@ -69,14 +69,14 @@ export class EpochProposer {
     return this.#state.kind === 'idle' ? 0 : this.#state.wanted.epoch;
   }
 
-  /** Whether the attempt with that number is under way: answers to any other one come too late. */
+  /** Whether this attempt is still under way. Answers to any other attempt are too late. */
   isTrying(attempt: number): boolean {
     return this.#state.kind === 'trying' && attempt === this.#attempt;
   }
 
   /**
-   * Proposes what follows `current`. Does nothing while something is proposed. Voters may be away for hours: what to propose is
-   * composed when a majority of them has promised, from what is true and wanted then.
+   * Proposes the epoch after `current`, unless a proposal is under way. Voters may be unreachable for hours, so the
+   * value is composed only once a majority has promised, from the state at that time.
    */
   propose(current: WireTopology, compose: Compose): void {
     if (this.#state.kind !== 'idle') return;
@@ -84,7 +84,7 @@ export class EpochProposer {
     this.#try({ epoch: current.epoch + 1, compose, voters: votersOf(current) });
   }
 
-  /** This epoch, or a later one, is in force: there is nothing to propose for it any more. */
+  /** Stops proposing if the proposed epoch, or a later one, has come into force. */
   onEpoch(epoch: number): void {
     if (this.#state.kind !== 'idle' && this.#state.wanted.epoch <= epoch) this.stop();
   }
@@ -94,7 +94,7 @@ export class EpochProposer {
     this.#state = { kind: 'idle' };
   }
 
-  /** A ballot that this node heard of as a voter. */
+  /** Notes another proposer's ballot, so that the next own one is higher. */
   observe(ballot: Ballot): void {
     this.#counter = Math.max(this.#counter, ballot.counter);
   }
@@ -125,7 +125,7 @@ export class EpochProposer {
     const timer = timers.start(ATTEMPT_MS, () => this.#pause(wanted));
     this.#state = { kind: 'trying', wanted, round, timer };
     const attempt = this.#attempt;
-    // An answer of this very node may come at once, and end the attempt.
+    // This node's own answer may come synchronously and end the attempt.
     for (const voter of wanted.voters) {
       if (this.#attempt === attempt && this.#state.kind === 'trying') sendPrepare(voter, attempt, wanted.epoch, ballot);
     }
@@ -139,7 +139,7 @@ export class EpochProposer {
     this.#state = { kind: 'pausing', wanted, timer: timers.start(pauseMs, () => this.#try(wanted)) };
   }
 
-  /** The round went on. */
+  /** Acts on the new state of the round. */
   #take(state: ProposerState & { readonly kind: 'trying' }, round: Round<Uint8Array>): void {
     const { wanted } = state;
     switch (round.kind) {
@@ -148,7 +148,7 @@ export class EpochProposer {
         this.#state = { ...state, round };
         return;
       case 'prepared': {
-        // Whatever may have been decided already is proposed again.
+        // A value that a voter has accepted may already be decided, so it takes precedence.
         const value = round.highest?.value ?? encodedOf(wanted);
         if (value === undefined) {
           this.stop();

@@ -3,7 +3,7 @@ import { serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
 /** Name of the meta record that holds the epoch in force. */
 export const EPOCH_META = 'epoch';
 
-/** The nodes that vote on the next epoch: of the members of the last committed one, the first of each server (docs/design/owners.md#epochs). */
+/** The nodes that vote on the next epoch: the first committed member of each server (docs/design/owners.md#epochs). */
 export function votersOf(topology: WireTopology): number[] {
   const members = topology.nodes.filter(({ standing }) => standing === 'member');
   return serversOf(members).map(([first]) => first.number);

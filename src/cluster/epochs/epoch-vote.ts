@@ -19,17 +19,17 @@ const META = 'epoch-vote';
 /** u32 epoch, ballot promised, ballot accepted (none: zeros), value. */
 const HEADER_BYTES: number = 4 + 16 + 16;
 
-/** Told what a voter says once that is durable; never while its log has no room for it. */
+/** Called with the voter's answer once it is durable. Never called if the log has no room for the vote. */
 export type OnVote = (answer: EpochAnswer, accepted: EpochAccepted | undefined) => void;
 
 /**
- * This node's vote on the epoch after its own: one acceptor, whose state is in the log before any other node hears of it.
+ * This node's Paxos acceptor for the next epoch. Its state is in the log before any other node hears of it.
  *
- * Invariants: promises do not fall, over restarts either; one value per ballot.
+ * Invariants: the promised ballot never decreases, even across restarts; a ballot has one value.
  */
 export class EpochVote {
   readonly #store: Store;
-  /** The epoch that is being decided, and what this node promised and accepted in that. */
+  /** The epoch that is being decided; `#state` holds the promise and the accepted value for it. */
   #epoch = 0;
   #state: AcceptorState<Uint8Array> = FRESH_ACCEPTOR;
 
@@ -39,7 +39,7 @@ export class EpochVote {
     if (kept !== undefined) this.#read(kept);
   }
 
-  /** What this node has accepted as that epoch; undefined when nothing. */
+  /** The value that this node has accepted for `epoch`, if any. */
   acceptedAs(epoch: number): Uint8Array | undefined {
     return epoch === this.#epoch ? this.#state.accepted?.value : undefined;
   }
@@ -55,7 +55,7 @@ export class EpochVote {
     this.#keep(promised, () => done({ isRefused: false, promised: ballot }, promised.accepted));
   }
 
-  /** A proposer asks this node to accept. Throws `ProtocolError` when the value is no epoch that may follow. */
+  /** A proposer asks this node to accept. Throws when the value is not a valid next epoch. */
   onAccept(current: WireTopology, { epoch, ballot }: EpochProposal, value: Uint8Array, done: OnVote): void {
     const topology = decodeTopology(value, viewOf(value), 0, value.length);
     if (topology.epoch !== epoch || !sameBytesOf(topology.clusterId, current.clusterId)) {

@@ -33,7 +33,7 @@ import { type Compose, EpochProposer } from './epoch-proposer.js';
 import { EPOCH_META, nodeOf, votersOf } from './epoch-roles.js';
 import { EpochVote } from './epoch-vote.js';
 
-/** A peer is told of an epoch, and asked for one, at most this often: frames that show an old one come by thousands. */
+/** Least time between sending a peer the epoch, or asking for it. Frames with a stale epoch come by the thousand. */
 const TELL_AGAIN_MS = 200;
 
 export interface EpochsOptions {
@@ -45,21 +45,21 @@ export interface EpochsOptions {
   readonly random: Random;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
-  /** In force when the node starts; durable. */
+  /** The epoch in force when the node starts; already durable. */
   readonly first: WireTopology;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
   /** Whether the node may enter an epoch now; if not, `onPrepared` is called when it may. */
   readonly isPrepared: (topology: WireTopology, onPrepared: () => void) => boolean;
-  /** What is to stand in the log before an epoch does, in the turn in which it is logged: the log's end then is `lsn`. */
+  /** Called just before an epoch is logged, to append records that must precede it. `lsn` is the end of the log. */
   readonly onLogging: (topology: WireTopology, lsn: number) => void;
   /** This node has accepted a value for the next epoch, and will hear whether it is decided. */
   readonly onAccepted: () => void;
-  /** An epoch is in force from now on; it is durable. */
+  /** Called when an epoch is durable and has come into force. */
   readonly onEpoch: (topology: WireTopology) => void;
 }
 
-/** Members up to which each one that enters an epoch tells all others. */
+/** In clusters up to this size, every node that enters an epoch announces it to all others. */
 const TELL_ALL_MAX = 32;
 
 interface Told {
@@ -68,11 +68,10 @@ interface Told {
 }
 
 /**
- * The epoch that this node is in, how it learns of the next one, and its part in deciding it
- * (docs/design/owners.md#epochs).
+ * Holds this node's current epoch, learns of newer ones, and takes part in deciding the next
+ * (docs/design/owners.md#epochs). Frames carry only an epoch's number; its value is fetched from a node that logged it.
  *
- * Invariants: an epoch is in the log before it is used; epochs only rise, in the log too; one epoch never has two values. Frames tell
- * only the number of an epoch; its value comes from the log of a node that knows it.
+ * Invariants: an epoch is in the log before it is used; epochs only rise, in the log too; no epoch has two values.
  */
 export class Epochs {
   readonly #options: EpochsOptions;
@@ -81,11 +80,11 @@ export class Epochs {
   readonly #entered: Counter;
   #current: WireTopology;
   #encoded: Uint8Array;
-  /** The newest epoch in the log: in force, or on its way to the device. */
+  /** The newest epoch in the log: in force, or waiting for its sync. */
   #logged: { readonly epoch: number; readonly encoded: Uint8Array };
-  /** The epoch that this node saw decided as its proposer. */
+  /** The last epoch that was decided with this node as the proposer. */
   #decided = 0;
-  /** By member: what it was told, and when it was asked last. */
+  /** By member: the epoch that it was last sent, and when it was last asked for its own. */
   readonly #told: Map<number, Told> = new Map();
   readonly #askedMs: Map<number, number> = new Map();
 
@@ -138,8 +137,8 @@ export class Epochs {
   }
 
   /**
-   * Proposes what is to follow the epoch in force; another node's value may be decided instead. `compose` says it anew once
-   * enough voters are there.
+   * Proposes the next epoch; another node's value may be decided instead. `compose` computes the value again once a
+   * majority has promised.
    */
   propose(next: WireTopology, compose: Compose = () => next): void {
     if (next.epoch !== this.#current.epoch + 1) {
@@ -154,8 +153,8 @@ export class Epochs {
   }
 
   /**
-   * Proposes what this node has accepted. It may be decided, and the node that knows that gone. Then the others would go on in the
-   * epoch before until another change is asked for.
+   * Proposes the value that this node has accepted. It may have been decided by a proposer that died before announcing
+   * it. The cluster would then stay in the old epoch until the next change is requested.
    */
   proposeAccepted(): void {
     const value = this.#vote.acceptedAs(this.#current.epoch + 1);
@@ -167,17 +166,17 @@ export class Epochs {
   }
 
   /**
-   * A node shows an epoch that was decided. It is logged, and in force once that is durable. Throws when it contradicts
-   * the one that is logged: then two values were decided, and nothing may go on.
+   * Logs a decided epoch, and enters it once it is durable. Throws if it contradicts the logged one, because then two
+   * values were decided and the node must not go on.
    */
   learn(encoded: Uint8Array): void {
     const { store, isPrepared, onLogging, telemetry } = this.#options;
     const topology = decodeTopology(encoded, viewOf(encoded), 0, encoded.length);
-    // One that is below what is logged must not be logged behind it: a restart goes by the last one.
+    // An older epoch must not be logged after a newer one, because a restart uses the last record.
     if (topology.epoch < this.#logged.epoch) return;
     if (topology.epoch === this.#logged.epoch) {
       if (!Buffer.from(encoded).equals(this.#logged.encoded)) throw new Error(`epoch ${topology.epoch} has two values`);
-      // It waits for what had to be dropped first, and there may have been no room to say so.
+      // Try to enter again: entering waits for partitions to be dropped, and the log may have had no room for that.
       if (this.#current.epoch < topology.epoch) store.syncNow(() => this.#enter(topology, encoded));
       return;
     }
@@ -186,7 +185,7 @@ export class Epochs {
       return;
     }
     if (!isPrepared(topology, () => this.learn(encoded))) return;
-    // Without room for it, it is learned again from the next frame that shows it.
+    // If the log has no room, the epoch is fetched again when the next frame carries its number.
     const bytes = recordBytes(EPOCH_META.length, encoded.length) * 2;
     if (store.room(bytes, RecordKind.tombstone) !== 'ok') return;
     onLogging(topology, store.lastLsn);
@@ -195,13 +194,12 @@ export class Epochs {
     store.syncNow(() => this.#enter(topology, encoded));
   }
 
-  /** A frame of a member shows the epoch that it is in. */
+  /** A member's frame carried this epoch number. The side that is behind gets the newer epoch. */
   onShown(member: number, epoch: number): void {
     if (epoch > this.#current.epoch) this.#ask(member);
     else if (epoch < this.#current.epoch) this.#tell(member, false);
   }
 
-  /** A link came up. */
   onUp(link: PeerLink): void {
     this.#told.delete(link.number);
     this.#askedMs.delete(link.number);
@@ -233,7 +231,7 @@ export class Epochs {
     }
   }
 
-  /** A reply on a peer link. True when it belonged to epochs. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's reply; false if it is not about epochs. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     const isError = (frameFlags(view, start) & Flag.error) !== 0;
@@ -263,7 +261,7 @@ export class Epochs {
     attempt: number,
     promise: EpochAnswer & { readonly accepted: EpochAccepted | undefined },
   ): void {
-    // An answer about an epoch that is in force by now comes late, and says nothing wrong.
+    // A late answer is about an epoch that may be in force by now. It must not count as malformed below.
     if (!this.#proposer.isTrying(attempt)) return;
     if (promise.accepted !== undefined && !this.#mayFollow(promise.accepted.value)) {
       throw new ProtocolError('bad-request', 0, 'the value that was accepted for the next epoch is none');
@@ -271,7 +269,7 @@ export class Epochs {
     this.#proposer.onPromise(link.number, attempt, promise, promise.accepted);
   }
 
-  /** Whether a value may be the next epoch of this cluster: looked at on the proposer and on the acceptor. */
+  /** Whether a value can be this cluster's next epoch. Both proposer and acceptor check it. */
   #mayFollow(value: Uint8Array): boolean {
     const { epoch, clusterId } = decodeTopology(value, viewOf(value), 0, value.length);
     return epoch === this.#current.epoch + 1 && Buffer.from(clusterId).equals(this.#current.clusterId);
@@ -279,13 +277,13 @@ export class Epochs {
 
   #enter(topology: WireTopology, encoded: Uint8Array): void {
     if (topology.epoch <= this.#current.epoch) return;
-    // Members of the epoch before went on sending while this one was on its way to the device.
+    // Checked again, because peers went on sending data of the old epoch while this one was being synced.
     if (!this.#options.isPrepared(topology, () => this.#enter(topology, encoded))) return;
     this.#current = topology;
     this.#encoded = encoded;
     this.#entered.value++;
     this.#proposer.onEpoch(topology.epoch);
-    // A node that is not in the new epoch ends at once, and may be the only one that knows of it.
+    // A node that is not in the new epoch stops at once. It announces first, since no other node may know the epoch.
     const stays = nodeOf(topology, this.#options.self) !== undefined;
     if (!stays) this.#tellAll(topology);
     this.#options.onEpoch(topology);
@@ -294,8 +292,8 @@ export class Epochs {
   }
 
   /**
-   * In a small cluster every node tells all others at once, which costs n² times 2 KB. In a large one, where an epoch has 100 KB,
-   * only its proposer does; a node that it misses hears the number by gossip, and asks.
+   * In a small cluster every node announces the epoch to all others, which costs n² × 2 KB. In a large one, where an
+   * epoch has 100 KB, only the proposer does. A node that it misses hears the number by gossip and asks.
    */
   #tellAll({ epoch, nodes }: WireTopology): void {
     if (nodes.length > TELL_ALL_MAX && this.#decided !== epoch) return;
@@ -320,7 +318,7 @@ export class Epochs {
     this.#askedMs.set(member, nowMs);
     if (links[member]?.isUp === true) this.#send(member, Opcode.topology, 0, new Uint8Array(0));
     else {
-      // The member may be one that this node does not know yet. Any other node that is ahead knows the epoch too.
+      // This node may not know that member yet. Any other node that is ahead can send the epoch too.
       for (const link of links) if (link?.isUp === true) this.#send(link.number, Opcode.topology, 0, new Uint8Array(0));
     }
   }

@@ -9,12 +9,12 @@ export interface Pledge {
   readonly founders: readonly string[];
 }
 
-/** What a node tells of itself when it pledges, or asks to join. */
+/** A node's description of itself when it pledges or asks to join. */
 export type NodeRecord = WireNodeRecord;
 
 const CLUSTER_ID_BYTES = 16;
 const TEXT_BYTES_MAX = 255;
-/** Founders of one cluster: more join later. */
+/** Most founders of a cluster; further nodes join later. */
 const FOUNDERS_MAX = 64;
 
 /** Layout: 16 bytes cluster id, then u16 count of texts and each text as u16 length and UTF-8. */
@@ -43,7 +43,6 @@ export function decodeFounder(bytes: Uint8Array): NodeRecord {
   return { uuid, address, http, zone, host, weight: new DataView(prefix.buffer).getUint32(0, true) / 100 };
 }
 
-/** Whether two pledges bind to the same founding. */
 export function samePledge(a: Pledge, b: Pledge): boolean {
   return (
     a.leader === b.leader &&

@@ -43,45 +43,41 @@ export interface FoundingOptions {
   readonly link: PeerLinkContext;
   /** An epoch that names this node is known and durable. Called once. */
   readonly onFounded: (topology: WireTopology) => void;
-  /** The cluster lets this node go, or let it go before: there is nothing to wait for. */
+  /** Called if the cluster has removed this node, now or before this start. */
   readonly onRemoved: (topology: WireTopology) => void;
 }
 
-/** What this node is doing about a cluster. */
 type FoundingState =
   | { readonly kind: 'idle' }
-  /** The only founder, asking the other seeds first: it may have lost its disk, and the cluster be there. */
+  /** The only founder asks the other seeds first, because it may have lost its disk while the cluster lives on. */
   | { readonly kind: 'inquiring'; readonly unanswered: Set<PeerLink> }
-  /** The first founder, collecting pledges: by address. */
+  /** The first founder collects pledges; `pledged` is keyed by address. */
   | { readonly kind: 'leading'; readonly pledge: Pledge; readonly pledged: Map<string, NodeRecord> }
-  /** The first founder, once epoch 1 is composed and until it is durable: it is never composed a second time. */
+  /** Epoch 1 is composed and not yet durable. This state keeps it from being composed twice. */
   | { readonly kind: 'composed' }
   /** Another founder, or a node that is waiting to hear of a cluster. */
   | { readonly kind: 'following' }
-  /**
-   * A node that asks a cluster to be admitted; the newest epoch that it was shown, and why it has to wait, as it was told
-   * last: empty when nothing is in the way.
-   */
+  /** Asking to join. `shown` is the newest epoch seen; `hindrance` is the last reason given for waiting, or empty. */
   | { readonly kind: 'joining'; readonly shown: WireTopology; readonly hindrance: string }
   | { readonly kind: 'founded'; readonly topology: WireTopology };
 
 const PLEDGE_META = 'pledge';
-/** The cluster that this node asked to join: it founds none from then on. */
+/** Meta record with the id of the cluster that this node asked to join. With it the node never founds one. */
 const JOINING_META = 'joining';
 /** How often a node without a cluster asks its contacts again. */
 const RETRY_MS = 300;
-/** How often a node asks to be admitted: it is held for gone when it does not. */
+/** How often a join request is repeated. The cluster drops a request that is not repeated. */
 const JOIN_AGAIN_MS = 1000;
 /** How long the only founder waits for the other seeds, which may know a cluster already. */
 const INQUIRE_MS = 1500;
-/** Members beside the seeds that a joining node asks too: the seeds may die before it is admitted. */
+/** Most members that a joining node contacts beside the seeds, which may die before it is admitted. */
 const CONTACTS_MAX = 8;
 
 /**
  * Forms the first epoch exactly once (docs/design/owners.md#founding). The founders are the first entries of the seeds;
  * each pledges once, durably, to that set and its leader; when all have pledged, the leader composes epoch 1.
  *
- * A node that is no founder, or finds that its seeds are in a cluster, asks to join that.
+ * A node that is not a founder, or finds its seeds in a cluster already, asks to join that cluster.
  *
  * Invariants: a founder pledges to one leader and one set only, for the life of its directory; epoch 1 is composed only
  * by a leader that holds the pledges of all; a node without a pledge of its own founds nothing, and one that asked to
@@ -102,7 +98,7 @@ export class Founding {
     return this.#state.kind === 'founded' ? this.#state.topology : undefined;
   }
 
-  /** What a person should know while this node has no cluster. */
+  /** A sentence for the operator that says what this node is waiting for. */
   get waiting(): string {
     const state = this.#state;
     if (state.kind === 'composed') return 'waiting for the disk';
@@ -117,7 +113,7 @@ export class Founding {
     return `${unformed} the founders ${missing.join(', ')}`;
   }
 
-  /** Takes up the epoch of an earlier run, founds a cluster, or waits for one. */
+  /** Resumes with the epoch of an earlier run, founds a cluster, or waits for one. */
   start(): void {
     const { store, seeds, founders, self } = this.#options;
     const known = store.meta(EPOCH_META);
@@ -170,14 +166,14 @@ export class Founding {
     return 'has pledged to another leader or cluster; if that one is gone for good, empty the data directories of all founders';
   }
 
-  /** A node made the first epoch known. */
+  /** Handles an epoch that a peer announces before this node is in a cluster. */
   onAnnounced(request: PeerRequest, body: Uint8Array): void {
     const refusal = this.#consider(body);
     if (refusal === undefined) request.answer(new Uint8Array(0));
     else request.refuse('wrong-cluster', refusal);
   }
 
-  /** Asks the other seeds for a cluster before founding one alone; those that are away do not keep it from that. */
+  /** Asks the other seeds for an existing cluster before founding one alone. Silent seeds only delay the founding. */
   #inquire(names: readonly string[]): void {
     const unanswered = new Set<PeerLink>();
     this.#state = { kind: 'inquiring', unanswered };
@@ -229,7 +225,7 @@ export class Founding {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
   }
 
-  /** Asks all contacts for what is missing. */
+  /** Sends the contacts the requests that the current state needs. */
   #ask(): void {
     switch (this.#state.kind) {
       case 'leading':
@@ -277,7 +273,7 @@ export class Founding {
     for (const link of this.#links) if (link.isUp) send(link, Opcode.topology, new Uint8Array(0));
   }
 
-  /** Through one contact; the others only say whether there is a newer epoch. */
+  /** Sends the join request to one contact, and pings the others to learn whether there is a newer epoch. */
   #askToJoin(): void {
     const up = this.#links.filter((link) => link.isUp);
     if (up.length === 0) return;
@@ -351,7 +347,7 @@ export class Founding {
     });
   }
 
-  /** Takes up an epoch that another node showed, if it names this node; asks to join otherwise. Returns why it does neither. */
+  /** Adopts a peer's epoch if it names this node, and otherwise asks to join. Returns the reason if it does neither. */
   #consider(encoded: Uint8Array): string | undefined {
     const state = this.#state;
     if (state.kind === 'founded' || state.kind === 'composed') return undefined;
@@ -359,7 +355,7 @@ export class Founding {
     const topology = decodeStored(encoded);
     const made = store.meta(PLEDGE_META);
     const pledge = made === undefined ? undefined : decodePledge(made);
-    // A leader may give up what it alone can compose; a founder that pledged to another one is bound to that.
+    // A leader may abandon its own founding, since only it can compose epoch 1. A pledge to another leader binds.
     const isBound = pledge !== undefined && pledge.leader !== self.uuid;
     if (isBound && Buffer.compare(pledge.clusterId, topology.clusterId) !== 0) {
       return `${self.address} has pledged to another cluster than the one its seeds are in`;
@@ -378,7 +374,7 @@ export class Founding {
     return undefined;
   }
 
-  /** From now on this node founds nothing: that is durable before it asks. */
+  /** Records durably that this node will never found a cluster, and then asks to join. */
   #join(topology: WireTopology): void {
     const { store, link } = this.#options;
     const state = this.#state;
@@ -401,12 +397,12 @@ export class Founding {
   #adopt(topology: WireTopology): void {
     if (this.#state.kind === 'founded') return;
     this.#state = { kind: 'founded', topology };
-    // In a later turn: the announcements that stand in the links' buffers leave first.
+    // The links are closed later, so that the announcements in their buffers are sent first.
     this.#timer = this.#options.timers.start(RETRY_MS, () => this.stop());
     this.#options.onFounded(topology);
   }
 
-  /** Says once what is wrong, and again only when it changes. */
+  /** Logs a problem, unless it is the one logged last. */
   #complain(message: string): void {
     if (this.#complained === message) return;
     this.#complained = message;

@@ -1,17 +1,17 @@
 import { type Ballot, compareBallots, NO_BALLOT } from '@memdb/protocol';
 
 /**
- * One decision by single-decree Paxos (Lamport, "Paxos Made Simple", 2.2), as functions from one state to the next. What is
- * sent, stored and timed is up to `EpochVote` (the acceptor) and `EpochProposer`.
+ * Single-decree Paxos (Lamport, "Paxos Made Simple", 2.2) as pure state transitions. Messages, storage and timers are
+ * in `EpochVote` (the acceptor) and `EpochProposer`.
  */
 
-/** A value that an acceptor took, and in which ballot. */
+/** A value that an acceptor accepted, and in which ballot. */
 export interface Accepted<V> {
   readonly ballot: Ballot;
   readonly value: V;
 }
 
-/** What an acceptor knows. It is durable before any answer that rests on it. */
+/** An acceptor's state. It must be durable before any answer that depends on it. */
 export interface AcceptorState<V> {
   /** The acceptor refuses all lower ballots. */
   readonly promised: Ballot;
@@ -20,13 +20,13 @@ export interface AcceptorState<V> {
 
 export const FRESH_ACCEPTOR: AcceptorState<never> = { promised: NO_BALLOT, accepted: undefined };
 
-/** The acceptor's state after a promise, which it answers with its `accepted`; undefined when it promised a higher ballot. */
+/** The state after promising `ballot`; undefined if a higher one was promised. The answer carries `accepted`. */
 export function prepare<V>(state: AcceptorState<V>, ballot: Ballot): AcceptorState<V> | undefined {
   if (compareBallots(ballot, state.promised) < 0) return undefined;
   return { promised: ballot, accepted: state.accepted };
 }
 
-/** The acceptor's state after it took a value; undefined when it promised a higher ballot. */
+/** The state after accepting a value; undefined if a higher ballot was promised. */
 export function accept<V>(state: AcceptorState<V>, ballot: Ballot, value: V): AcceptorState<V> | undefined {
   if (compareBallots(ballot, state.promised) < 0) return undefined;
   return { promised: ballot, accepted: { ballot, value } };
@@ -60,7 +60,7 @@ export type Round<V> =
   /** A voter promised the higher ballot `by`. The proposer gives this one up. */
   | { readonly kind: 'outbid'; readonly ballot: Ballot; readonly by: Ballot };
 
-/** Begins a round: `ballot` was never used before. Every voter is to be sent prepare. */
+/** Begins a round with a ballot that was never used before. The caller sends prepare to every voter. */
 export function beginRound<V>(ballot: Ballot, voters: readonly number[]): Round<V> {
   return { kind: 'preparing', ballot, voters, promises: [], highest: undefined };
 }
@@ -75,13 +75,13 @@ export function onPromise<V>(round: Round<V>, voter: number, accepted: Accepted<
   return { ...round, promises, highest };
 }
 
-/** The proposer's value is the highest accepted one, or any where none was accepted. Every voter is to be sent accept. */
+/** `value` must be the highest accepted one, if there is one. The caller sends accept to every voter. */
 export function propose<V>(round: Round<V>, value: V): Round<V> {
   if (round.kind !== 'prepared') throw new Error(`a value was proposed in a round that is ${round.kind}`);
   return { kind: 'accepting', ballot: round.ballot, voters: round.voters, value, acceptances: [] };
 }
 
-/** A voter took the value of this round, durably. */
+/** A voter durably accepted the value of this round. */
 export function onAccepted<V>(round: Round<V>, voter: number): Round<V> {
   if (round.kind !== 'accepting' || round.acceptances.includes(voter)) return round;
   const acceptances = [...round.acceptances, voter];

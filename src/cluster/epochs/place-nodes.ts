@@ -2,13 +2,13 @@ import { serverOf, serversOf, type WireNode, type WireTopology } from '@memdb/pr
 import { type NamedPlacement, place } from 'hash-ring-ts';
 import { rowOf } from './epoch-roles.js';
 
-/** What an operator chose for a cluster. */
+/** The cluster's settings that placement depends on. */
 export interface Placing {
   readonly partitions: number;
   readonly replicationFactor: number;
 }
 
-/** The table in force, of which as much as possible is to stay. */
+/** The current placement, which the new one changes as little as possible. */
 export interface PlacedBefore {
   readonly topology: WireTopology;
   /** By the number of a node that is replaced: the UUID of the node that takes its place. */
@@ -16,10 +16,11 @@ export interface PlacedBefore {
 }
 
 /**
- * Says which nodes own which partitions (docs/design/owners.md#servers). The ring places servers, and each server shares its
- * copies out among its nodes.
+ * Says which nodes own which partitions (docs/design/owners.md#servers). The ring places servers, and each server
+ * shares its copies out among its nodes.
  *
- * Invariants: no server holds two copies of a partition; which servers hold it does not depend on how many nodes they run.
+ * Invariants: no server holds two copies of a partition; which servers hold it does not depend on how many nodes they
+ * run.
  */
 export function placeNodes(
   nodes: readonly WireNode[],
@@ -52,20 +53,20 @@ const NOBODY: Uint16Array = new Uint16Array(0);
 /** One entry of the table of owners. */
 interface Copy {
   readonly at: number;
-  /** Its place in the preference list. The first owner has more work than the others. */
+  /** Position in the preference list. The first owner has more work than the others. */
   readonly rank: number;
-  /** The nodes that own the partition so far. */
+  /** The current owners of the partition. */
   readonly holders: Uint16Array;
 }
 
 interface Share {
   readonly node: number;
   readonly held: Copy[];
-  /** How many copies it is to hold. */
+  /** How many copies the node should hold. */
   readonly quota: number;
 }
 
-/** Gives each node of a server as many of its copies as any other, or one more. What may stay where it is stays. */
+/** Divides a server's copies evenly among its nodes, moving as few as possible. */
 function shareOut(copies: readonly Copy[], server: readonly WireNode[]): Share[] {
   const kept = server.map(({ number }) => ({ node: number, held: [] as Copy[] }));
   const free: Copy[] = [];
@@ -96,7 +97,7 @@ function countsByRank(copies: readonly Copy[]): (number | undefined)[] {
   return counts;
 }
 
-/** The table in force as one of servers, in which a server that is replaced already bears the name of the new one. */
+/** The current owner table by server instead of by node. A replaced server already has its successor's id. */
 function serversBefore({ topology, replaced }: PlacedBefore, next: readonly WireNode[][]): NamedPlacement {
   const { nodes, partitions, replicas } = topology;
   const servers = serversOf(nodes);

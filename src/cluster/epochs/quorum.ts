@@ -2,13 +2,13 @@ import { Consistency } from '@memdb/protocol';
 import { bitCount } from '../../model/bit-count.js';
 import type { ReplicaSet } from './replica-sets.js';
 
-/** How many owners an operation waits for: of those now, and while a change is pending of the next ones as well. */
+/** How many of the current owners an operation waits for and, while a change is pending, how many of the next. */
 export interface Quorum {
   readonly owners: number;
   readonly next: number;
 }
 
-/** What a level of consistency waits for. `one` is content with any one owner. */
+/** The quorum of a consistency level. For `one`, any current owner is enough. */
 export function quorumOf(set: ReplicaSet, level: number): Quorum {
   switch (level) {
     case Consistency.one:
@@ -21,8 +21,8 @@ export function quorumOf(set: ReplicaSet, level: number): Quorum {
 }
 
 /**
- * What a `quorumGet` waits for that asks for so many replies: 0 for a majority, 255 for all. A reader that asks for a majority
- * at least gets what a majority promises, whatever is pending.
+ * The quorum of a `quorumGet` that asks for `replies` answers: 0 means a majority, 255 all. A read that asks for at
+ * least a majority also waits for a majority of the next owners, so its guarantee holds during a change.
  */
 export function quorumOfReplies(set: ReplicaSet, replies: number): Quorum {
   if (replies === 0) return quorumOf(set, Consistency.quorum);
@@ -31,7 +31,7 @@ export function quorumOfReplies(set: ReplicaSet, replies: number): Quorum {
   return { owners, next: owners >= set.majority ? set.nextMajority : 0 };
 }
 
-/** Whether members of the set, as bits, are enough. Hot. */
+/** Whether `members`, a bit mask of positions in the set, make up the quorum. Hot. */
 export function isEnough(set: ReplicaSet, members: number, quorum: Quorum): boolean {
   return bitCount(members & set.owners) >= quorum.owners && bitCount(members & set.next) >= quorum.next;
 }

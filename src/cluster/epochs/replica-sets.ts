@@ -3,8 +3,8 @@ import { partitionOfHash } from '@memdb/protocol';
 import { rowOf } from './epoch-roles.js';
 
 /**
- * The distinct sets of owners in an epoch; many partitions share one. While a change is pending these are the owners
- * now and the next ones together, and a quorum is one of each (docs/design/owners.md#a-change-has-two-epochs).
+ * A set of owners; many partitions share one. While a change is pending it holds both the current and the next owners,
+ * and a quorum needs a majority of each (docs/design/owners.md#a-change-has-two-epochs).
  */
 export interface ReplicaSet {
   readonly index: number;
@@ -12,9 +12,9 @@ export interface ReplicaSet {
   readonly members: readonly number[];
   /** Position of this node in `members`, -1 when it owns no replica. */
   readonly selfIndex: number;
-  /** This node may coordinate: it is an owner now, and not only after the change. */
+  /** Whether this node may coordinate: it is a current owner, not just a next one. */
   readonly coordinates: boolean;
-  /** Positions of the owners, and of the next ones, as bits; `next` is 0 while no change of them is pending. */
+  /** Bit masks of the current and the next owners' positions. `next` is 0 unless these owners are changing. */
   readonly owners: number;
   readonly next: number;
   /** floor(owners / 2) + 1, and likewise of the next owners; 0 when there are none. */
@@ -23,8 +23,8 @@ export interface ReplicaSet {
 }
 
 /**
- * One epoch's owners in the form the request path needs: arrays by partition, no search. One object for the life of the
- * node, which is told of each new epoch, so that its holders always go by the epoch in force.
+ * The current epoch's owners as arrays by partition, so that requests need no search. A node has one instance, updated
+ * in place with each epoch, so all its users see the epoch in force.
  */
 export class ReplicaSets {
   epoch = 0;
@@ -40,7 +40,7 @@ export class ReplicaSets {
     this.update(topology);
   }
 
-  /** Another epoch is in force. Sets that were handed out before are of the old one. */
+  /** Switches to a new epoch. Sets that were returned earlier still describe the old one. */
   update(topology: WireTopology): void {
     const { partitions, replicas, owners, pending } = topology;
     this.epoch = topology.epoch;
@@ -74,7 +74,7 @@ export class ReplicaSets {
     return this.sets[this.#setOfPartition[partition]];
   }
 
-  /** The owners of a key hash in the order in which they are asked; of those now, while a change is pending. */
+  /** The current owners of a key hash, in the order in which they are asked. */
   preferenceOfHash(hash: number): Uint16Array {
     return this.preference(partitionOfHash(hash, this.partitions));
   }

@@ -1,7 +1,7 @@
 /**
- * Time during which this node was able to listen. While its event loop is busy, or the process stands still, answers
- * wait unread in the sockets: a deadline that ran on would accuse others of this node's own silence. So a node at a tenth
- * of its speed gives all others ten times as long.
+ * A clock that counts only the time in which this node could listen. While the event loop is busy or the process is
+ * paused, answers wait unread in the sockets, and ordinary deadlines would blame the peers. With this clock a node at a
+ * tenth of its speed gives its peers ten times as long.
  */
 export class AttentiveClock {
   /** Milliseconds; advanced by `tick` only. */
@@ -9,12 +9,12 @@ export class AttentiveClock {
   readonly #tickMs: number;
   #monotonicMs: number | undefined;
 
-  /** `tickMs`: how far apart the ticks of a node that keeps up are. */
+  /** `tickMs`: the interval between ticks when the node keeps up. */
   constructor(tickMs: number) {
     this.#tickMs = tickMs;
   }
 
-  /** Called every `tickMs`, or later. Returns how much of the time since the last call does not count. */
+  /** Called every `tickMs`, or later. Returns the milliseconds since the last call that were not counted. */
   tick(monotonicMs: number): number {
     const elapsedMs = monotonicMs - (this.#monotonicMs ?? monotonicMs);
     this.#monotonicMs = monotonicMs;

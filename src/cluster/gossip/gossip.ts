@@ -22,20 +22,20 @@ import type { SwimAction, SwimMessage } from './message.js';
 import { Swim, type SwimCounts } from './swim.js';
 
 export interface GossipOptions {
-  /** This start of this node, as it introduces itself. */
+  /** This node, in its current start. */
   readonly self: Member;
   readonly random: Random;
   readonly telemetry: Telemetry;
-  /** Whether a member is remembered however long it is dead. */
+  /** Whether a member must be remembered however long it has been dead. */
   readonly isKept: (uuid: string) => boolean;
-  /** An open link to a member; undefined when there is none now: what was to be said is lost, as a datagram would be. */
+  /** An open link to a member. If there is none, the message is dropped like a lost datagram. */
   readonly linkTo: (uuid: string) => PeerLink | undefined;
   readonly onChanged: (member: Member, before: Member | undefined) => void;
-  /** A later start of this very node counts. */
+  /** Called when gossip reports a later start of this very node. */
   readonly onSuperseded: (by: Member) => void;
 }
 
-/** What the counters of `Swim` are called as metrics. */
+/** Metric names for the counters of `Swim`. */
 const COUNTED: Readonly<Record<keyof SwimCounts, readonly [name: string, help: string]>> = {
   probes: ['gossip_probes_total', 'Members that were asked for a sign of life.'],
   probesFailed: ['gossip_probes_failed_total', 'Probes that nobody answered, the member itself or through others.'],
@@ -47,17 +47,17 @@ const COUNTED: Readonly<Record<keyof SwimCounts, readonly [name: string, help: s
 };
 
 /**
- * Gossip on the wire: runs the state machine, carries its messages over links between nodes and their answers back. It
- * is silent until the node is admitted (`AdmissionClient`): a start that speaks gossip is the one that counts.
+ * Runs the `Swim` state machine and carries its messages over peer links. It stays silent until the node is admitted
+ * (`AdmissionClient`), because peers take any start that gossips for the valid one.
  */
 export class Gossip {
   readonly swim: Swim;
-  /** Whether this node takes part. */
+  /** False until this node is admitted. */
   speaks = false;
   readonly #options: GossipOptions;
-  /** The request that is being answered in this very call. */
+  /** The request that the running `onRequest` call is answering. */
   #asked: PeerRequest | undefined;
-  /** Probes for others that are under way, by asker and its sequence. */
+  /** Open requests to probe for another member, by that member's UUID and sequence number. */
   readonly #relays: Map<string, PeerRequest> = new Map();
   readonly #counters: (readonly [name: keyof SwimCounts, counter: Counter])[];
   readonly #sentBytes: Counter;
@@ -94,20 +94,20 @@ export class Gossip {
     for (const [name, counter] of this.#counters) counter.value = this.swim.counts[name];
   }
 
-  /** What is known of members from elsewhere: the disk, or a welcome. */
+  /** Merges members learned outside gossip: from the log, or from the answer to an introduction. */
   hear(members: readonly Member[]): void {
     this.swim.hear(members);
     this.#act();
   }
 
-  /** A member gave a sign of life in another way. */
+  /** Notes that other traffic has arrived from a member. */
   heard(uuid: string): void {
     if (!this.speaks) return;
     this.swim.heard(uuid);
     this.#act();
   }
 
-  /** Tells a member what this node is, and rumors. */
+  /** Sends a member this node's own entry and the current rumors. */
   greet(link: PeerLink): void {
     if (this.speaks && link.peer !== undefined) {
       this.#write(link, { kind: 'ping', sequence: 0, members: this.swim.newsFor(link.peer.identity) });
@@ -119,13 +119,13 @@ export class Gossip {
     this.#act();
   }
 
-  /** Says good-bye over those links: no member needs to suspect this node. */
+  /** Announces on these links that this node stops, so that no member has to suspect it. */
   leave(links: readonly PeerLink[]): void {
     this.swim.leave();
     for (const link of links) this.greet(link);
   }
 
-  /** All that this node knows, itself included. */
+  /** All known members, this node included, encoded. */
   everything(): Uint8Array {
     return encodeMembers(this.#allMembers());
   }
@@ -141,7 +141,7 @@ export class Gossip {
     }
     if (message.kind === 'relay') {
       const name = `${from} ${request.correlation}`;
-      // A start that is over asked the same a moment ago: its sequence began at 1 too.
+      // An earlier start of that node used the same sequence number a moment ago: each start counts from 1.
       if (this.#relays.has(name)) {
         request.answer(encodeRelayed(false, []));
         return;
@@ -154,7 +154,7 @@ export class Gossip {
     this.#asked = undefined;
   }
 
-  /** A reply on a link. True when it was gossip. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's reply; false if it is not gossip. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     if (opcode !== Opcode.gossipPing && opcode !== Opcode.gossipExchange && opcode !== Opcode.gossipRelay) return false;
@@ -276,7 +276,7 @@ function readRequest(
   return opcode === Opcode.gossipPing ? { kind: 'ping', sequence, members } : { kind: 'exchange', members };
 }
 
-/** A message names its sender first, which has to be the node that proved its key. */
+/** Throws unless the message's first member, its sender, is the node that authenticated the connection. */
 function isFrom(from: string, members: readonly Member[], at: number): void {
   if (members[0]?.uuid === from) return;
   throw new ProtocolError('bad-request', at, `${from} speaks for ${members[0]?.uuid ?? 'no member'}`);

@@ -1,15 +1,15 @@
-/** At the worst a node waits nine times as long for others. */
+/** At this score a node waits nine times as long for its peers. */
 const HEALTH_SCORE_MAX = 8;
 
 /**
- * How much a node doubts itself (Lifeguard, Local Health Multiplier): 0 when all is well. Unanswered probes, relays that
- * say nothing at all, accusations that it had to refute and its own late timers raise the score, answers lower it. Rounds
- * and timeouts grow with it: a node that cannot hear must not accuse.
+ * Lifeguard's Local Health Multiplier: how likely this node itself is the slow one; 0 when all is well. Unanswered
+ * probes, silent relays, refuted suspicions and late timers raise the score, and answers lower it. Rounds and timeouts
+ * grow with it, so that a node with trouble receiving does not accuse healthy peers.
  */
 export class LocalHealth {
   score = 0;
 
-  /** What probes and rounds take `multiplier` times as long. */
+  /** Factor for probe timeouts and the length of a round. */
   get multiplier(): number {
     return this.score + 1;
   }

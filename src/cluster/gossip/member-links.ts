@@ -9,7 +9,7 @@ import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from '../links/pe
 export interface Place {
   readonly number: number;
   readonly uuid: string;
-  /** Where it was when the epoch was made: "host:port". */
+  /** Its "host:port" when the epoch was made. */
   readonly address: string;
 }
 
@@ -17,21 +17,21 @@ export interface MemberLinksOptions {
   readonly context: PeerLinkContext;
   /** Number of this node. */
   readonly self: number;
-  /** What gossip knows of a node. */
+  /** Gossip's entry for a node. */
   readonly memberOf: (uuid: string) => Member | undefined;
-  /** `onUp`: the peer is to be counted on from now on. */
+  /** `onUp` and `onDown` are called when a link starts and stops being usable for data. */
   readonly events: PeerLinkEvents;
-  /** The connection stands; whether the peer is to be counted on is seen then. */
+  /** Called after the handshake, before the link is known to be usable for data. */
   readonly onLinked: (link: PeerLink) => void;
-  /** A connection ended, whatever it was good for; `uuid` of the member, undefined when it is none any more. */
+  /** Called when a connection ends, usable or not. `uuid` is undefined if the node is no longer a member. */
   readonly onLost: (link: PeerLink, uuid: string | undefined) => void;
   readonly onRefused: (link: PeerLink, error: MemDbError, peer: ClientHandshakeResult | undefined) => void;
   readonly onLiveness: (number: number, reachable: boolean) => void;
 }
 
 /**
- * A connection to every member of the topology, wherever it is, and whether it is to be counted on: it carries data once
- * the start at its other end is the one that gossip knows, for that one was admitted.
+ * Keeps a link to every member of the topology, and tracks which members are reachable. A link is usable for data once
+ * gossip knows the start at its other end, which proves that this start was admitted.
  */
 export class MemberLinks {
   /** By member number; holes where there is no member, or it is this node. Indexed on hot paths. */
@@ -40,12 +40,12 @@ export class MemberLinks {
   readonly #watch: LinkWatch = new LinkWatch();
   readonly #places: Map<number, Place> = new Map();
   readonly #numbers: Map<string, number> = new Map();
-  /** Numbers of those whose link carries data. */
+  /** Numbers of the members whose link is usable for data. */
   readonly #usable: Set<number> = new Set();
   readonly #reachable: boolean[] = [];
-  /** Where a member said to be that is not admitted yet. */
+  /** By UUID: the address that a restarted member gave in its handshake, until gossip knows that start. */
   readonly #hints: Map<string, string> = new Map();
-  /** How often each member was dialed since it was last reached, or heard to be elsewhere. */
+  /** Dial attempts per member since it was last reached or its address changed. */
   readonly #dials: Map<number, number> = new Map();
 
   constructor(options: MemberLinksOptions) {
@@ -63,7 +63,7 @@ export class MemberLinks {
     return this.#numbers.get(uuid) ?? 0;
   }
 
-  /** Whether every member can be counted on. */
+  /** Whether the links to all members are usable. */
   get isComplete(): boolean {
     return this.links.every((link) => link === undefined || this.#usable.has(link.number));
   }
@@ -78,7 +78,7 @@ export class MemberLinks {
     return this.links.some((link) => link?.isUp === true && formatAddress(link.address) === address);
   }
 
-  /** The members are these from now on: reaches for those that are new. `letGo` has to follow. */
+  /** Sets the members and dials the new ones. `letGo` must be called afterwards. */
   setPlaces(places: readonly Place[]): void {
     this.#places.clear();
     this.#numbers.clear();
@@ -91,7 +91,7 @@ export class MemberLinks {
     }
   }
 
-  /** Ends the links to nodes that are no members any more. */
+  /** Closes the links to nodes that are no longer members. */
   letGo(): void {
     for (const [number, link] of this.links.entries()) {
       if (link === undefined || this.#places.has(number)) continue;
@@ -100,18 +100,18 @@ export class MemberLinks {
     }
   }
 
-  /** Says to every member what stands in its link already, and lets go. */
+  /** Sends what is buffered in each link, and closes it. */
   stop(): void {
     for (const link of this.links) link?.end();
   }
 
-  /** A member says itself where it is, and gossip does not know it yet. */
+  /** Notes an address that a member gave in its handshake and gossip does not know yet. */
   onHint(uuid: string, address: string): void {
     this.#hints.set(uuid, address);
     this.#dialAnew(this.numberOf(uuid));
   }
 
-  /** Gossip knows something else of a member than `before`. */
+  /** Called when gossip's entry for a member has changed. */
   onChanged(member: Member, before: Member | undefined): void {
     const { uuid, claim, profile } = member;
     const number = this.numberOf(uuid);
@@ -121,13 +121,13 @@ export class MemberLinks {
     if (isOtherStart || profile.address !== before.profile.address) this.#dialAnew(number);
     else if (claim !== before.claim) {
       if (claim.state === 'alive') link?.hurry();
-      // Another member says that it does not answer, so it is asked now.
+      // Another member reports it as not answering, so check now.
       else if (link?.isUp === true) link.question();
     }
     this.settle(number);
   }
 
-  /** Whether the link to a member carries data: looked at whenever something of either is new. */
+  /** Decides whether a member's link is usable. Called whenever the link or the member's entry changes. */
   settle(number: number): void {
     const link = this.links[number];
     const peer = link?.peer;
@@ -179,7 +179,7 @@ export class MemberLinks {
     link.open();
   }
 
-  /** Where a member is dialed: at one place after the other, of those where it may be. */
+  /** The address to dial next. Attempts rotate through the hint, gossip's address and the epoch's. */
   #whereIs(number: number): Address {
     const place = this.#places.get(number);
     if (place === undefined) throw new Error(`there is no member ${number} to dial`);

@@ -7,15 +7,16 @@ import type { Member } from '../links/member.js';
 const PREFIX = 'member/';
 
 /**
- * A log that grew is worth a record when it did by more than so many times the records that this itself may cause at
- * others: otherwise a cluster at rest would write for ever of how it writes.
+ * A member's log end is saved again only after it grew by `GROWTH_PER_MEMBER` records per member plus `GROWTH_MIN`.
+ * Saving grows this node's log, which the others save in turn, so without a threshold an idle cluster would write for
+ * ever.
  */
 const GROWTH_PER_MEMBER = 4;
 const GROWTH_MIN = 64;
 
 /**
- * What this node knew of members, across restarts: it finds them though no seed lives, and knows which starts and which
- * ends of their logs it has seen (docs/design/owners.md#copied-directories).
+ * Saves gossip's member entries in the log. After a restart the node can then find the members without a live seed, and
+ * still knows their restart counts and log ends (docs/design/owners.md#copied-directories).
  */
 export class MemberRecords {
   readonly #store: Store;
@@ -30,26 +31,25 @@ export class MemberRecords {
     }
   }
 
-  /** What an earlier start knew. */
   get known(): Member[] {
     return [...this.#saved.values()];
   }
 
-  /** Something about a member is known: written unless it is of no use to a later start. */
+  /** Saves a member's entry, if it has changed in a way that matters after a restart. */
   note(member: Member): void {
     const saved = this.#saved.get(member.uuid);
     if (saved !== undefined && !this.#isWorthIt(member, saved)) return;
     if (this.#put(member.uuid, [member])) this.#saved.set(member.uuid, member);
   }
 
-  /** Members that gossip does not know any more are not written down any longer. */
+  /** Deletes the saved entries of members that gossip has forgotten. */
   forgetAllBut(isKnown: (uuid: string) => boolean): void {
     for (const uuid of this.#saved.keys()) {
       if (!isKnown(uuid) && this.#put(uuid, [])) this.#saved.delete(uuid);
     }
   }
 
-  /** False when there is no room: it is written when it is heard next. */
+  /** False when the log has no room. The next change of the entry tries again. */
   #put(uuid: string, members: readonly Member[]): boolean {
     const name = `${PREFIX}${uuid}`;
     const value = encodeMembers(members);

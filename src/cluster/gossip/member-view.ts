@@ -1,12 +1,12 @@
 import type { Member, MemberState } from '../links/member.js';
 
 /**
- * What a node knows of a member: the entries of `members` in the answer to `status`, for `memdb nodes`, the manager's
- * GET /nodes and people. Times are by the clock of the node that said so; nothing here decides anything about data.
+ * An entry of `members` in the answer to `status`, shown by `memdb nodes` and the manager's GET /nodes. Times are by
+ * the clock of the node that made the claim. No decision about data depends on these fields.
  */
 export interface MemberView {
   readonly uuid: string;
-  /** In the topology; 0 for a node that gossip knows and the topology does not: it comes, or it went. */
+  /** Number in the topology; 0 for a node that only gossip knows, because it is about to join or has gone. */
   readonly number: number;
   /**
    * By gossip: `suspect` did not answer and may still refute, `dead` did not in time, `left` said that it stops.
@@ -15,9 +15,9 @@ export interface MemberView {
   readonly state: MemberState | 'unknown';
   /** Since when it is in that state, Unix milliseconds; 0 when that is not known. */
   readonly sinceMs: number;
-  /** Why it is held to be in that state, as a sentence. */
+  /** The reason for that state, as a sentence. */
   readonly why: string;
-  /** Whether this node itself reaches it now, and counts on it. */
+  /** Whether this node has a usable link to it that answers. */
   readonly reachable: boolean;
   /** "host:port" that nodes and clients dial. */
   readonly address: string;
@@ -30,17 +30,17 @@ export interface MemberView {
   readonly version: string;
   /** Restart count of its data directory; 0 when not known. */
   readonly generation: number;
-  /** The highest epoch that it said to know. */
+  /** The highest epoch that it has reported. */
   readonly epoch: number;
-  /** Requests of clients that it answered in a second, lately. */
+  /** Client requests per second that it answered recently. */
   readonly load: number;
-  /** How much it doubts itself: 0 all is well, to 8. */
+  /** Its `LocalHealth` score, from 0 (healthy) to 8. */
   readonly health: number;
-  /** LSN up to which it said to have its log on its disk. */
+  /** LSN up to which it has reported its log as synced. */
   readonly logEnd: number;
 }
 
-/** `nameOf`: how a person may call the member that accuses. */
+/** `nameOf` gives the name by which `why` calls the accusing member. */
 export function viewOfMember(
   member: Member,
   number: number,

@@ -17,45 +17,45 @@ import { MemberLinks, type Place } from './member-links.js';
 import { type MemberView, viewOfMember } from './member-view.js';
 import type { Swim } from './swim.js';
 
-/** How often a seed is tried, one after the other, while a member cannot be reached. */
+/** Interval between attempts to contact a seed, in rotation, while a member is unreachable. */
 const SEED_MS = 1000;
 
-/** What this node tells of itself now. */
+/** The fields of this node's profile that come from outside gossip. */
 export type SelfDescription = Omit<Profile, 'version' | 'health'>;
 
 export interface MembershipOptions {
   readonly context: PeerLinkContext;
-  /** Told the clocks of the members. */
+  /** Receives the clock readings of the members. */
   readonly clock: MajorityClock;
   readonly events: PeerLinkEvents & {
-    /** A link is up; the peer may not be admitted yet. Before `onUp`, which says that it is to be counted on. */
+    /** A link is up, but the peer may not be admitted yet. Precedes `onUp`, which says that the link is usable. */
     onLinked(link: PeerLink): void;
-    /** It ended, whatever it was good for. After `onDown`. */
+    /** A link went down, usable or not. Follows `onDown`. */
     onUnlinked(link: PeerLink): void;
   };
   readonly self: Start & { readonly number: number };
   readonly describe: () => SelfDescription;
-  /** Contact points: asked while a member is not where it was last seen. */
+  /** Contacted while a member is unreachable at its last known address. */
   readonly seeds: readonly Address[];
-  /** What an earlier start knew. */
+  /** Member entries saved before the restart. */
   readonly known: readonly Member[];
-  /** UUIDs of those who vote on the next epoch. */
+  /** UUIDs of the nodes that vote on the next epoch. */
   readonly voters: () => readonly string[];
-  /** Something about a member is known that was not: to be remembered across restarts, and its epoch to be looked at. */
+  /** Called when a member's entry has changed. The caller saves it and checks its epoch. */
   readonly onKnown: (member: Member, number: number) => void;
-  /** A peer became reachable or suspect. */
+  /** A peer became reachable or unreachable. */
   readonly onLiveness: (number: number, reachable: boolean) => void;
-  /** This node may answer from now on. */
+  /** This node is admitted, and may answer requests from now on. */
   readonly onAdmitted: () => void;
-  /** This node must end: it is a copy, or another one has its place. */
+  /** This node must stop, because its directory is a copy or another process has taken its place. */
   readonly onRefused: (error: MemDbError) => void;
 }
 
 /**
- * Which nodes are there, and where. It decides nothing about data (docs/design/owners.md#membership-decides-nothing-about-data).
+ * Tracks which nodes are alive, and their addresses. It decides nothing about data
+ * (docs/design/owners.md#membership-decides-nothing-about-data).
  *
- * Gossip tells all nodes which members are alive. Links tell which ones this node itself reaches; they break or fall silent. A
- * link carries data once the start at its other end is the one that gossip knows, because that one was admitted.
+ * Gossip tells all nodes which members are alive. `MemberLinks` tells which of them this node itself can reach.
  */
 export class Membership {
   /** By member number; holes where there is no member, or it is this node. Indexed on hot paths. */
@@ -67,7 +67,7 @@ export class Membership {
   readonly #contacts: Contacts;
   readonly #members: MemberLinks;
   readonly #clocks: ClockWatch;
-  /** Addresses at which this very process was found. */
+  /** Addresses that turned out to lead to this very process. */
   readonly #own: Set<string> = new Set();
   /** Seeds that were tried. */
   readonly #tried: Set<string> = new Set();
@@ -147,7 +147,6 @@ export class Membership {
     });
   }
 
-  /** What is known of members, by gossip. */
   get swim(): Swim {
     return this.#gossip.swim;
   }
@@ -157,12 +156,12 @@ export class Membership {
     return this.#admissionClient.admitted;
   }
 
-  /** What is missing until it may, for people. */
+  /** What admission still waits for, as the end of a sentence. */
   get waitingFor(): string {
     return this.#admissionClient.waitingFor;
   }
 
-  /** Begins to reach for the members of an epoch. */
+  /** Starts gossip's timer and dials the members of an epoch. */
   start(places: readonly Place[]): void {
     this.setMembers(places);
     this.#gossip.hear(this.#options.known);
@@ -171,9 +170,9 @@ export class Membership {
   }
 
   /**
-   * The members are these from now on: reaches for those that are new, and lets go of those that are not among them. In
-   * between `onReached` has all operations under way turn to the new ones, since those that still count on the others
-   * would fail when these are lost (test/regression/reads-under-way-when-joiners-go.test.ts).
+   * Dials new members, calls `onReached`, and then closes the links to former members. `onReached` moves running
+   * operations to the new members first, because they would fail when a link that they wait on is closed
+   * (test/regression/reads-under-way-when-joiners-go.test.ts).
    */
   setMembers(places: readonly Place[], onReached: () => void = () => {}): void {
     this.#members.setPlaces(places);
@@ -195,13 +194,13 @@ export class Membership {
     return this.#members.reachable(number);
   }
 
-  /** "host:port" where a member is now: it may have moved since the epoch that names it was made. */
+  /** The current "host:port" of a member, which may differ from the one in the epoch. */
   addressOf({ uuid, address }: Pick<Place, 'uuid' | 'address'>): string {
     const member = uuid === this.#options.self.uuid ? this.swim.self : this.swim.others.get(uuid);
     return member?.profile.address || address;
   }
 
-  /** An epoch for those who dial by it, and do not compare or log it: it names its nodes where they are now. */
+  /** The topology with current addresses, for clients to dial. It must not be logged or compared with the epoch. */
   locate(topology: WireTopology): WireTopology {
     return { ...topology, nodes: topology.nodes.map((node) => ({ ...node, address: this.addressOf(node) })) };
   }
@@ -223,12 +222,12 @@ export class Membership {
     return [...members, ...others.map((member) => viewOfMember(member, 0, false, nameOf))];
   }
 
-  /** Why a node that proved its key is not let in, as a sentence that tells it what to do. */
+  /** Why a node that authenticated is refused, as a sentence with advice; undefined if it is not refused. */
   refusalOf(start: Start): string | undefined {
     return this.#admissionServer.refusalOf(start);
   }
 
-  /** A peer node proved its key on an incoming connection: where it says to be counts until gossip knows better. */
+  /** A peer authenticated on an incoming connection. Its advertised address is a hint until gossip has newer news. */
   onPeer(start: Start & { readonly advertisedAddress: string }): void {
     const { uuid, generation, advertisedAddress } = start;
     if (this.#members.numberOf(uuid) === 0 || advertisedAddress === '') return;
@@ -255,11 +254,11 @@ export class Membership {
     });
   }
 
-  /** A reply on a link. True when it belonged to membership. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's reply; false if it is not about membership. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     switch (frameOpcode(view, start)) {
       case Opcode.ping:
-        // This node knows the time before it is admitted: a member that welcomes it has told its clock by then.
+        // The ping precedes the introduction, so this node has a member's clock before that member's vote to admit it.
         this.#clocks.onAnswer(link, view, start, end);
         return true;
       case Opcode.introduce:
@@ -287,7 +286,7 @@ export class Membership {
     if (uuid !== undefined && link.number === 0 && this.admitted) this.#gossip.exchangeWith(uuid);
   }
 
-  /** An open link to a member, or to a node that the topology does not know and gossip has something to say to. */
+  /** An open link to a member, or a contact link to a node that only gossip knows. */
   #gossipLink(uuid: string): PeerLink | undefined {
     const number = this.#members.numberOf(uuid);
     const link = number === 0 ? this.#contactTo(uuid) : this.links[number];
@@ -298,7 +297,7 @@ export class Membership {
     const { turn } = this.#options.context;
     const open = this.#contacts.to(uuid);
     const address = open === undefined ? this.swim.others.get(uuid)?.profile.address : formatAddress(open.address);
-    // A node that was at the address of this node before is not there.
+    // A node that used to have this node's address cannot be there now.
     if (address === undefined || address === '' || this.#isOwn(address)) return undefined;
     return this.#contacts.at(parseAddress(address), turn.nowMs);
   }
@@ -336,7 +335,7 @@ export class Membership {
     this.#options.onRefused(new MemDbError('duplicate-node', message));
   }
 
-  /** Only a node that proved to be of this cluster can end this process, and a copy of an admitted node cannot. */
+  /** Only an authenticated node of this cluster can stop this process. Once it is admitted, a copy of it cannot. */
   #onHandshakeRefused(link: PeerLink, error: MemDbError, peer: string | undefined): void {
     if (error.code === 'same-node') this.#own.add(formatAddress(link.address));
     if (error.code !== 'duplicate-node' || peer === undefined) return;
@@ -345,8 +344,8 @@ export class Membership {
   }
 
   /**
-   * Seeds lead to members that moved while this node was down: the node that answers there knows more, or is one of them. Even
-   * when no member is missing each seed is tried once, because one of another cluster is a mistake to be logged.
+   * Contacts seeds to find members that moved while this node was down. Even when no member is missing each seed is
+   * tried once, so that a seed of another cluster is logged as a mistake.
    */
   #trySeeds(nowMs: number): void {
     if (nowMs - this.#seedMs < SEED_MS) return;

@@ -1,14 +1,14 @@
 import type { Member } from '../links/member.js';
 
 /**
- * What members say to each other. Each message begins with what its sender is, and carries a few rumors; `sequence`
- * matches answers to questions.
+ * A gossip message. `members` begins with the sender's own entry, followed by a few rumors. `sequence` matches an
+ * answer to its request.
  */
 export type SwimMessage =
-  /** Are you there? Answered by `ack`. */
+  /** A direct probe. Answered by `ack`. */
   | { readonly kind: 'ping'; readonly sequence: number; readonly members: readonly Member[] }
   | { readonly kind: 'ack'; readonly sequence: number; readonly members: readonly Member[] }
-  /** Is this other one there? Answered by `relayed`, also when it is not: silence says something about the asker. */
+  /** Asks to probe `target`. Always answered by `relayed`, so silence hints at trouble with the asker itself. */
   | {
       readonly kind: 'relay';
       readonly sequence: number;
@@ -21,14 +21,14 @@ export type SwimMessage =
       readonly reached: boolean;
       readonly members: readonly Member[];
     }
-  /** All that the sender knows. Answered by `exchanged`, the same from the other side. */
+  /** All entries that the sender has. Answered by `exchanged`, with all entries of the receiver. */
   | { readonly kind: 'exchange'; readonly members: readonly Member[] }
   | { readonly kind: 'exchanged'; readonly members: readonly Member[] };
 
-/** What the state machine wants done. */
+/** An output of the state machine, for its caller to perform. */
 export type SwimAction =
   | { readonly kind: 'send'; readonly to: string; readonly message: SwimMessage }
   /** Something about another member changed; `before` is undefined when it was not known. */
   | { readonly kind: 'changed'; readonly member: Member; readonly before: Member | undefined }
-  /** A later start of this very node is known: this process is not, or no longer, the one that counts. */
+  /** A later start of this very node is known, so this process must stop. */
   | { readonly kind: 'superseded'; readonly by: Member };

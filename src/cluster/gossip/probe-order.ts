@@ -1,13 +1,13 @@
 import type { Random } from '../../ports/random.js';
 
 /**
- * Which member to probe next (SWIM, section 4.3): each once, in an order drawn anew each time around, so that a death is
- * noticed within a bounded time and not only on average. A newcomer is put at a random place.
+ * Which member to probe next (SWIM, section 4.3): each once, in an order drawn anew each time around, so that a death
+ * is noticed within a bounded time and not only on average. A newcomer is put at a random place.
  */
 export class ProbeOrder {
   readonly #random: Random;
   readonly #order: string[] = [];
-  /** Out of turn. */
+  /** A member to probe next, out of turn. */
   #soon: string | undefined;
   #next = 0;
 
@@ -33,7 +33,7 @@ export class ProbeOrder {
     if (at < this.#next) this.#next--;
   }
 
-  /** The member that comes next, once, whatever the order is. The last one asked for counts. */
+  /** Probes this member next, once, out of turn. A later call replaces an earlier one. */
   soon(uuid: string): void {
     this.#soon = uuid;
   }
@@ -49,7 +49,7 @@ export class ProbeOrder {
     return this.#order[this.#next++];
   }
 
-  /** Up to `count` distinct ones that `fits`, at random. */
+  /** Up to `count` distinct random members for which `fits` is true. */
   pick(count: number, fits: (uuid: string) => boolean): string[] {
     const candidates = this.#order.filter(fits);
     shuffle(this.#random, candidates);

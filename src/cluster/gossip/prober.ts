@@ -23,17 +23,17 @@ interface RelayedProbe {
   readonly untilMs: number;
 }
 
-/** Probes that a member runs for others at once; each lasts `RELAY_MS`. A node of 1,000 is asked for 3 a round. */
+/** Most concurrent probes on behalf of others. Each lasts `RELAY_MS`; in a cluster of 1,000 a node gets 3 a round. */
 const RELAYED_MAX = 64;
 
 export interface ProberOptions {
   readonly health: LocalHealth;
   readonly firstRoundMs: number;
-  /** Unique among all probes of this node, from 1: messages that are no probe carry 0. */
+  /** Unique among all probes of this node. Starts at 1, because messages that are not probes carry 0. */
   readonly nextSequence: () => number;
   /** The member to probe next; undefined when there is none. */
   readonly next: () => string | undefined;
-  /** Members that may reach the target. */
+  /** Picks the members to ask for an indirect probe. */
   readonly relays: (count: number, target: string) => string[];
   readonly ping: (target: string, sequence: number) => void;
   readonly askRelay: (relay: string, sequence: number, target: string) => void;
@@ -66,7 +66,7 @@ export class Prober {
     else if (this.#probe.kind === 'direct' && nowMs >= this.#probe.relaysAtMs) this.#askRelays(this.#probe);
   }
 
-  /** A member answered a ping, or was heard in another way (no sequence). */
+  /** A member answered a ping or, without `sequence`, sent other traffic. */
   answered(from: string, sequence?: number): void {
     if (from === this.target) {
       this.#probe = { kind: 'answered' };
@@ -102,7 +102,7 @@ export class Prober {
     const { health, next, ping, failed } = this.#options;
     const probe = this.#probe;
     if (probe.kind === 'direct' || probe.kind === 'relayed') {
-      // A healthy relay answers within the round, so a node that hears of none of them is likely deaf itself.
+      // A healthy relay answers within the round, so silent relays suggest that this node has trouble receiving.
       const silent = probe.kind === 'relayed' ? probe.relays - probe.refusals : 0;
       health.worse(probe.kind === 'relayed' && probe.relays > 0 ? silent : 1);
       failed(probe.target);

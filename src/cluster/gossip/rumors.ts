@@ -3,18 +3,18 @@ import { tellings } from '../links/timing.js';
 
 interface Rumor {
   readonly member: Member;
-  /** How often it was told. */
+  /** How many messages have carried it. */
   told: number;
   readonly number: number;
 }
 
 /**
- * News that travel on the back of probes and their answers (SWIM, section 4.1). Each is told a number of times that grows
- * with the logarithm of the cluster, the least told first, and then forgotten: what a member missed all the same comes
- * with the next full exchange.
+ * Member updates that are piggybacked on probes and their answers (SWIM, section 4.1), the least sent first. Each is
+ * sent a number of times that grows with the logarithm of the cluster size. A member that misses one gets it in the
+ * next full exchange.
  */
 export class Rumors {
-  /** By member, then by who says so. */
+  /** By member UUID, then by the UUID of the accuser. */
   readonly #rumors: Map<string, Map<string, Rumor>> = new Map();
   #made = 0;
 
@@ -24,13 +24,13 @@ export class Rumors {
     return size;
   }
 
-  /** News of a member, in place of all that was told of it before. */
+  /** Adds a rumor in place of all earlier ones about that member. */
   replace(member: Member): void {
     this.#rumors.delete(member.uuid);
     this.add(member);
   }
 
-  /** One more voice about a suspect, beside the others. */
+  /** Adds an accusation, and keeps those of other accusers. */
   add(member: Member): void {
     let voices = this.#rumors.get(member.uuid);
     if (voices === undefined) {
@@ -40,7 +40,7 @@ export class Rumors {
     voices.set(member.claim.by, { member, told: 0, number: this.#made++ });
   }
 
-  /** Up to `count` rumors to tell in one message, to one of so many members. */
+  /** Up to `count` rumors for one message. `present` is the number of live members. */
   tell(count: number, present: number): Member[] {
     if (this.#rumors.size === 0) return [];
     const limit = tellings(present);

@@ -1,7 +1,6 @@
 import type { Member } from '../links/member.js';
 import { CONFIRMATIONS, suspicionMs } from '../links/timing.js';
 
-/** A member that has to refute. */
 interface Suspicion {
   readonly generation: number;
   readonly bootNonce: string;
@@ -9,7 +8,7 @@ interface Suspicion {
   readonly startedMs: number;
   readonly minMs: number;
   readonly maxMs: number;
-  /** How many accusers beside the first there can be, and are waited for. */
+  /** Number of further accusers that bring the timeout down to `minMs`. */
   readonly wanted: number;
   readonly accusers: Set<string>;
   /** When the suspect itself was heard last. */
@@ -17,8 +16,8 @@ interface Suspicion {
 }
 
 /**
- * Which members are suspected, by which others, and until when (Lifeguard, LHA-Suspicion): the time to refute is long while one member alone
- * accuses, for that one may be the one in trouble, and shrinks with each independent accuser.
+ * The open suspicions and their deadlines (Lifeguard, LHA-Suspicion). A suspect has long to refute while it has one
+ * accuser, which may itself be the faulty node. The time shrinks with each independent accuser.
  */
 export class Suspicions {
   readonly #of: Map<string, Suspicion> = new Map();
@@ -27,10 +26,7 @@ export class Suspicions {
     return this.#of.size;
   }
 
-  /**
-   * Another member (`suspect.claim.by`) accuses a member in its present incarnation. True when that is a new voice which
-   * others should hear.
-   */
+  /** Records the accusation by `suspect.claim.by`. True if it is new and should be passed on. */
   accuse(suspect: Member, present: number, nowMs: number): boolean {
     const { uuid, generation, bootNonce, claim } = suspect;
     const known = this.#of.get(uuid);
@@ -60,13 +56,13 @@ export class Suspicions {
     return true;
   }
 
-  /** The suspect spoke: it is slow to refute, but not dead. It has the shortest time anew, up to the longest. */
+  /** The suspect sent something, so it is only slow. It gets at least `minMs` from now, within `maxMs` in all. */
   heard(uuid: string, nowMs: number): void {
     const suspicion = this.#of.get(uuid);
     if (suspicion !== undefined) suspicion.heardMs = nowMs;
   }
 
-  /** The suspicion is over: refuted, or it became certainty. */
+  /** Ends a suspicion, because it was refuted or the member is gone. */
   end(uuid: string): void {
     this.#of.delete(uuid);
   }

@@ -11,17 +11,17 @@ import { Rumors } from './rumors.js';
 import { Suspicions } from './suspicions.js';
 
 export interface SwimOptions {
-  /** This start of this node, as it introduces itself. */
+  /** This node, in its current start. */
   readonly self: Member;
   readonly random: Random;
-  /** Whether a member is remembered however long it is dead. */
+  /** Whether a member must be remembered however long it has been dead. */
   readonly isKept: (uuid: string) => boolean;
 }
 
-/** Members of those that hear an accusation that probe the suspect next, on average. */
+/** Average number of members that probe a suspect at once when they hear the accusation. */
 const SECOND_OPINIONS = 2 * CONFIRMATIONS;
 
-/** What happened so far. */
+/** Event counts since the start, for metrics. */
 export interface SwimCounts {
   probes: number;
   probesFailed: number;
@@ -36,11 +36,11 @@ export interface SwimCounts {
 }
 
 /**
- * Which nodes are in the cluster and alive (Das, Gupta and Motivala, "SWIM", 2002; Dadgar, Phillips and Currey, "Lifeguard",
- * 2018). A state machine: time and messages go in by its methods, what is to be done comes out of `takeActions`.
+ * Failure detection by gossip (Das, Gupta and Motivala, "SWIM", 2002; Dadgar, Phillips and Currey, "Lifeguard", 2018).
+ * A state machine without I/O: time and messages go in through its methods, and `takeActions` returns its output.
  *
- * Invariants: only a node itself raises its incarnation; what is held of a start never goes back (`mergeMembers`); a
- * member is declared dead only after a suspicion that it had time to refute.
+ * Invariants: only a node itself raises its incarnation; a member's entry never goes back to an older one
+ * (`mergeMembers`); a member is declared dead only after a suspicion that it had time to refute.
  */
 export class Swim {
   readonly health: LocalHealth = new LocalHealth();
@@ -80,7 +80,7 @@ export class Swim {
     );
   }
 
-  /** This node as it tells of itself. */
+  /** This node's own entry, with its current health score. */
   get self(): Member {
     const { score } = this.health;
     const { profile } = this.#self;
@@ -94,7 +94,7 @@ export class Swim {
     return this.#others;
   }
 
-  /** Members that may answer, this node included. */
+  /** Number of alive or suspected members, this node included. */
   get present(): number {
     return this.#order.size + 1;
   }
@@ -108,7 +108,7 @@ export class Swim {
     return this.#actions.splice(0);
   }
 
-  /** Called every `TICK_MS`; later when this node cannot keep up, which makes it patient with others. */
+  /** Called every `TICK_MS`. A late call worsens this node's health, which lengthens its timeouts. */
   tick(monotonicMs: number, wallMs: number): void {
     this.#wallMs = wallMs;
     if (this.#clock.tick(monotonicMs) > 0) this.health.worse();
@@ -127,7 +127,7 @@ export class Swim {
     }
   }
 
-  /** A message of a member, whose connection says who it is. */
+  /** Handles a message. `from` is the UUID that the connection was authenticated with. */
   receive(from: string, message: SwimMessage): void {
     const isExchange = message.kind === 'exchange' || message.kind === 'exchanged';
     this.hear(isExchange ? message.members.map((member) => this.#unlessHeardFrom(member)) : message.members);
@@ -153,18 +153,18 @@ export class Swim {
     }
   }
 
-  /** A member gave a sign of life in another way. */
+  /** Notes that other traffic has arrived from a member. */
   heard(uuid: string): void {
     this.#suspicions.heard(uuid, this.#clock.nowMs);
     this.#answered(uuid);
   }
 
-  /** A connection to a member was lost: it is probed next. */
+  /** Probes a member next, because the connection to it was lost. */
   lost(uuid: string): void {
     this.#order.soon(uuid);
   }
 
-  /** What is known of members, from wherever. */
+  /** Merges member entries from any source. */
   hear(members: readonly Member[]): void {
     for (const member of members) {
       if (member.uuid === this.#self.uuid) this.#hearOfSelf(member);
@@ -172,7 +172,7 @@ export class Swim {
     }
   }
 
-  /** Asks a member for all that it knows, and tells it all: when it is met for the first time, or again. */
+  /** Starts an exchange of all entries with a member. */
   exchangeWith(uuid: string): void {
     this.counts.exchanges++;
     this.#send(uuid, { kind: 'exchange', members: this.#everything() });
@@ -183,14 +183,14 @@ export class Swim {
     return this.#news(this.#others.get(uuid));
   }
 
-  /** This node tells something else of itself. `spread`: others are told as soon as they can be, not in time. */
+  /** Updates this node's profile. With `spread` it becomes a rumor; without, only this node's messages carry it. */
   describe(profile: Omit<Profile, 'version' | 'health'>, spread: boolean): void {
     const { version, health } = this.#self.profile;
     this.#self = { ...this.#self, profile: { ...profile, health, version: version + 1 } };
     if (spread) this.#rumors.replace(this.#self);
   }
 
-  /** This node is about to stop, and says so, lest it be suspected. */
+  /** Marks this node as `left` before it stops, so that it is not suspected. */
   leave(): void {
     this.#claimSelf(this.#self.claim.incarnation, 'left');
   }
@@ -232,8 +232,8 @@ export class Swim {
   }
 
   /**
-   * A node from beyond a network cut holds all nodes on this side for dead. A member that answers here gets the chance to refute
-   * that before it counts as dead here too.
+   * Turns `dead` into `suspect` for a member that is present here. After a network partition the other side believes
+   * that all nodes on this side are dead, and they must get the chance to refute that.
    */
   #unlessHeardFrom(heard: Member): Member {
     const held = this.#others.get(heard.uuid);
@@ -254,15 +254,15 @@ export class Swim {
     }
     const merged = held === undefined ? heard : mergeMembers(held, heard);
     if (merged !== held) this.#hold(merged, held);
-    // Each accuser is a voice of its own, also where the first one's claim is what is held.
+    // Each accuser counts and is passed on, although the entry keeps only the first one's claim.
     if (this.#isSuspectIn(merged, heard) && this.#suspicions.accuse(heard, this.present, this.#clock.nowMs)) {
       this.#rumors.add({ ...merged, claim: heard.claim });
-      // Some look for themselves at once: whether others agree decides how long the suspect has.
+      // A few members probe the suspect at once, because their confirmations shorten its time to refute.
       if (below(this.#options.random, this.present) < SECOND_OPINIONS) this.#order.soon(heard.uuid);
     }
   }
 
-  /** Whether `heard` says of a member what is also held of it: that it is suspect, in this very incarnation. */
+  /** Whether both entries say that the member is suspect, in the same start and incarnation. */
   #isSuspectIn(held: Member, heard: Member): boolean {
     return (
       held.claim.state === 'suspect' &&
@@ -282,7 +282,7 @@ export class Swim {
     this.#actions.push({ kind: 'changed', member, before });
   }
 
-  /** The probe of a member failed: it is suspect, in the incarnation that is known. */
+  /** Suspects a member, in its known incarnation, after a failed probe. */
   #accuse(uuid: string): void {
     this.counts.probesFailed++;
     const held = this.#others.get(uuid);
@@ -313,8 +313,8 @@ export class Swim {
   }
 
   /**
-   * What a message begins with: this node itself, then what is held of a member where that needs an answer (a suspect
-   * learns at once what it has to refute), then rumors.
+   * The entries for a message: this node's own, then `about` unless it is alive (so a suspect learns at once what to
+   * refute), then rumors.
    */
   #news(about?: Member, always = false): Member[] {
     const news = [this.self];
@@ -331,7 +331,7 @@ export class Swim {
     return this.#others.get(uuid)?.claim.state === 'alive';
   }
 
-  /** One of the dead may be alive beyond a cut that has healed: it is told what is said of it, and refutes. */
+  /** Contacts a random dead member. It may be alive behind a healed network partition, and can then refute. */
   #knock(): void {
     const dead = [...this.#others.values()].filter(({ claim }) => claim.state === 'dead');
     if (dead.length > 0) this.exchangeWith(dead[below(this.#options.random, dead.length)].uuid);
@@ -345,7 +345,7 @@ export class Swim {
     return !isPresent(member) && this.#wallMs - member.claim.sinceMs > FORGET_MS && !this.#options.isKept(member.uuid);
   }
 
-  /** When there are too many, the one that is gone longest is forgotten. False when none is gone. */
+  /** Forgets the member that has been gone longest. False if there is none that may be forgotten. */
   #makeRoom(): boolean {
     let gone: Member | undefined;
     for (const member of this.#others.values()) {
@@ -363,7 +363,7 @@ export class Swim {
   }
 }
 
-/** Load and health change all the time, and travel with what their owner says anyway. */
+/** Whether a change is worth a rumor. Load and health change constantly, and travel with the member's own messages. */
 function isNews(member: Member, before: Member | undefined): boolean {
   if (before === undefined || compareStarts(member, before) !== 0 || member.claim !== before.claim) return true;
   const a = member.profile;

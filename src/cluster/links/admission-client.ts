@@ -11,29 +11,29 @@ import {
 import type { Member } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
-/** A member that has not answered is asked again after this time, in milliseconds. */
+/** A member that has not answered is asked again after this time. */
 const ASK_AGAIN_MS = 1500;
-/** One that is not ready to answer is asked again after this. */
+/** A member that answered that it is not ready is asked again after this time. */
 const RETRY_MS = 300;
-/** Members that are asked whom they know: who of them is behind does not matter then. */
+/** How many members are asked for their member list. With several, one stale list does no harm. */
 const LISTS_WANTED = 3;
 
 export interface AdmissionClientOptions {
   readonly self: () => Member;
-  /** UUIDs of those who vote on the next epoch. */
+  /** UUIDs of the nodes that vote on the next epoch. */
   readonly voters: () => readonly string[];
-  /** What a member that welcomed this node knows of others. */
+  /** Called with the member list of a peer that welcomed this node. */
   readonly onTold: (members: readonly Member[]) => void;
-  /** A majority of the voters welcomed this start: it counts. Called once. */
+  /** Called once, when a majority of the voters has welcomed this start. */
   readonly onAdmitted: () => void;
-  /** A member refused this start: the process is to end. */
+  /** Called when a member refuses this start. The process must end. */
   readonly onRefused: (error: MemDbError) => void;
 }
 
 /**
- * A node that starts asks a majority of the voters whether it is still itself before it answers anything
- * (docs/design/owners.md#copied-directories): the directory may be a copy, or an older state of itself, and what it
- * promised since would be lost. Those that it meets later are asked all the same: one that knows better ends it.
+ * Before a starting node answers requests, a majority of the voters must confirm that its data directory is not a copy
+ * or an older state, which would have lost later promises (docs/design/owners.md#copied-directories). Members that it
+ * meets afterwards are asked too, and a refusal by any of them ends the process.
  *
  * Invariant: once admitted, always admitted, until the process ends.
  */
@@ -49,21 +49,21 @@ export class AdmissionClient {
     this.#options = options;
   }
 
-  /** What is missing, for people. */
+  /** What admission still waits for, as the end of a sentence. */
   get waitingFor(): string {
     const voters = this.#options.voters();
     const missing = majorityOf(voters.length) - this.#votes();
     return `${missing} more of the members that decide (${voters.length}) to confirm that this node is still itself; if they run at new addresses, cluster.seeds has to name one of those`;
   }
 
-  /** Looks whether the welcomes so far are enough: at first, and when the voters changed. */
+  /** Admits this node if enough voters have welcomed it. Also called at the start and when the voters change. */
   review(): void {
     if (this.admitted || this.#votes() < majorityOf(this.#options.voters().length)) return;
     this.admitted = true;
     this.#options.onAdmitted();
   }
 
-  /** A link is up; or some time has passed. Introduces this node to the member unless that was done. */
+  /** Introduces this node to the peer, unless the peer has welcomed it or was asked recently. */
   ask(link: PeerLink, nowMs: number): void {
     if (link.peer === undefined || this.#welcomedBy.has(link.peer.identity)) return;
     if (nowMs < (this.#againMs.get(link) ?? 0)) return;
@@ -73,7 +73,7 @@ export class AdmissionClient {
     link.out.bytes.set(body, at);
   }
 
-  /** The connection ended: the next one may ask at once. */
+  /** Lets the next connection of this link ask at once. */
   onDown(link: PeerLink): void {
     this.#againMs.delete(link);
   }

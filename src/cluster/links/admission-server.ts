@@ -1,11 +1,11 @@
 import { isPresent, type Member, type StartCount } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
-/** A member that is asked whether it is there has this long to say so, in milliseconds. */
+/** Time that a rival has to answer a ping. */
 const ALIVE_WITHIN_MS = 1000;
-/** A node that is not admitted yet has this long to find out whether the address that it claims is its own. */
+/** When a newcomer claims this node's address, the answer waits this long for this node's own admission. */
 const ADMITTED_WITHIN_MS = 5000;
-/** Introductions that wait for such an answer at once; one more is welcomed or refused by what is known. */
+/** Most introductions that wait at once. Further ones are decided immediately, from what is known. */
 const WAITING_MAX = 64;
 
 /** One start of a node, as far as a handshake tells. */
@@ -16,9 +16,9 @@ export interface Start extends StartCount {
 export interface AdmissionServerOptions {
   /** This node. */
   readonly self: () => Member;
-  /** Whether a majority confirmed that this node is what it says to be. */
+  /** Whether this node itself is admitted. */
   readonly isAdmitted: () => boolean;
-  /** What is known of a node; undefined when nothing is. */
+  /** Gossip's entry for a node, if there is one. */
   readonly memberOf: (uuid: string) => Member | undefined;
   /** All members that are known. */
   readonly members: () => Iterable<Member>;
@@ -26,16 +26,16 @@ export interface AdmissionServerOptions {
   readonly linkTo: (uuid: string) => PeerLink | undefined;
 }
 
-/** A node that may be alive in the place of the newcomer, and why that one is refused then. */
+/** A process that may be running with the newcomer's UUID or address. If it answers, the newcomer gets `refusal`. */
 interface Rival {
   readonly uuid: string;
   readonly link: PeerLink;
   readonly refusal: string;
-  /** What it was asked first on that link; 0 while it could not be. */
+  /** Number of the first ping sent to it; 0 while none could be sent. */
   question: number;
 }
 
-/** A newcomer, until the nodes in its place have shown whether they live. */
+/** An introduction whose answer waits until the rivals have answered or timed out. */
 interface Waiting {
   readonly self: Member;
   readonly rivals: readonly Rival[];
@@ -44,8 +44,8 @@ interface Waiting {
 }
 
 /**
- * Decides which start of a node is admitted: a later one, when nothing of its log was lost and the earlier one is gone, and only
- * at an address that no other node has (docs/design/owners.md#copied-directories).
+ * Answers the introductions of starting nodes (docs/design/owners.md#copied-directories). A start is welcome if it is
+ * the node's latest, its log has lost nothing, the previous process is gone, and no live node has its address.
  */
 export class AdmissionServer {
   readonly #options: AdmissionServerOptions;
@@ -55,7 +55,7 @@ export class AdmissionServer {
     this.#options = options;
   }
 
-  /** Why that start is not the one that counts, as a sentence for a person; undefined when nothing is known against it. */
+  /** A sentence that says why this start is stale or a copy; undefined if nothing speaks against it. */
   refusalOf({ uuid, generation, bootNonce }: Start): string | undefined {
     const held = this.#options.memberOf(uuid);
     if (held === undefined || generation > held.generation) return undefined;
@@ -66,13 +66,13 @@ export class AdmissionServer {
     return `Another process was started as start ${generation} of node ${uuid}: one of their data directories is a copy of the other. ${WHAT_TO_DO}`;
   }
 
-  /** A node introduces itself. `decide` is called with the reason why it is refused, now or within a second or so. */
+  /** Calls `decide` with a refusal, or undefined for a welcome: at once, or within a few seconds. */
   onIntroduced(self: Member, nowMs: number, decide: (refusal: string | undefined) => void): void {
     const refusal = this.refusalOf(self) ?? this.#logRefusal(self);
     const taken = refusal ?? this.#addressRefusal(self);
     const isFull = this.#waiting.length >= WAITING_MAX;
     if (taken !== undefined) {
-      // Until this node is admitted it may be the one whose address is wrong: then it ends, and the other goes on.
+      // This node is not admitted yet, so it may be the one with the wrong address. Then it ends and the other stays.
       if (refusal !== undefined || this.#options.isAdmitted() || isFull) decide(taken);
       else this.#waiting.push({ self, rivals: [], untilMs: nowMs + ADMITTED_WITHIN_MS, decide });
       return;
@@ -86,7 +86,7 @@ export class AdmissionServer {
     this.#waiting.push({ self, rivals, untilMs: nowMs + ALIVE_WITHIN_MS, decide });
   }
 
-  /** Looks which nodes have answered meanwhile. */
+  /** Decides the waiting introductions whose rivals have answered, disconnected or timed out. */
   tick(nowMs: number): void {
     this.#waiting = this.#waiting.filter(({ self, rivals, untilMs, decide }) => {
       const taken = this.#addressRefusal(self);
@@ -115,7 +115,7 @@ export class AdmissionServer {
     return profile.address === own.profile.address ? addressTaken(own) : undefined;
   }
 
-  /** Links to nodes that may be alive in the place of that start. */
+  /** The processes that may be running with the UUID or the address of the newcomer `self`. */
   #rivals(self: Member): Rival[] {
     const rivals: Rival[] = [];
     const add = (uuid: string, refusal: string): void => {
@@ -136,8 +136,8 @@ export class AdmissionServer {
 }
 
 /**
- * Asks the nodes that are connected, again and again, for the connection may be another one by now. Only an answer counts: what they
- * sent before they were asked may arrive although they have died since.
+ * Pings the connected rivals, on every tick because a link may have reconnected. Only an answer to a ping proves life:
+ * other bytes may arrive after their sender has died.
  */
 function askAll(rivals: readonly Rival[]): void {
   for (const rival of rivals) {
@@ -154,7 +154,7 @@ function addressTaken({ uuid, profile }: Member): string {
 const WHAT_TO_DO =
   'Stop the other process if it is the wrong one and start this one again; or empty the data directory of this node: it joins as a new one.';
 
-/** Whether an earlier start of that node, or one that is not `self`, may be at the other end of the link. */
+/** Whether the link may lead to a process of node `uuid` other than the newcomer `self`. */
 function mayBe(uuid: string, { state }: PeerLink, self: Member): boolean {
   switch (state.kind) {
     case 'up':

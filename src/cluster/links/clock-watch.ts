@@ -3,7 +3,7 @@ import type { MajorityClock, ToldClock } from './majority-clock.js';
 import type { PeerLink, PeerLinkContext } from './peer-link.js';
 import { TICK_MS } from './timing.js';
 
-/** A tick that comes so much later than planned follows a pause of the process. */
+/** A gap between ticks longer than this means that the process was paused. */
 const PAUSE_MS: number = 3 * TICK_MS;
 const CLOCK_WRONG =
   'The clock of this machine differs from those of most members. Values expire by theirs; see that all machines keep time (NTP).';
@@ -18,12 +18,12 @@ export interface ClockWatchOptions {
   readonly reachable: (member: number) => boolean;
 }
 
-/** Tells the majority's clock what the clocks of the members show, and warns while the clock of this machine differs. */
+/** Feeds the members' clock readings to `MajorityClock`, and warns while this machine's clock differs from them. */
 export class ClockWatch {
   readonly #options: ClockWatchOptions;
   #isWrong = false;
   #lastTickMs = 0;
-  /** The last tick followed a pause. Values do not expire until enough clocks have been told anew. */
+  /** The last tick followed a pause. Values do not expire until enough members have sent new readings. */
   #hasPaused = false;
 
   constructor(options: ClockWatchOptions) {
@@ -39,7 +39,7 @@ export class ClockWatch {
     if (!wasRecent || this.#hasPaused) this.hear();
   }
 
-  /** Called every `TICK_MS`. After a pause all that was told is as old as that, so the next answers are waited for. */
+  /** Called every `TICK_MS`. After a pause all readings are stale, so it waits for the next answers. */
   tick(nowMs: number): void {
     this.#hasPaused = nowMs - this.#lastTickMs > PAUSE_MS;
     this.#lastTickMs = nowMs;

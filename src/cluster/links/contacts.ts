@@ -2,11 +2,11 @@ import { formatAddress, parseAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
 import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from './peer-link.js';
 
-/** Links at once to nodes that are no members of the topology, or not known to be: seeds, and nodes that come or went. */
+/** Most contacts at a time. */
 const CONTACTS_MAX = 8;
-/** An unused contact is let go after this time, in milliseconds. */
+/** An unused contact is closed after this time. */
 const IDLE_MS = 10_000;
-/** One that does not answer makes room for the next after this time. */
+/** A contact that does not connect is closed after this time, to make room for the next. */
 const FRUITLESS_MS = 3000;
 
 interface Contact {
@@ -15,7 +15,7 @@ interface Contact {
   usedMs: number;
 }
 
-/** Connections to addresses rather than to members, few and for a while. */
+/** A few temporary links to addresses that are not known to be members: seeds, and nodes that join or have gone. */
 export class Contacts {
   readonly #context: PeerLinkContext;
   readonly #events: PeerLinkEvents;
@@ -26,7 +26,7 @@ export class Contacts {
     this.#events = events;
   }
 
-  /** The contact at that address, dialed now if there is none and there is room; undefined otherwise. */
+  /** The contact at that address, dialed now if it is new; undefined if there are too many contacts. */
   at(address: Address, nowMs: number): PeerLink | undefined {
     const name = formatAddress(address);
     const known = this.#contacts.get(name);
@@ -52,7 +52,7 @@ export class Contacts {
     return [...this.#contacts.values()].map(({ link }) => link);
   }
 
-  /** Lets go of those that lead nowhere, or are needed no more. */
+  /** Closes contacts that did not connect or are idle. */
   tick(nowMs: number): void {
     for (const [name, { link, sinceMs, usedMs }] of this.#contacts) {
       const isFruitless = !link.isUp && nowMs - sinceMs > FRUITLESS_MS;

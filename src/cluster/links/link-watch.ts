@@ -1,24 +1,24 @@
 import type { PeerLink } from './peer-link.js';
 import { TICK_MS } from './timing.js';
 
-/** A link on which nothing has come for this long is asked for a sign of life: data that flows is one. */
+/** A link is pinged after this long without incoming bytes. */
 const QUIET_MS = 300;
 /**
- * Wait for that sign after which a peer is asked last and not counted on. With what comes before it 1.2 s from the last
- * word: SWIM takes several rounds, and would let requests wait for a peer that is gone.
+ * A peer counts as unreachable, and is asked last, when a ping is unanswered for this long. That is about 1.2 s after
+ * its last bytes. SWIM takes several rounds, during which requests would wait for a dead peer.
  */
 const SILENT_MS = 800;
 /**
- * Wait after which the connection is given up and dialed again. The peer may have come back, elsewhere even, without the
- * connection noticing: TCP alone needs a quarter of an hour, and no longer sends once the peer's window is full.
+ * The connection is dropped and dialed again when a ping is unanswered for this long. The peer may have restarted, even
+ * elsewhere, unnoticed: TCP needs 15 minutes to give up, and stops sending once the peer's window is full.
  */
 const GIVE_UP_MS = 4500;
 /**
- * Links that are asked in one tick: 250 a second, 36 bytes each way. Up to 100 members each is asked as soon as it is
- * quiet; a thousand are gone through in four seconds.
+ * Most pings per tick: 250 a second, 36 bytes each way. With up to 100 members each link is pinged as soon as it is
+ * quiet; a thousand take four seconds.
  */
 const ASKED_PER_TICK_MAX = 50;
-/** The node itself stood still for that long: what it did not hear in that time counts against no peer. */
+/** A longer gap between ticks means that this process was paused. That time does not count against any peer. */
 const LATE_MS = 3 * TICK_MS;
 
 /** Finds links that are up and do not answer. A link that breaks is noticed at once, without this. */

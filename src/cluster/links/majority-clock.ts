@@ -1,35 +1,36 @@
 import type { Clock } from '../../ports/clock.js';
 
-/** What the clock of a member showed when it was asked last. */
+/** The last reading of a member's clock. */
 export interface ToldClock {
   /** Unix milliseconds; 0 from a release that does not tell its clock. */
   readonly wallMs: number;
   /** When it was asked, by this node's monotonic clock. */
   readonly askedMs: number;
-  /** Whether the member answers: then this is a moment old. */
+  /** True while the member answers, so that the reading is only a moment old. */
   readonly isRecent: boolean;
 }
 
 /**
- * Clocks that differ by less count as equal: the own one is gone by. What another showed may be a second old, and an
- * answer takes its time.
+ * While the local clock is within this distance of the majority's, it is used as it is. A member's reading may be a
+ * second old, plus the time that its answer took.
  */
 export const CLOCKS_AGREE_MS = 2000;
 
 /**
- * The time of day by which values expire: that of most clocks of the cluster, which one that is wrong does not move.
+ * The wall clock by which values expire. It follows the majority of the cluster's clocks, so one wrong clock has no
+ * effect.
  *
- * Invariant: a value is over when a majority of the clocks of this node and of the members that it reaches have shown its
- * deadline, and not before. A node that reaches no other goes by its own clock: it decides nothing for others then.
+ * Invariant: a value expires when a majority of the clocks of this node and its connected members have passed the
+ * deadline, and not before. A node without connections uses its own clock; it cannot affect other nodes then.
  *
- * In doubt, which is with an even number of clocks, a value lives longer: it is over when the later half says so too, and its
- * time to live counts from where the earlier half would have it.
+ * When an even number of clocks splits in half, a value lives longer: it expires by the slower half, and its time to
+ * live starts by the faster half.
  */
 export class MajorityClock implements Clock {
   readonly #own: Clock;
-  /** Where the time is by which values are over, Unix milliseconds. */
+  /** Bounds for `wallMs`, in Unix milliseconds. */
   #over: Span = ANY;
-  /** Where the time is from which they live, counted from the own monotonic clock. */
+  /** Bounds for `beginMs`, as offsets from the local monotonic clock. */
   #begun: Span = ANY;
 
   constructor(own: Clock) {
@@ -40,18 +41,18 @@ export class MajorityClock implements Clock {
     return this.#own.monotonicMs();
   }
 
-  /** Deadlines up to here have passed. */
+  /** Values with a deadline up to this time have expired. */
   wallMs(): number {
     return within(this.#over, this.#own.wallMs());
   }
 
-  /** From when a time to live counts that begins now. */
+  /** The start, in Unix milliseconds, of a time to live that begins now. */
   beginMs(): number {
     const nowMs = this.#own.monotonicMs();
     return nowMs + within(this.#begun, this.#own.wallMs() - nowMs);
   }
 
-  /** How far the own clock is ahead of the majority's; 0 where they agree. */
+  /** How far the local clock is ahead of the majority's; negative if behind, 0 if they agree. */
   get aheadMs(): number {
     const ownMs = this.#own.wallMs();
     const { fromMs, toMs } = this.#over;
@@ -59,11 +60,11 @@ export class MajorityClock implements Clock {
     return ownMs < fromMs - CLOCKS_AGREE_MS ? ownMs - fromMs : 0;
   }
 
-  /** The clocks of the members that are linked now, `nowMs`, monotonic, as far as they were told. */
+  /** Recomputes the bounds from the readings of the connected members. `nowMs` is monotonic. */
   hear(clocks: readonly ToldClock[], nowMs: number): void {
     const told = clocks.filter(({ wallMs }) => wallMs !== 0);
     const majority = Math.floor((told.length + 1) / 2) + 1;
-    // Where it is asked all the time no guess is made at what it shows by now: the own monotonic clock may jump.
+    // A recent reading is not extrapolated to now, because the local monotonic clock may jump.
     const shown = told.map(({ wallMs, askedMs, isRecent }) => (isRecent ? wallMs : wallMs + nowMs - askedMs));
     shown.sort((a, b) => b - a);
     this.#over = {

@@ -1,25 +1,25 @@
-/** What is held of a member, in the order in which one overrides the other at the same incarnation. */
+/** At the same incarnation, a later state in this list overrides an earlier one. */
 export const MEMBER_STATES = ['alive', 'suspect', 'dead', 'left'] as const;
 /**
- * `suspect`: it did not answer another member, directly or through others, and may still refute that. `dead`: it did not in
- * time. `left`: it said that it stops.
+ * `suspect`: it did not answer another member, directly or through others, and may still refute that. `dead`: it did
+ * not in time. `left`: it said that it stops.
  */
 export type MemberState = (typeof MEMBER_STATES)[number];
 
-/** Who says what of a member. */
+/** A statement about a member's state, by the member itself or by an accuser. */
 export interface Claim {
-  /** Of the member: only the member itself raises it, to refute what is said of it. */
+  /** Only the member itself raises it, to refute an accusation. */
   readonly incarnation: number;
   readonly state: MemberState;
-  /** UUID of the member that accuses; empty in what a member says of itself. */
+  /** UUID of the accuser; empty in a member's claim about itself. */
   readonly by: string;
-  /** Since when, in Unix milliseconds by the clock of the node that says it. For people. */
+  /** Start of the state, in Unix milliseconds by the clock of the node that made the claim. Shown to operators. */
   readonly sinceMs: number;
 }
 
-/** What a member tells of itself. Gossip carries it and draws no conclusion from it. */
+/** A member's description of itself. Gossip only carries it. */
 export interface Profile {
-  /** Raised by the member with every change: one version never has two contents. */
+  /** Raised by the member with every change, so that one version never has two contents. */
   readonly version: number;
   /** "host:port" that nodes and clients dial. */
   readonly address: string;
@@ -34,18 +34,18 @@ export interface Profile {
   readonly release: string;
   /** The highest epoch that it knows durably; 0 before it knows one. */
   readonly epoch: number;
-  /** Requests of clients that it answered in a second, lately. */
+  /** Client requests per second that it answered recently. */
   readonly load: number;
-  /** How much it doubts itself, 0 to 8 (`LocalHealth`): others are patient with a node that knows that it is slow. */
+  /** Its `LocalHealth` score, 0 to 8. A node that reports itself as slow gets more time to refute. */
   readonly health: number;
   /**
-   * LSN up to which its log is on its disk. A node that starts with a log that ends below it lost what it answered for: its
-   * directory is a copy (docs/design/owners.md#copied-directories).
+   * LSN up to which its log is synced. If the node restarts with a shorter log, its directory is a copy and has lost
+   * acknowledged records (docs/design/owners.md#copied-directories).
    */
   readonly logEnd: number;
 }
 
-/** Which start of a node. */
+/** Identifies one start of a node. */
 export interface StartCount {
   /** Restart count of its data directory. */
   readonly generation: number;
@@ -66,8 +66,8 @@ export function compareStarts(a: StartCount, b: StartCount): number {
 }
 
 /**
- * Positive when claim `a` overrides `b`, of the same start: the incarnation, then the state decide. What is left only
- * makes the order total, so that merging does not depend on the order of hearing: the earlier of two like claims stays.
+ * Positive when claim `a` overrides `b`, for the same start. The incarnation decides, then the state. The remaining
+ * keys only make the order total, so that merging does not depend on arrival order: the earlier claim stays.
  */
 export function compareClaims(a: Claim, b: Claim): number {
   return (
@@ -79,8 +79,8 @@ export function compareClaims(a: Claim, b: Claim): number {
 }
 
 /**
- * What is known when both are known. Commutative, associative and idempotent: whatever way and order knowledge
- * travels in, all come to hold the same. Returns `held` itself when `heard` adds nothing.
+ * Merges two entries for one node. Commutative, associative and idempotent, so all nodes converge in whatever order
+ * entries arrive. Returns `held` itself when `heard` adds nothing.
  */
 export function mergeMembers(held: Member, heard: Member): Member {
   const later = compareStarts(held, heard);

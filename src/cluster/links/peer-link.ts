@@ -23,7 +23,6 @@ import type { Address, Connection, ConnectionHandler, Transport } from '../../po
 import type { Turn } from '../../ports/turn.js';
 import type { ToldClock } from './majority-clock.js';
 
-/** What a link is doing. */
 export type LinkState =
   | { readonly kind: 'waiting'; readonly timer: Timer }
   | { readonly kind: 'dialing' }
@@ -36,9 +35,7 @@ export interface PeerLinkEvents {
   onUp(link: PeerLink, peer: ClientHandshakeResult): void;
   /** The connection ended; the link dials again by itself. Called only after `onUp`. */
   onDown(link: PeerLink, reason: string): void;
-  /**
-   * The handshake failed. `peer` is what the other side proved to be, if it had proved a key; without, the error is no evidence.
-   */
+  /** The handshake failed. `peer` is set if the other side authenticated; otherwise the error cannot be trusted. */
   onRefused?(link: PeerLink, error: MemDbError, peer: ClientHandshakeResult | undefined): void;
   /** A reply of the peer arrived; offsets as in `FrameReader`. */
   onFrame(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void;
@@ -61,9 +58,9 @@ const REDIAL_MS_MIN = 50;
 const REDIAL_MS_MAX = 1000;
 /** A dial or handshake that takes longer is given up. */
 const ESTABLISH_TIMEOUT_MS = 3000;
-/** The peer is asked for its clock so often, whatever else it is asked. */
+/** The peer is pinged for its clock at this interval, even when the link is busy. */
 const CLOCK_ASKED_MS = 1000;
-/** Of a `ping` between nodes: zeros, in the place of which the peer answers with its clock. */
+/** Body size of a `ping` between nodes. The request has zeros, and the answer has the peer's clock. */
 const PING_BYTES = 8;
 
 /** One authenticated outgoing connection to a peer, kept up for ever: it dials again whenever it ends. */
@@ -71,14 +68,14 @@ export class PeerLink implements ConnectionHandler {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   /** When something last arrived, monotonic milliseconds. */
   heardMs = 0;
-  /** The last question that was answered; 0: none. */
+  /** Number of the last ping that was answered; 0 for none. */
   answered = 0;
-  /** The clock of the peer, as it was told last; also while the link is down. */
+  /** The last reading of the peer's clock; kept while the link is down. */
   clock: ToldClock | undefined;
   #questions = 0;
-  /** The question whose answer tells the clock of the peer; undefined while none is under way. */
+  /** The outstanding ping whose answer will be the next clock reading. */
   #clockAsked: { readonly question: number; readonly atMs: number } | undefined;
-  /** When a sign of life was asked for that has not come, monotonic milliseconds; 0 while none is owed. */
+  /** Monotonic milliseconds of the first ping since bytes last arrived; 0 if there was none. */
   askedMs = 0;
   /** Number of the member at the other end; 0 while it is only an address. */
   readonly number: number;
@@ -131,7 +128,7 @@ export class PeerLink implements ConnectionHandler {
     if (this.#state.kind === 'closed') this.#dial();
   }
 
-  /** Another node says that the peer is there, or elsewhere, so a link that waits to dial again does so now. */
+  /** Skips the wait before the next dial. Called on news that the peer is alive or has moved. */
   hurry(): void {
     if (this.#state.kind !== 'waiting') return;
     this.#context.timers.stop(this.#state.timer);
@@ -144,7 +141,7 @@ export class PeerLink implements ConnectionHandler {
     this.#end(() => this.#connection?.destroy());
   }
 
-  /** Ends the link for good; what was begun still leaves. */
+  /** Ends the link for good, after sending the buffered frames. */
   end(): void {
     this.flush();
     this.#end(() => this.#connection?.end());
@@ -200,8 +197,8 @@ export class PeerLink implements ConnectionHandler {
   }
 
   /**
-   * Asks for a sign of life, which any answer is, and for an answer of its own, which `answered` reaches when it comes. Other
-   * bytes may have left the peer long before, and come after its process has died. Only while the link is up.
+   * Sends a ping and returns its number; `answered` reaches that number when the answer comes. Only that proves that
+   * the peer is alive now, since other bytes may arrive after its process has died. Only while the link is up.
    */
   question(): number {
     const { nowMs } = this.#context.turn;
@@ -213,7 +210,7 @@ export class PeerLink implements ConnectionHandler {
     return question;
   }
 
-  /** The answer to a question. A node of an older release does not tell its clock: it gives the zeros back. */
+  /** Handles the answer to a ping. An older release echoes the zeros in place of its clock. */
   onAnswer(question: number, view: DataView, start: number, end: number): void {
     this.answered = Math.max(this.answered, question);
     const asked = this.#clockAsked;
@@ -223,7 +220,7 @@ export class PeerLink implements ConnectionHandler {
     this.clock = { wallMs, askedMs: asked.atMs, isRecent: true };
   }
 
-  /** End of turn: everything begun leaves in one write. */
+  /** Sends all buffered frames in one write. Called at the end of the turn. */
   flush(): void {
     if (this.out.end === 0) return;
     if (this.#connection === undefined || !this.isUp) {
@@ -314,7 +311,7 @@ export class PeerLink implements ConnectionHandler {
     this.#events.onUp(this, step.result);
   }
 
-  /** Says once what is wrong, and again only when it changes: the link dials again and again. */
+  /** Logs a handshake failure, unless it is the one logged last: the link keeps dialing. */
   #complain({ message, code }: MemDbError): void {
     if (this.#complained === message) return;
     this.#complained = message;

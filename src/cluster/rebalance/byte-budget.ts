@@ -1,7 +1,7 @@
-/** What may be saved up while nothing is asked for, as a part of a second's bytes. */
+/** Size of the bucket, as a fraction of one second's bytes. */
 const SAVED_PART = 0.25;
 
-/** So many bytes a second, and not all of them at once. An answer may overdraw it; the next question waits then. */
+/** A token bucket for transferred bytes. An answer may overdraw it, and the next request then waits. */
 export class ByteBudget {
   #bytesPerSecond: number;
   #left = 0;
@@ -15,7 +15,7 @@ export class ByteBudget {
     this.#bytesPerSecond = value;
   }
 
-  /** Whether something more may be asked for now. */
+  /** Whether another request may be sent now. */
   allows(nowMs: number): boolean {
     const passedMs = Math.max(0, nowMs - this.#filledMs);
     this.#filledMs = nowMs;

@@ -5,8 +5,8 @@ import type { Store } from '../../storage/store.js';
 const META = 'filled-partitions';
 
 /**
- * The partitions that this node has filled for one change, in the log: named by the epoch that began the change, so that
- * what was filled for another one is never taken for it.
+ * Records in the log which partitions this node has filled for a change. The record names the epoch that began the
+ * change, so it cannot be mistaken for progress of another change.
  *
  * Layout: u32 epoch that began the change, then a bit for each partition.
  */
@@ -30,7 +30,7 @@ export class FillLedger {
     return filled;
   }
 
-  /** Logs which partitions are filled, behind all that was taken for them; `done` once all of that is on the device. */
+  /** Logs the filled partitions, after their records. Calls `done` once all of that is synced. */
   write(begun: number, filled: Iterable<number>, partitions: number, done: () => void): void {
     const bytes = new Uint8Array(4 + Math.ceil(partitions / 8));
     viewOf(bytes).setUint32(0, begun, true);

@@ -1,11 +1,11 @@
 import type { WireFormerOwner, WireTopology } from '@memdb/protocol';
 
 /**
- * What former owners say in the present epoch that they still hold. A former owner that has not said that it is rid of a partition
- * may hold the only copy of something, so nothing of the partition is purged, and epochs go on naming that owner.
+ * Tracks which partitions former owners still hold, by their reports in the current epoch. Until a former owner has
+ * released a partition it may have the only copy of a write, so the partition is not purged and epochs keep listing it.
  */
 export class FormerOwners {
-  /** By former owner, in this epoch: the partitions that it says it holds. */
+  /** By node number: the partitions in its last report. */
   readonly #heard: Map<number, ReadonlySet<number>> = new Map();
   #former: readonly WireFormerOwner[] = [];
 
@@ -14,7 +14,7 @@ export class FormerOwners {
     this.#former = topology.former;
   }
 
-  /** A node says, in the present epoch, what it holds. Returns the partitions that it is rid of. */
+  /** Records a node's report of the partitions that it holds. Returns those that it has released. */
   note(node: number, partitions: readonly number[]): number[] {
     const held = new Set(partitions);
     this.#heard.set(node, held);

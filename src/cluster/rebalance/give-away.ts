@@ -11,22 +11,22 @@ export interface GivingAwayOptions extends HandoverOptions {
   readonly telemetry: Telemetry;
 }
 
-/** Room for the record of a drop. */
+/** Log space for the record that marks a partition as dropped. */
 const DROP_BYTES: number = recordBytes(32, 8);
 
 /**
- * What this node holds of partitions that it does not own: what it owned once is handed over, then dropped; what was
- * taken for a change that came to nothing is dropped at once (docs/design/owners.md#former-owners).
+ * Disposes of partitions that this node holds but does not own (docs/design/owners.md#former-owners). A partition that
+ * it used to own is handed over and then dropped. One that it fetched for an aborted change is dropped at once.
  *
- * Invariant: what an owner holds, now or after the pending change, is never dropped.
+ * Invariant: a current or next owner never drops the partition.
  */
 export class GivingAway {
   readonly #options: GivingAwayOptions;
   readonly #dropped: Counter;
   #topology: WireTopology;
-  /** In the order in which they have their turn. */
+  /** In round-robin order. */
   readonly #handovers: Set<Handover> = new Set();
-  /** Partitions whose contents are being dropped; the log says so already. */
+  /** Partitions that are being erased from the index. Their drop is already logged. */
   readonly #dropping: Set<number> = new Set();
   /** Called once when nothing is being dropped any more. */
   #onClean: (() => void) | undefined;
@@ -46,14 +46,14 @@ export class GivingAway {
     this.onEpoch(topology, filling);
   }
 
-  /** Partitions that this node owned and has not handed over, or not dropped on its device yet. */
+  /** Partitions that this node used to own and has not yet handed over and durably dropped. */
   get holdings(): number[] {
     const { self } = this.#options;
     const former = this.#topology.former.filter(({ partition, node }) => node === self && !this.#isClean(partition));
     return former.map(({ partition }) => partition);
   }
 
-  /** `filling` is the change for which this node fills partitions. */
+  /** `filling`: the epoch that began the change for which this node fills partitions; 0 for none. */
   onEpoch(topology: WireTopology, filling: number): void {
     this.#topology = topology;
     const { owners, replicas } = topology;
@@ -65,8 +65,8 @@ export class GivingAway {
   }
 
   /**
-   * Whether the node may enter an epoch: nothing is here that it would take for what it holds as an owner then. If not,
-   * that is being dropped, and `onClean` is called when it is gone.
+   * Whether the node may enter `next`. It may not while it has stale data that it would then serve as an owner. In that
+   * case the data is being dropped, and `onClean` is called when it is gone.
    */
   isPrepared(next: WireTopology, filling: number, onClean: () => void): boolean {
     this.#onClean = undefined;
@@ -86,17 +86,17 @@ export class GivingAway {
     }
   }
 
-  /** An epoch may have to wait for what is being dropped: that is little, and no more is begun while one does. */
+  /** An epoch may have to wait for running drops, so there are few, and no new one begins while an epoch waits. */
   get #mayDrop(): boolean {
     return this.#dropping.size < HANDOVERS_MAX && this.#onClean === undefined;
   }
 
-  /** Whether that epoch gives this node a partition that still stands in the index and is being erased. */
+  /** Whether `next` gives this node a partition that is still being erased from the index. */
   #comesBack(next: WireTopology): boolean {
     return [...this.#dropping].some((partition) => isOwnerOf(next, this.#options.self, partition));
   }
 
-  /** True when there are none. */
+  /** Starts to drop the leftovers of aborted changes. True if there are none. */
   #dropLeftovers(topology: WireTopology, filling: number): boolean {
     const leftovers = leftoversBefore(topology, this.#options.self, filling);
     const held = leftovers.filter((partition) => !this.#isClean(partition));
@@ -110,7 +110,7 @@ export class GivingAway {
     return audit.keysOf(partition) === 0 && counter === 0 && cutoffMs === 0 && !this.#dropping.has(partition);
   }
 
-  /** False when there is no room to say so in the log. */
+  /** False when the log has no room for the drop record. */
   #drop(partition: number): boolean {
     const { store } = this.#options;
     if (this.#dropping.has(partition)) return true;

@@ -29,13 +29,13 @@ import type { PeerAnswer, PeerAsks } from './peer-asks.js';
 export interface HandoverOptions {
   readonly store: Store;
   readonly asks: PeerAsks;
-  /** Up to where in the own log a member has acknowledged all that this node coordinated for it. */
+  /** LSN in this node's log up to which a member has acknowledged the write stream. */
   readonly cursorOf: (member: number) => number;
-  /** Whether a write to a key of the partition is not answered yet, that this node coordinated as an owner. */
+  /** Whether this node still coordinates an unanswered write to the partition. */
   readonly isPending: (partition: number) => boolean;
 }
 
-/** What is looked at next of an owner. */
+/** The next step with the current owner. */
 type Step =
   | { readonly kind: 'stream' }
   | { readonly kind: 'compare' }
@@ -43,11 +43,12 @@ type Step =
   | { readonly kind: 'send'; readonly lacking: readonly AuditVersion[]; readonly buckets: readonly number[] };
 
 /**
- * Hands one partition over that this node owned: to each of its owners, one after the other. First its cursor for that
- * owner has to pass all that was coordinated here; then it compares, since what it holds may have come from a node that
- * has gone, or be older than the owner: where tables differ the owner lists what it has, and is sent what it lacks.
+ * Hands a partition that this node used to own to each of its owners in turn. First the owner must acknowledge the
+ * stream of all writes that this node coordinated. Then the two compare digests, because this node may also hold writes
+ * from a node that is gone, or from before the owner's time. For each bucket that differs the owner lists its versions
+ * and is sent the missing ones.
  *
- * Invariant: `isDone` means that every owner holds, durably, all that this node holds of the partition, or newer.
+ * Invariant: `isDone` means that every owner durably holds all of this node's versions in the partition, or newer ones.
  */
 export class Handover {
   readonly partition: number;
@@ -55,11 +56,11 @@ export class Handover {
   /** Owners that may lack something. */
   readonly #owners: number[];
   #step: Step = { kind: 'stream' };
-  /** Where the log ended when nothing that was coordinated here was pending any more; 0: not yet. */
+  /** The log's end at the time when this node had no more pending writes to the partition; 0 until then. */
   #mark = 0;
   #underway = 0;
   #failed = false;
-  /** Nothing is asked before. */
+  /** No request is sent before this time. */
   #dueMs = 0;
 
   constructor(partition: number, owners: readonly number[], options: HandoverOptions) {
@@ -76,7 +77,7 @@ export class Handover {
     return this.#underway > 0;
   }
 
-  /** Takes the next steps, up to a question or to the moment from which on there is more to be done. */
+  /** Takes steps until it has to wait for an answer or for `#dueMs`. */
   advance(nowMs: number): void {
     const { store, isPending } = this.#options;
     if (this.#mark === 0) {
@@ -131,7 +132,7 @@ export class Handover {
     else this.#failed = true;
   }
 
-  /** This owner cannot take it now: the next one has its turn, and this one another look later. */
+  /** After a failure, moves the current owner to the end of the list and pauses. */
   #rotate(nowMs: number): void {
     const owner = this.#owners.shift();
     if (owner !== undefined) this.#owners.push(owner);
@@ -158,7 +159,7 @@ export class Handover {
     this.#step = lacking.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking, buckets };
   }
 
-  /** Sends the first of what an owner lacks; it answers each once that, or something newer, is durable there. */
+  /** Sends the first batch of missing versions. The owner answers each once it, or a newer one, is durable there. */
   #send(owner: number, lacking: readonly AuditVersion[], buckets: readonly number[], nowMs: number): void {
     const rest = lacking.slice(HANDOVER_REPAIRS_MAX);
     this.#step = rest.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking: rest, buckets };
@@ -174,7 +175,7 @@ export class Handover {
   }
 }
 
-/** The body of a repair: a record has key, deadline and value in just the order in which a repair has them. */
+/** The body of a `repair` request. A record already has key, deadline and value in the order that it needs. */
 function repairOf({ bytes, view }: Segment, offset: number): Uint8Array {
   const kindLength = recordKindLength(view, offset);
   const rest = bytes.subarray(offset + RECORD_HEADER_BYTES, offset + lengthOf(kindLength));

@@ -23,54 +23,53 @@ import type { FillPlan } from './transfer-plan.js';
 export interface FillOptions {
   readonly store: Store;
   readonly asks: PeerAsks;
-  /** Bytes of records came, among them perhaps some that this node had coordinated. */
+  /** Called with each batch of records that was stored. */
   readonly onTaken: (bytes: Uint8Array, view: DataView, start: number, end: number) => void;
 }
 
-/** What is asked next of a source. */
+/** The next request to the current source. */
 type Step =
   | { readonly kind: 'compare' }
   | { readonly kind: 'page' }
   | { readonly kind: 'list'; readonly low: number; readonly high: number; readonly position: number }
-  /** Versions that it listed and that are lacking here; then on with the list, if there is more of it. */
+  /** Fetch versions that the source listed and this node lacks. `then` continues the list, if it has more. */
   | { readonly kind: 'fetch'; readonly lacking: readonly TransferVersion[]; readonly then: Step | undefined }
-  /** They were fetched and did not come: newer ones took their places there, and are on their way here. */
+  /** The fetch returned nothing, because the source has newer versions by now. Wait for those to arrive. */
   | { readonly kind: 'wait'; readonly lacking: readonly TransferVersion[]; readonly then: Step | undefined };
 
 /**
- * Fills one partition from owners that are in the pending epoch, one after the other, until it holds the state of as
- * many as it must (docs/design/owners.md#moving-partitions). Bulk comes in pages, from whichever source; whether a
- * source's state is held is told by comparing: where the tables differ the source lists what it has, and counts once
- * all of it is held here, in that version or a newer one. So writes that go on meanwhile do not keep it from an end:
- * they reach this node by themselves, in quorums of both sets of owners.
+ * Copies one partition from its current owners, one after the other, until it holds the data of enough of them
+ * (docs/design/owners.md#moving-partitions). An empty partition is first copied in pages, from any source. Then digests
+ * are compared, and the source lists its versions in the buckets that differ. The source is verified once this node has
+ * each listed version or a newer one. Concurrent writes cannot keep this from ending, because they also go to the next
+ * owners.
  *
- * Invariant: `verified` names owners of whose state at one moment in the pending epoch nothing is lacking here.
+ * Invariant: for each owner in `verified`, this node has all that the owner held at some moment in the pending epoch.
  */
 export class PartitionFill {
   readonly plan: FillPlan;
-  /** Sources whose state is held here. */
   readonly verified: Set<number> = new Set();
-  /** Nothing is asked before. */
+  /** No request is sent before this time. */
   dueMs = 0;
   readonly #options: FillOptions;
   readonly #failedMs: Map<number, number> = new Map();
-  /** Where the next page begins; undefined: there is no bulk to be taken any more. */
+  /** Where the next page begins; undefined once no more pages are needed. */
   #bulk: TransferPlace | undefined;
   #source = 0;
   #step: Step = { kind: 'compare' };
-  /** As the source told it with its table. */
+  /** The purge watermark that the source sent with its digests. */
   #sourceFloor: WireFloor = NO_FLOOR;
   #isAsking = false;
   #looks = 0;
 
-  /** `isEmpty`: nothing of the partition is held here but what came since. */
+  /** `isEmpty`: this node has no keys of the partition yet, so it starts with whole pages. */
   constructor(plan: FillPlan, isEmpty: boolean, options: FillOptions) {
     this.plan = plan;
     this.#options = options;
     if (isEmpty) this.#bulk = { partition: plan.partition, position: 0, after: new Uint8Array(0) };
   }
 
-  /** Whether the state of enough owners is held here: that of this node is, if it is one. */
+  /** Whether this node holds the data of enough owners. If it is a current owner, it counts itself. */
   get isTaken(): boolean {
     const own = this.plan.isOwner ? 1 : 0;
     return this.verified.size + own >= this.plan.needed;
@@ -80,13 +79,13 @@ export class PartitionFill {
     return this.#isAsking;
   }
 
-  /** Another epoch of the same change: questions were forgotten, what was taken counts. */
+  /** Called for a new epoch within the same change. Open requests were dropped; the copied data still counts. */
   onEpoch(): void {
     this.#isAsking = false;
     this.#restart();
   }
 
-  /** Asks a source the next question. False when there is none that could be asked now. */
+  /** Sends the next request to a source. False if no source can be asked now. */
   advance(nowMs: number, reachable: (member: number) => boolean): boolean {
     if (this.#source === 0 || !reachable(this.#source)) {
       this.#source = this.#choose(nowMs, reachable);
@@ -144,7 +143,7 @@ export class PartitionFill {
       case 'wait': {
         const lacking = this.#lackingOf(step.lacking);
         if (lacking.length === 0) this.#goOn(step.then, nowMs);
-        // The source may have given it up for one that never comes here.
+        // The source may have replaced it by a version that never arrives here, so compare again.
         else if (++this.#looks > TRANSFER_LOOKS_MAX) this.#restart();
         else this.dueMs = nowMs + TRANSFER_WAIT_MS;
       }
@@ -161,7 +160,7 @@ export class PartitionFill {
     if (!this.#isAsking) this.#fail(source, nowMs);
   }
 
-  /** Another source has its turn. */
+  /** Gives up on this source for a while. */
   #fail(source: number, nowMs: number): void {
     this.#failedMs.set(source, nowMs);
     this.#source = 0;
@@ -226,7 +225,7 @@ export class PartitionFill {
     else this.#step = then;
   }
 
-  /** Nothing of what the source holds is lacking here. A new owner knows what it knows from now on. */
+  /** Marks the source as verified. A new owner first adopts the source's purge watermark. */
   #onHeld(nowMs: number): void {
     const { isOwner, partition } = this.plan;
     if (isOwner || this.#options.store.audit.adoptFloor(partition, this.#sourceFloor)) {
@@ -236,7 +235,7 @@ export class PartitionFill {
     this.#restart();
   }
 
-  /** False when there is no room: the same is asked again. */
+  /** Stores received records. False when there is no room; the request is then repeated later. */
   #ingest(bytes: Uint8Array, view: DataView, start: number, end: number, nowMs: number): boolean {
     if (!ingestRecords(this.#options.store, bytes, view, start, end, true)) {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;
@@ -255,7 +254,7 @@ export class PartitionFill {
   }
 }
 
-/** As many as one answer holds. */
+/** As many of the missing versions as fit into one answer. */
 function firstOf(lacking: readonly TransferVersion[]): readonly TransferVersion[] {
   let bytes = 0;
   let count = 0;

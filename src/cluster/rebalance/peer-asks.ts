@@ -18,7 +18,7 @@ export interface PeerAnswer {
   readonly end: number;
 }
 
-/** Undefined: refused, too late, or from another epoch. A ProtocolError that it throws ends the connection. */
+/** `answer` is undefined after a refusal, a timeout, or an epoch mismatch. Throwing `ProtocolError` resets the link. */
 export type OnPeerAnswer = (answer: PeerAnswer | undefined) => void;
 
 interface Ask {
@@ -27,15 +27,14 @@ interface Ask {
   readonly dueMs: number;
 }
 
-/** Low half of the correlation id of these repairs. No question of a read has such an id (`replicas/questions.ts`). */
+/** Low 16 bits of the correlation id of a handover's repairs. Reads never use it (`replicas/questions.ts`). */
 export const REPAIR_SLOT = 0xffff;
 
 /**
- * Questions to other nodes about partitions that move, each answered or given up exactly once, unless the epoch changes
- * before: then all of them are forgotten, and the callers ask again.
+ * Open requests to peers about moving partitions. Each gets an answer or a failure exactly once, unless the epoch
+ * changes first. Then all requests are dropped without a callback, and the callers ask again.
  *
- * Invariant: an answer counts only when it was given in the epoch in which it was asked for
- * (docs/design/owners.md#epochs).
+ * Invariant: an answer counts only if it was given in the epoch of its request (docs/design/owners.md#epochs).
  */
 export class PeerAsks {
   readonly #links: readonly (PeerLink | undefined)[];
@@ -49,7 +48,7 @@ export class PeerAsks {
     this.#epoch = epoch;
   }
 
-  /** False when the member cannot be asked now: `done` is not called then. */
+  /** Returns false, and never calls `done`, if the link to the member is down. */
   ask(member: number, opcode: number, body: Uint8Array, nowMs: number, done: OnPeerAnswer): boolean {
     const link = this.#links[member];
     if (link?.isUp !== true) return false;
@@ -61,7 +60,7 @@ export class PeerAsks {
     return true;
   }
 
-  /** A reply on a peer link. True when it was asked for here. Called for every reply: hot until its opcode is seen. */
+  /** Handles a peer's reply; false if it answers none of these requests. Hot up to the check of the opcode. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     if (opcode < Opcode.repair || this.#asks.size === 0) return false;
@@ -83,12 +82,12 @@ export class PeerAsks {
     this.#giveUp((ask) => ask.member === member);
   }
 
-  /** Gives up what nobody answered. */
+  /** Fails the requests that have timed out. */
   expire(nowMs: number): void {
     this.#giveUp((ask) => ask.dueMs <= nowMs);
   }
 
-  /** Another epoch is in force, or the node stops. */
+  /** Drops all requests without a callback. Called for a new epoch and when the node stops. */
   forget(): void {
     this.#asks.clear();
   }

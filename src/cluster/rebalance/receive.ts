@@ -25,35 +25,33 @@ export interface ReceivingOptions {
   readonly telemetry: Telemetry;
   readonly asks: PeerAsks;
   readonly reachable: (member: number) => boolean;
-  /** Versions that this node had coordinated, and lost in a crash, came back. */
+  /** Called when fetched records include writes that this node coordinated and then lost in a crash. */
   readonly onReturned: () => void;
 }
 
 /**
- * The taking side of a change: fills the partitions of which this node becomes an owner, and makes sure that it holds
- * those that it keeps while others change. Several at once, one source at a time for each, at a set rate.
+ * The receiving side of a change. Fills the partitions that this node gains, and verifies those that it keeps while
+ * their other owners change. It works on several partitions at once, with one source each, at a limited rate.
  *
- * Invariants: a partition counts as full once it holds the state of as many owners as it must (`FillPlan`), that and all that was taken
- * is on the device, and so is a mark of the clock above everything that those owners had heard of: they may have purged
- * deletions up to there, and this node must never stamp a write below them. It counts for the change for which it was
- * filled, and for no other.
+ * Invariants: a partition counts as full only when it has the data of enough owners (`FillPlan`), that data is synced,
+ * and so is a lease of the Lamport clock above every stamp that those owners had seen. They may have purged deletions
+ * up to there, so this node must never stamp a write below it. "Full" holds for one change only.
  */
 export class Receiving {
   readonly #options: ReceivingOptions;
   readonly #ledger: FillLedger;
   readonly #budget: ByteBudget = new ByteBudget(TRANSFER_BYTES_PER_SECOND);
   readonly #bytes: Counter;
-  /** What that had counted when the pending change, or the last one, began. */
+  /** The value of `#bytes` when the pending change, or the last one, began. */
   #bytesBefore = 0;
   readonly #filled: Counter;
   #topology: WireTopology;
   /** The epoch that began the change that is pending; 0: none is. */
   #begun = 0;
-  /** By partition: all that are to be filled for this change. */
+  /** All fills of this change, by partition. */
   #fills: Map<number, PartitionFill> = new Map();
   /** Partitions that count as full. */
   #full: Set<number> = new Set();
-  /** Being filled, and still to be filled. */
   readonly #active: Set<PartitionFill> = new Set();
   #waiting: PartitionFill[] = [];
   #isWriting = false;
@@ -74,7 +72,7 @@ export class Receiving {
     this.#begin(topology);
   }
 
-  /** The change that partitions are filled for, by the epoch that began it; 0: none. */
+  /** The epoch that began the pending change; 0 if none is pending. */
   get begun(): number {
     return this.#begun;
   }
@@ -87,12 +85,11 @@ export class Receiving {
     return this.#full.size;
   }
 
-  /** Whether a partition counts as full. */
   isFull(partition: number): boolean {
     return this.#full.has(partition);
   }
 
-  /** For the change that is pending, or the last one that was. */
+  /** Bytes received for the pending change, or for the last one. */
   get bytesTaken(): number {
     return this.#bytes.value - this.#bytesBefore;
   }
@@ -110,7 +107,7 @@ export class Receiving {
     } else for (const fill of this.#fills.values()) fill.onEpoch();
   }
 
-  /** Asks what may be asked now. */
+  /** Starts waiting fills and sends the requests that are due. */
   step(nowMs: number): void {
     if (this.#topology.pending === undefined) return;
     if (this.#topology.pending.isPaused) return;
@@ -143,7 +140,7 @@ export class Receiving {
     this.#waiting = [...this.#fills.values()].filter(({ plan }) => !this.#full.has(plan.partition));
   }
 
-  /** A node that never owned a partition has no evidence about its deletions (docs/design/copies.md#purging-deletions). */
+  /** A node that never owned a partition has no purge watermark for it (docs/design/copies.md#purging-deletions). */
   #assertKnowsNothing({ partition, isOwner }: FillPlan): void {
     const { store, self } = this.#options;
     const isFormer = this.#topology.former.some((entry) => entry.partition === partition && entry.node === self);
@@ -155,15 +152,15 @@ export class Receiving {
     const { reachable, store } = this.#options;
     if (fill.isTaken || fill.isAsking || fill.dueMs > nowMs) return;
     if (!this.#budget.allows(nowMs)) return;
-    // What is taken passes the memory bound, like repair: it only restores what was acknowledged.
+    // Like repairs, transfers may exceed the memory limit, because they only restore acknowledged writes.
     if (store.room(recordBytes(0, 0), RecordKind.tombstone) !== 'ok') return;
     if (fill.advance(nowMs, reachable)) return;
-    // No source can be asked: others have their turn.
+    // No source can be asked, so another partition gets the turn.
     this.#active.delete(fill);
     this.#waiting.push(fill);
   }
 
-  /** Partitions that are taken are logged as full, and count once that is on the device. */
+  /** Logs the finished partitions as full. They count once that record is synced. */
   #count(): void {
     const { lamport, store } = this.#options;
     const taken = [...this.#active].filter((fill) => fill.isTaken);

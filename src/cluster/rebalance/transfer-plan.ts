@@ -4,15 +4,15 @@ import { nodeOf, rowOf } from '../epochs/epoch-roles.js';
 /** A partition whose owners are changing, as one of the next owners sees it. */
 export interface FillPlan {
   readonly partition: number;
-  /** The owners now, other than this node. */
+  /** The current owners, except this node. */
   readonly sources: readonly number[];
   /**
-   * How many of the owners now it must hold the state of: every majority of them has to have one of these
-   * (docs/design/owners.md#moving-partitions). That is a majority or, of an even number, half: with two copies the
-   * change that removes a dead owner has no other source than the one that is left.
+   * How many current owners' data this node needs, so that every majority of them includes one
+   * (docs/design/owners.md#moving-partitions). For an even number half is enough. That matters with two copies, where
+   * the change that removes a dead owner has only one source left.
    */
   readonly needed: number;
-  /** It is one of the owners now. Then it holds the state of one already: its own. */
+  /** Whether this node is a current owner. Its own data then counts towards `needed`. */
   readonly isOwner: boolean;
 }
 
@@ -35,19 +35,19 @@ export function fillPlans(topology: WireTopology, self: number): FillPlan[] {
   return plans;
 }
 
-/** Partitions that a node owned once, and of which it may hold the only copy of something. */
+/** Partitions that a node used to own and has to hand over, because it may hold the only copy of a write. */
 export function formerPartitions(topology: WireTopology, self: number): number[] {
   const mine = topology.former.filter(({ partition, node }) => node === self && !isOwnerOf(topology, self, partition));
   return mine.map(({ partition }) => partition);
 }
 
 /**
- * What a node holds of these partitions is of no use to any node in that epoch, and must be gone before the node enters it,
- * so that it is not taken for what it will hold as an owner: leftovers of a change that was aborted. Deletions that
- * would hide them were purged since, perhaps. `filling` is the change that it fills partitions for now; 0: none.
+ * The partitions that a node must have dropped before it enters `topology`. Any data in them is left from an aborted
+ * change and must not be served later, since deletions that hide it may have been purged. `filling` is the epoch that
+ * began the change for which the node is filling partitions; 0 for none.
  *
- * Of partitions that it owned, and that the epoch says so of, nothing is purged: those it keeps. A node that was removed
- * is never asked to own anything again, and keeps what it has for people to look at.
+ * Partitions of which it is a listed former owner are kept, because they are not purged. A removed node never owns
+ * anything again, and keeps all its data for inspection.
  */
 export function leftoversBefore(topology: WireTopology, self: number, filling: number): number[] {
   const { pending, owners, replicas, partitions } = topology;

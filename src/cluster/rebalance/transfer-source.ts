@@ -43,7 +43,7 @@ export interface TransferSourceOptions {
 
 interface Job {
   readonly request: PeerRequest;
-  /** In which it was asked. */
+  /** The epoch of the request. */
   readonly epoch: number;
   /** Where the next slice begins. */
   place: TransferPlace;
@@ -57,18 +57,17 @@ const TWO_32 = 4294967296;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Answers the next owners of a partition what this node holds of it: pages of records, and lists of versions. Pages are
- * made a slice of the index at a time, so that no operation waits for long.
+ * The sending side of a change: gives a partition's next owners pages of records and lists of versions. It reads the
+ * index one slice at a time, so that no client operation waits for long.
  *
- * Invariants: it speaks as an owner that is in the pending epoch, of records that are on the device by the time the answer
- * leaves.
+ * Invariants: it answers only as a current owner in the pending epoch, and only once the records are synced.
  */
 export class TransferSource {
   readonly #options: TransferSourceOptions;
   #topology: WireTopology;
   readonly #jobs: Job[] = [];
   #timer: Timer | undefined;
-  /** Answers that are being made, or wait for the disk. */
+  /** Number of answers that are being built or wait for a sync. */
   #held = 0;
 
   constructor(options: TransferSourceOptions, topology: WireTopology) {
@@ -85,7 +84,7 @@ export class TransferSource {
     this.#jobs.length = 0;
   }
 
-  /** transferPage or transferList, made in this very epoch. Throws `ProtocolError` when it is malformed. */
+  /** A transferPage or transferList request of the current epoch. Throws `ProtocolError` when it is malformed. */
   onRequest(request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const list =
       request.opcode === Opcode.transferList ? decodeTransferListRequest(bytes, view, start, end) : undefined;
@@ -115,7 +114,7 @@ export class TransferSource {
     }
   }
 
-  /** Whether this node is an owner, and the pending change makes another one of it, or keeps it. */
+  /** Whether a change is pending and this node is a current owner of the partition. */
   #speaksOf(partition: number): boolean {
     const { pending, owners, replicas } = this.#topology;
     return pending !== undefined && rowOf(owners, replicas, partition).includes(this.#options.self);
@@ -129,7 +128,7 @@ export class TransferSource {
     if (this.#jobs.length > 0) this.#timer = this.#options.timers.start(0, this.#run);
   };
 
-  /** True when the answer is made, or was refused. */
+  /** Processes one slice of the index. True when the request is answered or refused. */
   #slice(job: Job): boolean {
     const { store } = this.#options;
     const { partition, position, after } = job.place;
@@ -137,7 +136,7 @@ export class TransferSource {
     if (job.epoch !== this.#topology.epoch) return this.#refuse(job, 'wrong-epoch', 'the epoch has changed meanwhile');
     const isList = job.request.opcode === Opcode.transferList;
     window.collect(partition, position, after, NO_BYTES, undefined);
-    // Keys that share all of their hash have places of their own in pages only.
+    // Only a page can resume between keys with the same hash; a list cannot.
     if (isList && window.truncated) return this.#refuse(job, 'unavailable', 'too many keys share a hash: take pages');
     if (isList) return this.#list(job, window);
     for (let at = 0; at < window.count; at++) {
@@ -153,14 +152,14 @@ export class TransferSource {
   }
 
   /**
-   * Lists what the window holds of the buckets that were asked for. A version that seems older than it is would not be lacking,
-   * so each is read as a whole: where that is much, the rest of the window is left to the next slice.
+   * Lists the window's versions in the requested buckets. Each record is verified in full, because a damaged stamp that
+   * looks older would never be fetched. After a page's worth of bytes the rest is left to the next slice.
    */
   #list(job: Job, window: ScanWindow): boolean {
     const { versions } = job;
     let read = 0;
     for (let at = 0; at < window.count; at++) {
-      // A list has no place between keys that share all of their hash.
+      // A list cannot resume between keys with the same hash.
       const isPlace = at > 0 && window.positionOf(at) !== window.positionOf(at - 1);
       if (isPlace && read >= TRANSFER_PAGE_BYTES) return this.#goOn(job, window.positionOf(at));
       const segment = window.segmentOf(at);
@@ -178,7 +177,7 @@ export class TransferSource {
     return this.#goOn(job, window.end);
   }
 
-  /** All below `position` was gone through. True when that is enough for an answer. */
+  /** Moves the job on to `position`. True if the answer is complete or long enough, and was finished. */
   #goOn(job: Job, position: number): boolean {
     if (position === TWO_32) return this.#finish(job, undefined);
     job.place = { partition: job.place.partition, position, after: NO_BYTES };

@@ -23,7 +23,7 @@ import { TransferSource } from './transfer-source.js';
 
 export interface TransfersOptions {
   readonly self: number;
-  /** In force when the node starts. */
+  /** The epoch in force when the node starts. */
   readonly topology: WireTopology;
   readonly store: Store;
   readonly lamport: LamportClock;
@@ -33,19 +33,20 @@ export interface TransfersOptions {
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
-  /** Up to where in the own log a member has acknowledged all that this node coordinated for it. */
+  /** LSN in this node's log up to which a member has acknowledged the write stream. */
   readonly cursorOf: (member: number) => number;
-  /** Whether a write to a key of the partition is not answered yet, that this node coordinated. */
+  /** Whether this node still coordinates an unanswered write to the partition. */
   readonly isPending: (partition: number) => boolean;
-  /** Versions that this node had coordinated, and lost in a crash, came back. */
+  /** Called when fetched records include writes that this node coordinated and then lost in a crash. */
   readonly onReturned: () => void;
-  /** A former owner of a partition holds nothing of it any more: purging need not wait for it. */
+  /** Called when a former owner has dropped a partition, so that purging need not wait for that node. */
   readonly onReleased: (partition: number, node: number) => void;
 }
 
 /**
- * Moves partitions to new owners while the cluster works (docs/design/owners.md#moving-partitions). This node fills what it is to
- * own, answers others that do, and hands over what it owned. Epochs alone decide who owns what.
+ * Moves partitions to new owners while the cluster serves (docs/design/owners.md#moving-partitions). This node fills
+ * the partitions that it gains, answers other nodes that do so, and hands over those it lost. Only epochs decide
+ * ownership.
  */
 export class Transfers {
   readonly #options: TransfersOptions;
@@ -57,7 +58,7 @@ export class Transfers {
   #topology: WireTopology;
   #timer: Timer | undefined;
   #toldMs = Number.NEGATIVE_INFINITY;
-  /** What was told last in this epoch. */
+  /** The holdings that were last reported in this epoch. */
   #told: string | undefined;
 
   constructor(options: TransfersOptions) {
@@ -72,7 +73,7 @@ export class Transfers {
     this.#tick();
   }
 
-  /** How far this node is with the pending change, and with what it owned. */
+  /** This node's progress with filling and with handing over. */
   progress(): TransferProgress {
     const { partitions, filled, bytesTaken } = this.#receiving;
     return { partitions, filled, bytesTaken, isDrained: this.isDrained };
@@ -83,7 +84,7 @@ export class Transfers {
     return this.#receiving.filled === this.#receiving.partitions;
   }
 
-  /** Whether this node is ready as far as one partition goes: of those of which it is a next owner. */
+  /** Whether a partition that this node fills for the pending change is complete. */
   isFull(partition: number): boolean {
     return this.#receiving.isFull(partition);
   }
@@ -93,12 +94,12 @@ export class Transfers {
     return this.#givingAway.holdings;
   }
 
-  /** Whether this node holds nothing that it owned once. */
+  /** Whether this node has handed over every partition that it used to own. */
   get isDrained(): boolean {
     return this.#givingAway.holdings.length === 0;
   }
 
-  /** Whether a former owner has said in the present epoch that it is rid of the partition. */
+  /** Whether a former owner has reported in the current epoch that it no longer holds the partition. */
   isReleased(entry: WireFormerOwner): boolean {
     return entry.node === this.#options.self
       ? !this.#givingAway.holdings.includes(entry.partition)
@@ -115,7 +116,6 @@ export class Transfers {
     return this.#givingAway.isPrepared(next, this.#receiving.begun, onPrepared);
   }
 
-  /** An epoch is in force. */
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
     this.#asks.forget();
@@ -131,7 +131,7 @@ export class Transfers {
     this.#asks.onDown(link.number);
   }
 
-  /** A reply on a peer link. True when it was asked for here. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's reply; false if it is not about transfers. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     if (!this.#asks.onReply(link, bytes, view, start, end)) return false;
     this.#step();
@@ -144,7 +144,7 @@ export class Transfers {
     else this.#source.onRequest(request, bytes, view, start, end);
   }
 
-  /** A member says, in the present epoch, what it owned once and has not handed over. */
+  /** Handles a member's report, in the current epoch, of the partitions that it still has to hand over. */
   onHoldings(member: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     for (const partition of this.#formerOwners.note(member, decodeHoldings(bytes, view, start, end))) {
       this.#options.onReleased(partition, member);
@@ -171,7 +171,7 @@ export class Transfers {
     this.#timer = timers.start(TRANSFER_TICK_MS, this.#tick);
   };
 
-  /** Tells all members what is still here, when that has changed, and now and then. */
+  /** Reports the partitions still to be handed over to all members, on every change and at intervals. */
   #tell(nowMs: number): void {
     const { self, links } = this.#options;
     if (!this.#topology.former.some(({ node }) => node === self)) return;
