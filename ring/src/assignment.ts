@@ -1,4 +1,5 @@
 import type { FailureDomains } from './failure-domains.js';
+import { membersOf } from './groups.js';
 import type { NamedPlacement } from './topology.js';
 
 /**
@@ -122,6 +123,17 @@ export function mayTake(assignment: Assignment, slot: number, node: number): boo
   }
   if (inHost >= domains.hostCap || inZone >= domains.zoneCap) return false;
   return host === hostOf[owners[slot]] || domains.hostCap === 1 || mayLeaveHost(assignment, slot);
+}
+
+/** The slots of each node and placeholder. */
+export function slotsByOwner(assignment: Assignment): number[][] {
+  return membersOf(assignment.owners, assignment.load.length);
+}
+
+/** One move in a chain of moves: `node` takes over `slot`. */
+export interface Step {
+  readonly slot: number;
+  readonly node: number;
 }
 
 /** Gives `slot` to `owner`. */

@@ -1,4 +1,4 @@
-import { type Assignment, mayLeaveHost, mayTake, ownedBefore, swap } from './assignment.js';
+import { type Assignment, mayLeaveHost, mayTake, ownedBefore, type Step, slotsByOwner, swap } from './assignment.js';
 import { membersOf } from './groups.js';
 
 /**
@@ -15,12 +15,6 @@ export function augment(assignment: Assignment): void {
     if (path === undefined) throw new Error('no table has these loads: the quotas contradict the failure domains');
     for (const step of path) swap(assignment, step.slot, step.node);
   }
-}
-
-interface Step {
-  readonly slot: number;
-  /** Who takes the slot over. */
-  readonly node: number;
 }
 
 /**
@@ -102,9 +96,3 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
 /** Marks in `reachedBy`: a node that the search has not reached yet, and a node where it starts. */
 const unreached = -1;
 const source = -2;
-
-function slotsByOwner(assignment: Assignment): number[][] {
-  const slots: number[][] = Array.from(assignment.load, () => []);
-  for (const [slot, owner] of assignment.owners.entries()) slots[owner].push(slot);
-  return slots;
-}

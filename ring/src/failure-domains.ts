@@ -1,3 +1,4 @@
+import { sumBy } from './groups.js';
 import type { RingNode } from './topology.js';
 
 /**
@@ -56,27 +57,13 @@ export function failureDomains(nodes: readonly RingNode[], replicas: number): Fa
   const hostCap = smallestCap(hostNodes, replicas);
   const hostFloor = Uint16Array.from(hostNodes, (count) => Math.min(count, hostCap - 1));
   const hostRoom = Uint16Array.from(hostNodes, (count) => Math.min(count, hostCap));
+  const hostZone = Uint16Array.from(hostZones);
+  const zones = zoneIndex.size;
   const zoneCap = Math.max(
-    smallestCap(sumByZone(hostRoom, hostZones, zoneIndex.size), replicas),
-    ...sumByZone(hostFloor, hostZones, zoneIndex.size),
+    smallestCap([...sumBy(hostRoom, hostZone, zones)], replicas),
+    ...sumBy(hostFloor, hostZone, zones),
   );
-  return {
-    hostOf,
-    zoneOf,
-    hostZone: Uint16Array.from(hostZones),
-    hosts: hostIndex.size,
-    zones: zoneIndex.size,
-    hostCap,
-    zoneCap,
-    hostFloor,
-    hostRoom,
-  };
-}
-
-function sumByZone(hostValues: Uint16Array, hostZones: readonly number[], zones: number): number[] {
-  const sums = new Array<number>(zones).fill(0);
-  for (const [host, zone] of hostZones.entries()) sums[zone] += hostValues[host];
-  return sums;
+  return { hostOf, zoneOf, hostZone, hosts: hostIndex.size, zones, hostCap, zoneCap, hostFloor, hostRoom };
 }
 
 /** The smallest number of replicas per group with which `replicas` fit into groups of the given room. */

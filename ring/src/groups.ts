@@ -1,5 +1,5 @@
 /** The members of each group, in order, where `groupOf` names the group of each member. */
-export function membersOf(groupOf: Uint16Array, groups: number): number[][] {
+export function membersOf(groupOf: Uint16Array | Int32Array, groups: number): number[][] {
   const lists: number[][] = Array.from({ length: groups }, () => []);
   for (const [member, group] of groupOf.entries()) lists[group].push(member);
   return lists;

@@ -1,4 +1,4 @@
-import { type Assignment, mayTake, ownedBefore, swap } from './assignment.js';
+import { type Assignment, mayTake, ownedBefore, type Step, slotsByOwner, swap } from './assignment.js';
 
 /**
  * Avoids unnecessary copies. The earlier steps place one slot at a time and never undo that, so a slot may cost a copy
@@ -13,12 +13,6 @@ export function saveCopies(assignment: Assignment): void {
   }
 }
 
-interface Step {
-  readonly slot: number;
-  /** Who takes the slot over. */
-  readonly node: number;
-}
-
 /**
  * The search of Bellman and Ford for a negative cycle, from all nodes at once: a step costs 1 when it takes a slot from
  * a former owner, and spares 1 when it gives one back to a former owner.
@@ -28,7 +22,7 @@ interface Step {
  */
 function sparingCycle(assignment: Assignment): Step[] {
   const { owners, replicas, nodes, former, formerReplicas } = assignment;
-  const slotsOf = slotsByNode(assignment);
+  const slotsOf = slotsByOwner(assignment);
   /** The cheapest way found to each node; a way of no steps costs nothing. */
   const costs = new Int32Array(nodes);
   const reachedBy = new Int32Array(nodes).fill(-1);
@@ -70,10 +64,4 @@ function sparingCycle(assignment: Assignment): Step[] {
     } while (node !== start);
     return steps;
   }
-}
-
-function slotsByNode(assignment: Assignment): number[][] {
-  const slots: number[][] = Array.from({ length: assignment.nodes }, () => []);
-  for (const [slot, owner] of assignment.owners.entries()) slots[owner].push(slot);
-  return slots;
 }

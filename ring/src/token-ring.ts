@@ -1,4 +1,3 @@
-import { hashName, mix } from './hash.js';
 import type { RingNode } from './topology.js';
 
 /** Tokens of a node of weight 1. The load is held by quotas, so tokens need only mix the neighbours well. */
@@ -31,7 +30,7 @@ export function tokenRing(nodes: readonly RingNode[]): TokenRing {
   for (const [index, node] of nodes.entries()) {
     const start = hashName(node.id, 0);
     const stride = hashName(node.id, 0x9e3779b9) | 1;
-    for (let token = 0; token < (counts[index] ?? 0); token++) {
+    for (let token = 0; token < counts[index]; token++) {
       sorted[filled++] = mix((start + Math.imul(token, stride)) | 0) * nodeSpan + index;
     }
   }
@@ -55,4 +54,26 @@ export function partitionStarts(ring: TokenRing, partitions: number): Uint32Arra
     starts[partition] = token % ring.positions.length;
   }
   return starts;
+}
+
+/**
+ * A 32-bit FNV-1a hash of a name, over both bytes of every UTF-16 unit, finished with {@link mix}:
+ * FNV alone leaves names that differ in the last character close together on the ring.
+ */
+function hashName(name: string, seed: number): number {
+  let hash = (0x811c9dc5 ^ seed) | 0;
+  for (let index = 0; index < name.length; index++) {
+    const unit = name.charCodeAt(index);
+    hash = Math.imul(hash ^ (unit & 0xff), 0x01000193);
+    hash = Math.imul(hash ^ (unit >>> 8), 0x01000193);
+  }
+  return mix(hash);
+}
+
+/** The finalizer of MurmurHash3 (Appleby): a bijection in which each bit of the input flips half of the output. */
+function mix(value: number): number {
+  let hash = value;
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (hash ^ (hash >>> 16)) >>> 0;
 }
