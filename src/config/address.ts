@@ -1,8 +1,7 @@
-/** Host and port, structurally the `Address` of the transport port (configuration does not import ports). */
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
+import type { Address } from '../ports/transport.js';
+
+export { formatAddress } from '../ports/address.js';
+export type { Address };
 
 /**
  * Reads `host:port`; an IPv6 host stands in brackets (`[::1]:10000`), and `*` is every interface. Returns undefined
@@ -14,11 +13,6 @@ export function parseAddress(text: string): Address | undefined {
   const host = match[1] ?? match[2] ?? '';
   const port = Number(match[3]);
   return port >= 1 && port <= 65_535 ? { host: host === '*' ? '0.0.0.0' : host, port } : undefined;
-}
-
-/** The inverse of `parseAddress`. */
-export function formatAddress(address: Address): string {
-  return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }
 
 /** True when only this machine can reach `host`. */

@@ -53,9 +53,11 @@ function setting<T>(name: string, settingKind: SettingKind<T>, help: string): Cl
   return { name, kind: settingKind, help };
 }
 
+const all: readonly ClusterSetting<unknown>[] = Object.values(schema);
+
 /** Name and description of every cluster-wide setting. */
-export function clusterSettingNames(): { readonly name: string; readonly allowed: string; readonly help: string }[] {
-  return Object.values(schema).map(({ name, kind: { allowed }, help }) => ({ name, allowed, help }));
+export function clusterSettingNames(): readonly { readonly name: string; readonly help: string }[] {
+  return all;
 }
 
 /**
@@ -64,9 +66,9 @@ export function clusterSettingNames(): { readonly name: string; readonly allowed
  * @example clusterSettingRefusal('log.level', 'loud') = 'log.level is "loud" and must be one of "debug", …'
  */
 export function clusterSettingRefusal(name: string, value: string | undefined): string | undefined {
-  const found = Object.values(schema).find((candidate) => candidate.name === name);
+  const found = all.find((candidate) => candidate.name === name);
   if (found === undefined) {
-    const names = Object.values(schema).map((candidate) => candidate.name);
+    const names = all.map((candidate) => candidate.name);
     const close = nearest(name, names);
     const hint = close === undefined ? `there are ${names.join(', ')}` : `did you mean ${close}?`;
     return `${name} is no setting of a whole cluster; ${hint}`;
@@ -77,10 +79,10 @@ export function clusterSettingRefusal(name: string, value: string | undefined): 
 
 /** A valid value in the canonical form that every release can read: "32mb" becomes "32000000B". */
 export function clusterSettingText(name: string, value: string): string {
-  const { kind: found } = Object.values(schema).find((candidate) => candidate.name === name) ?? {};
+  const found = all.find((candidate) => candidate.name === name)?.kind;
   const parsed = found?.parse(value);
   if (found === undefined || parsed === undefined) return value;
-  return String(JSON.parse((found as SettingKind<unknown>).format(parsed)));
+  return String(JSON.parse(found.format(parsed)));
 }
 
 /** Parses the settings of a topology. Unknown ones, which a newer release may have set, are ignored. */
@@ -89,7 +91,7 @@ export function clusterSettings(
 ): ClusterSettings {
   const find = <T>(wanted: ClusterSetting<T>): T | undefined => {
     const given = settings.find(({ name }) => name === wanted.name);
-    return given === undefined ? undefined : read(wanted, given.value);
+    return given === undefined ? undefined : wanted.kind.parse(given.value);
   };
   return {
     requestTimeoutMs: find(schema.requestTimeoutMs),
@@ -100,9 +102,4 @@ export function clusterSettings(
     slowOperationMs: find(schema.slowOperationMs),
     transferBytesPerSecond: find(schema.transferBytesPerSecond),
   };
-}
-
-/** As text in the environment is read. */
-function read<T>(wanted: { readonly kind: { parse(raw: unknown): T | undefined } }, value: string): T | undefined {
-  return wanted.kind.parse(value);
 }

@@ -57,9 +57,9 @@ const manager = section('manager');
 const log = section('log');
 
 const nameOrEmpty = new RegExp(`^$|${PLACE_NAME.source}`);
-const file = kind.text('empty, or the path of a file', /^[^\0]*$/);
+const file = { ...kind.text('empty, or the path of a file', /^[^\0]*$/), none: '' };
 
-const schema = {
+const nodeSettings = {
   dataDir: node(
     'data_dir',
     kind.text('the path of a directory', /^[^\0]+$/),
@@ -103,13 +103,10 @@ const schema = {
     1,
     'nodes that `memdb server` runs as one, on ports from `listen` up; auto: one for each core',
   ),
+};
 
-  clusterName: cluster(
-    'name',
-    kind.text(PLACE_NAME_RULE, PLACE_NAME),
-    'memdb',
-    'for people; the cluster UUID is what counts',
-  ),
+const clusterSettings = {
+  name: cluster('name', kind.text(PLACE_NAME_RULE, PLACE_NAME), 'memdb', 'for people; the cluster UUID is what counts'),
   seeds: cluster<readonly Address[]>('seeds', kind.addressList(64), [], 'some nodes of the cluster, to find the rest'),
   founders: cluster('founders', kind.integer(1, 64), 1, 'the first so many seeds form a new cluster together'),
   replicationFactor: cluster(
@@ -119,14 +116,18 @@ const schema = {
     'copies of each key when the cluster is founded; then `memdb replicate`',
   ),
   partitions: cluster('partitions', kind.powerOfTwo(1, 4096), 256, 'arcs of the ring; fixed at founding'),
+};
 
+const authSettings = {
   keysFile: auth(
     'keys_file',
     kind.text('the path of a file', /^[^\0]+$/),
     '/etc/memdb/keys.toml',
     'made by `memdb keygen`',
   ),
+};
 
+const storageSettings = {
   durability: storage<Durability>(
     'durability',
     kind.oneOf('sync', 'interval', 'none'),
@@ -159,7 +160,9 @@ const schema = {
     'off',
     'LZ4 for the files of full segments; needs the package lz4 or lz4-napi',
   ),
+};
 
+const limitsSettings = {
   keyBytesMax: limits(
     'max_key',
     kind.bytes(1, KEY_BYTES_HARD_MAX, undefined, STORED_KEY_BYTES_MAX),
@@ -175,135 +178,127 @@ const schema = {
   ),
   inflightMax: limits('max_inflight', kind.integer(1, 65_536), 8_192, 'unanswered requests of one connection'),
   requestTimeoutMs: limits('request_timeout', kind.durationMs(1, 600_000), 2_000, 'for requests without a deadline'),
+};
 
-  tlsCert: tls('cert', file, '', 'certificate chain of this node in PEM; empty: no TLS'),
-  tlsKey: tls('key', file, '', 'its private key in PEM'),
-  tlsCa: tls(
+const tlsSettings = {
+  certFile: tls('cert', file, '', 'certificate chain of this node in PEM; empty: no TLS'),
+  keyFile: tls('key', file, '', 'its private key in PEM'),
+  caFile: tls(
     'ca',
     file,
     '',
     'who signs the certificates of the other nodes, PEM; empty: the authorities that Node.js knows',
   ),
-
-  tlsPlain: tls<PlainConnections>(
+  plain: tls<PlainConnections>(
     'plain',
     kind.oneOf('refused', 'accepted'),
     'refused',
     'accepted: also without TLS, while a running cluster changes over',
   ),
+};
 
-  redisListen: redis<Address | null>(
+const redisSettings = {
+  listen: redis<Address | null>(
     'listen',
     kind.addressOr('off'),
     null,
     'where clients of Redis connect; the usual port is 6379',
   ),
+};
 
-  managerListen: manager('listen', kind.address, { host: '127.0.0.1', port: 8080 }, 'REST API and dashboard'),
-  managerGrpcListen: manager<Address | null>(
-    'grpc_listen',
-    kind.addressOr('off'),
-    null,
-    'where clients of gRPC connect',
-  ),
-  managerTokenFile: manager('token_file', file, '', 'holds a bearer token that is always accepted; empty: none'),
-  managerDataTokenFile: manager(
+const managerSettings = {
+  listen: manager('listen', kind.address, { host: '127.0.0.1', port: 8080 }, 'REST API and dashboard'),
+  grpcListen: manager<Address | null>('grpc_listen', kind.addressOr('off'), null, 'where clients of gRPC connect'),
+  tokenFile: manager('token_file', file, '', 'holds a bearer token that is always accepted; empty: none'),
+  dataTokenFile: manager(
     'data_token_file',
     file,
     '',
     'the same for a token that opens data alone, for programs that use it over HTTP',
   ),
-  managerSessionMs: manager(
-    'session',
-    kind.durationMs(60_000, 30 * 86_400_000),
-    12 * 3_600_000,
-    'how long a login lasts',
-  ),
-  managerCorsOrigins: manager<readonly string[]>(
+  sessionMs: manager('session', kind.durationMs(60_000, 30 * 86_400_000), 12 * 3_600_000, 'how long a login lasts'),
+  corsOrigins: manager<readonly string[]>(
     'cors_origins',
     kind.origins(16),
     [],
     'web pages of other origins that may use the REST API',
   ),
-  managerCert: manager('cert_file', file, '', 'certificate chain in PEM, for HTTPS; empty: plain HTTP'),
-  managerKey: manager('key_file', file, '', 'its private key in PEM'),
+  certFile: manager('cert_file', file, '', 'certificate chain in PEM, for HTTPS; empty: plain HTTP'),
+  keyFile: manager('key_file', file, '', 'its private key in PEM'),
+};
 
-  logLevel: log<ConfiguredLogLevel>(
-    'level',
-    kind.oneOf('debug', 'info', 'warn', 'error'),
-    'info',
-    'least that is logged',
-  ),
-  logFormat: log<LogFormat>('format', kind.oneOf('json', 'pretty'), 'json', 'pretty is for eyes'),
+const logSettings = {
+  level: log<ConfiguredLogLevel>('level', kind.oneOf('debug', 'info', 'warn', 'error'), 'info', 'least that is logged'),
+  format: log<LogFormat>('format', kind.oneOf('json', 'pretty'), 'json', 'pretty is for eyes'),
+};
+
+/** Every setting under the section and field name that its value has in `MemDbConfig`. */
+const schema: Readonly<Record<keyof MemDbConfig, Readonly<Record<string, AnySetting>>>> = {
+  node: nodeSettings,
+  cluster: clusterSettings,
+  auth: authSettings,
+  storage: storageSettings,
+  limits: limitsSettings,
+  tls: tlsSettings,
+  redis: redisSettings,
+  manager: managerSettings,
+  log: logSettings,
 };
 
 /** All settings in the order of the documentation. */
-export const settings: readonly AnySetting[] = Object.values(schema) as readonly AnySetting[];
+export const settings: readonly AnySetting[] = Object.values(schema).flatMap((fields) => Object.values(fields));
 
-/** The typed configuration out of single values. */
+/** Builds the typed configuration from the values of the single settings. */
 export function assemble(read: ReadSetting, machine: MachineFacts): MemDbConfig {
-  const listen = read(schema.listen);
-  const processes = read(schema.processes);
-  const storageConfig = {
-    durability: read(schema.durability),
-    syncIntervalMs: read(schema.syncIntervalMs),
-    segmentBytes: read(schema.segmentBytes),
-    memoryBytesMax: read(schema.memoryBytesMax),
-    entriesMax: read(schema.entriesMax),
-    eviction: read(schema.eviction),
-    compression: read(schema.compression),
-  };
+  const readAll = <T>(fields: { readonly [Field in keyof T]: Setting<T[Field]> }): T =>
+    Object.fromEntries(Object.entries<AnySetting>(fields).map(([field, setting]) => [field, read(setting)])) as T;
+  const node = readAll(nodeSettings);
+  const cluster = readAll(clusterSettings);
+  const storage = readAll(storageSettings);
+  const tls = readAll(tlsSettings);
+  const { certFile, keyFile, ...manager } = readAll(managerSettings);
   return {
     node: {
-      dataDir: read(schema.dataDir),
-      listen,
-      advertise: read(schema.advertise) ?? listen,
-      http: read(schema.http) ?? undefined,
-      zone: read(schema.zone),
-      host: read(schema.host) || machine.hostName,
-      weight: read(schema.weight),
+      ...node,
+      advertise: node.advertise ?? node.listen,
+      http: node.http ?? undefined,
+      host: node.host || machine.hostName,
       processes:
-        processes === 'auto'
-          ? autoProcesses(machine.cores?.() ?? 1, read(schema.partitions), storageConfig)
-          : processes,
+        node.processes === 'auto' ? autoProcesses(machine.cores?.() ?? 1, cluster.partitions, storage) : node.processes,
     },
-    cluster: {
-      name: read(schema.clusterName),
-      seeds: read(schema.seeds),
-      founders: read(schema.founders),
-      replicationFactor: read(schema.replicationFactor),
-      partitions: read(schema.partitions),
-    },
-    auth: { keysFile: read(schema.keysFile) },
-    storage: storageConfig,
-    limits: {
-      keyBytesMax: read(schema.keyBytesMax),
-      valueBytesMax: read(schema.valueBytesMax),
-      connectionsMax: read(schema.connectionsMax),
-      inflightMax: read(schema.inflightMax),
-      requestTimeoutMs: read(schema.requestTimeoutMs),
-    },
+    cluster,
+    auth: readAll(authSettings),
+    storage,
+    limits: readAll(limitsSettings),
     tls: {
-      certFile: read(schema.tlsCert) || undefined,
-      keyFile: read(schema.tlsKey) || undefined,
-      caFile: read(schema.tlsCa) || undefined,
-      plain: read(schema.tlsPlain),
+      ...tls,
+      certFile: tls.certFile || undefined,
+      keyFile: tls.keyFile || undefined,
+      caFile: tls.caFile || undefined,
     },
-    redis: { listen: read(schema.redisListen) ?? undefined },
+    redis: { listen: read(redisSettings.listen) ?? undefined },
     manager: {
-      listen: read(schema.managerListen),
-      grpcListen: read(schema.managerGrpcListen) ?? undefined,
-      tokenFile: read(schema.managerTokenFile) || undefined,
-      dataTokenFile: read(schema.managerDataTokenFile) || undefined,
-      sessionMs: read(schema.managerSessionMs),
-      corsOrigins: read(schema.managerCorsOrigins),
-      tls:
-        read(schema.managerCert) === ''
-          ? undefined
-          : { certFile: read(schema.managerCert), keyFile: read(schema.managerKey) },
+      ...manager,
+      grpcListen: manager.grpcListen ?? undefined,
+      tokenFile: manager.tokenFile || undefined,
+      dataTokenFile: manager.dataTokenFile || undefined,
+      tls: certFile === '' ? undefined : { certFile, keyFile },
     },
-    log: { level: read(schema.logLevel), format: read(schema.logFormat) },
+    log: readAll(logSettings),
   };
+}
+
+/** The inverse of `assemble`: the value of each setting in a configuration. */
+export function valuesOf(config: MemDbConfig): Map<AnySetting, unknown> {
+  const sections: Record<string, Record<string, unknown>> = {
+    ...config,
+    manager: { ...config.manager, ...config.manager.tls },
+  };
+  const values = new Map<AnySetting, unknown>();
+  for (const [field, setting] of Object.values(schema).flatMap((fields) => Object.entries(fields))) {
+    values.set(setting, sections[setting.section][field] ?? setting.kind.none);
+  }
+  return values;
 }
 
 function section(sectionName: string) {

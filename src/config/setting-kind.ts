@@ -9,6 +9,8 @@ export interface SettingKind<T> {
   parse(raw: unknown): T | undefined;
   /** The highest value that a node supports. Older releases accepted more, so a higher value is lowered to this. */
   readonly honoured?: T;
+  /** The value that switches the setting off. `MemDbConfig` has undefined in its place. */
+  readonly none?: T;
   /** The value as a TOML literal that `parse` reads back. */
   format(value: T): string;
 }
@@ -121,6 +123,7 @@ export function addressOr(word: string): SettingKind<Address | null> {
   return {
     allowed: `${address.allowed}, or "${word}"`,
     parse: (raw) => (plainWord(raw) === word ? null : address.parse(raw)),
+    none: null,
     format: (value) => (value === null ? JSON.stringify(word) : address.format(value)),
   };
 }
@@ -147,8 +150,8 @@ export function origins(lengthMax: number): SettingKind<readonly string[]> {
       const items: unknown = typeof raw === 'string' ? raw.split(',').map((item) => item.trim()) : raw;
       if (!Array.isArray(items)) return undefined;
       const given = items.filter((item) => item !== '');
-      const sound = given.every((item) => typeof item === 'string' && /^https?:\/\/[^\s/?#]+$/.test(item));
-      return sound && given.length <= lengthMax ? (given as string[]) : undefined;
+      const areValid = given.every((item) => typeof item === 'string' && /^https?:\/\/[^\s/?#]+$/.test(item));
+      return areValid && given.length <= lengthMax ? (given as string[]) : undefined;
     },
     format: (value) => `[${value.map((origin) => JSON.stringify(origin)).join(', ')}]`,
   };

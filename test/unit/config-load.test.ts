@@ -1,8 +1,9 @@
 import { REPLICAS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import { ConfigError } from '../../src/config/config-error.js';
-import { type ConfigSources, loadConfig } from '../../src/config/load-config.js';
-import { changedKeys, printConfig, settingNames } from '../../src/config/print-config.js';
+import { type ConfigSources, loadConfig, nameOf, variableOf } from '../../src/config/load-config.js';
+import { changedKeys, printConfig } from '../../src/config/print-config.js';
+import { settings } from '../../src/config/schema.js';
 
 const machine = { hostName: 'machine-1' };
 
@@ -223,8 +224,10 @@ test('changed keys are named as in the file', (t) => {
 test('every setting can be given by its environment variable', (t) => {
   const loaded = load('');
   const printed = printConfig(loaded);
-  for (const { name, variable } of settingNames()) {
-    const [section, key] = name.split('.');
+  for (const setting of settings) {
+    const { section, key } = setting;
+    const name = nameOf(setting);
+    const variable = variableOf(setting);
     const part = printed.split(`[${section}]\n`)[1] ?? '';
     const line = part.split('\n').find((candidate) => candidate.startsWith(`${key} = `)) ?? '';
     const literal = (line.split(' = ')[1] ?? '').split(' #')[0]?.trim() ?? '';
