@@ -1,16 +1,7 @@
-import {
-  frameEpoch,
-  frameOpcode,
-  type MemDbError,
-  Opcode,
-  SERIAL_OPERATIONS_MAX,
-  type ServerPart,
-  type WireTopology,
-} from '@memdb/protocol';
+import { frameEpoch, frameOpcode, Opcode, SERIAL_OPERATIONS_MAX, type WireTopology } from '@memdb/protocol';
 import { Changes } from '../cluster/changes/changes.js';
 import { nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
-import type { Place } from '../cluster/gossip/member-links.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
 import { Membership, type SelfDescription } from '../cluster/gossip/membership.js';
 import type { MajorityClock } from '../cluster/links/majority-clock.js';
@@ -19,12 +10,11 @@ import { Transfers } from '../cluster/rebalance/transfers.js';
 import { clusterSettingRefusal } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
 import { WATCH_LIMITS } from '../model/limits.js';
-import type { Turn } from '../ports/turn.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
 import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
-import type { NodeConfig, NodePorts } from './options.js';
+import type { NodeOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
 import { StorageShare } from './share.js';
 
@@ -44,26 +34,18 @@ export interface ClusterComponents {
 }
 
 export interface ClusterOptions {
-  readonly ports: NodePorts;
-  readonly config: NodeConfig;
+  readonly ports: NodeOptions;
   readonly components: NodeComponents;
   readonly clock: MajorityClock;
-  readonly turn: Turn;
   readonly topology: WireTopology;
   /** Number of this node in the topology. */
   readonly number: number;
-  /** As in `NodeOptions`. */
-  readonly part: ServerPart | undefined;
-  /** The epoch this node is in. */
-  readonly epoch: () => number;
   /** This node's gossip profile, except for its epoch and log end. */
   readonly describe: () => Omit<SelfDescription, 'epoch' | 'logEnd'>;
   readonly link: PeerLinkContext;
   readonly operations: Operations;
   /** Called when an epoch comes into force, before any of these components hears of it. */
   readonly onEpoch: (topology: WireTopology) => void;
-  /** This node must stop, because its directory is a copy or another process has taken its place. */
-  readonly onRefused: (error: MemDbError) => void;
 }
 
 /** Number of the member with that UUID; 0 for a stranger, and before founding. */
@@ -71,19 +53,15 @@ export function memberNumber(topology: WireTopology | undefined, uuid: string): 
   return topology?.nodes.find((node) => node.uuid === uuid)?.number ?? 0;
 }
 
-function placesOf({ nodes }: WireTopology): Place[] {
-  return nodes.map(({ number, uuid, address }) => ({ number, uuid, address }));
-}
-
 /** Builds and wires the cluster components for that topology, and starts to dial its members. */
 export function joinCluster(options: ClusterOptions): ClusterComponents {
-  const { ports, config, components, turn, topology, number: self, link, part } = options;
-  const { timers, telemetry } = ports;
+  const { ports, components, topology, number: self, link } = options;
+  const { timers, random, telemetry, config, part } = ports;
+  const { turn } = link;
   const { store, lamport, replies, held, identity } = components;
   store.entries.begin(self, identity.generation);
   const replica = new Replica(store, replies, held, topology.hashSeed);
   const records = new MemberRecords(store);
-  const { known } = records;
   const membership = new Membership({
     context: link,
     clock: options.clock,
@@ -112,9 +90,9 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       generation: identity.generation,
       bootNonce: Buffer.from(identity.bootNonce).toString('hex'),
     },
-    describe: () => ({ ...options.describe(), epoch: options.epoch(), logEnd: store.syncedLsn }),
+    describe: () => ({ ...options.describe(), epoch: link.epoch(), logEnd: store.syncedLsn }),
     seeds: config.cluster.seeds,
-    known,
+    known: records.known,
     voters: () => {
       const voters = votersOf(epochs.current);
       return epochs.current.nodes.filter(({ number }) => voters.includes(number)).map(({ uuid }) => uuid);
@@ -129,58 +107,38 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       if (!reachable) watches.logs.onLost(number);
     },
     onAdmitted: () => turn.wake(),
-    onRefused: options.onRefused,
+    onRefused: ports.onFatal,
   });
+  const reachable = (member: number): boolean => membership.reachable(member);
+  const common = { self, topology, store, turn, timers, random, telemetry, links: membership.links, reachable };
   const replication = new ReplicationComponents({
-    self,
-    topology,
-    store,
+    ...common,
     lamport,
     replies,
     held,
     replica,
-    turn,
-    timers,
-    telemetry,
     clock: ports.clock,
     operationLog: components.operationLog,
     eviction: config.storage.eviction === 'lru' ? store.bounds : undefined,
-    random: ports.random,
     generation: identity.generation,
     operationsMax: config.limits.serialOperationsMax ?? SERIAL_OPERATIONS_MAX,
-    links: membership.links,
-    reachable: (member) => membership.reachable(member),
   });
   const watches = new Watches({
-    self,
-    topology,
-    store,
+    ...common,
     sets: replication.sets,
     replies,
     reads: new OperationsForWatches(options.operations, replication, timers),
-    turn,
-    timers,
-    telemetry,
     limits: config.limits.watch ?? WATCH_LIMITS,
-    links: membership.links,
-    reachable: (member) => membership.reachable(member),
   });
   const epochs = new Epochs({
-    self,
+    ...common,
     generation: identity.generation,
-    store,
-    timers,
-    random: ports.random,
-    turn,
-    telemetry,
-    first: topology,
-    links: membership.links,
     isPrepared: (next, onPrepared) => transfers.isPrepared(next, onPrepared),
     onLogging: (next, lsn) => replication.onLogging(next, lsn),
     onAccepted: () => changes.onAccepted(),
     onEpoch: (next) => {
       options.onEpoch(next);
-      membership.setMembers(placesOf(next), () => {
+      membership.setMembers(next.nodes, () => {
         replication.onEpoch(next);
         watches.onEpoch(next);
       });
@@ -190,15 +148,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     },
   });
   const transfers = new Transfers({
-    self,
-    topology,
-    store,
+    ...common,
     lamport,
-    turn,
-    timers,
-    telemetry,
-    links: membership.links,
-    reachable: (member) => membership.reachable(member),
     cursorOf: (member) => replication.cursorOf(member),
     isPending: (partition) => replication.hasPendingIn(partition),
     onReturned: () => replication.onReturned(),
@@ -215,15 +166,9 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       holdings: () => transfers.holdings,
     });
   const changes = new Changes({
-    self,
+    ...common,
     epochs,
-    links: membership.links,
-    reachable: (member) => membership.reachable(member),
     addressOf: (node) => membership.addressOf(node),
-    turn,
-    timers,
-    random: ports.random,
-    telemetry,
     progress: () => transfers.progress(),
     leaves: part !== undefined && part.process > part.processes,
     forgets: config.storage.durability === 'none',
@@ -237,7 +182,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     const why = hindrance === undefined ? '' : `; ${hindrance}`;
     return `the node is joining: it holds ${filled} of its ${partitions} partitions${why}`;
   };
-  membership.start(placesOf(topology));
+  membership.start(topology.nodes);
   records.forgetAllBut((uuid) => membership.swim.others.has(uuid));
   return { epochs, replica, membership, replication, watches, changes, transfers, share, joining };
 }

@@ -1,4 +1,4 @@
-import { FEATURES_KNOWN, type WireTopology } from '@memdb/protocol';
+import type { WireTopology } from '@memdb/protocol';
 import type { Changes } from '../cluster/changes/changes.js';
 import type { Epochs } from '../cluster/epochs/epochs.js';
 import { Founding } from '../cluster/epochs/founding.js';
@@ -7,6 +7,7 @@ import type { Membership } from '../cluster/gossip/membership.js';
 import { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
+import { type ClusterSettings, clusterSettings } from '../config/cluster-settings.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { FOLLOWED_EVERY, GOODBYE_WAIT_MS, SLOW_OPERATION_MS, TRANSFER_BYTES_PER_SECOND } from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
@@ -23,13 +24,12 @@ import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
 import { departureOf } from './departure.js';
-import { NodeHandshakes } from './handshakes.js';
+import { acceptingHandshake, dialingHandshake } from './handshakes.js';
 import { ListenFailure } from './listen-failure.js';
 import type { NodeConfig, NodeOptions } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
 import { makeRedisServer } from './redis.js';
 import { makeServer, type Serving } from './serving.js';
-import { NodeSettings } from './settings.js';
 import { nodeStatus, registerGauges } from './status.js';
 
 type Phase = 'new' | 'running' | 'draining' | 'stopped';
@@ -53,11 +53,13 @@ export function createNode(options: NodeOptions): Node {
 export class Node {
   readonly #options: NodeOptions;
   #config: NodeConfig;
-  readonly #settings: NodeSettings;
+  /** The cluster-wide settings of the current epoch. */
+  #agreed: ClusterSettings = clusterSettings([]);
+  /** The limits in force, computed anew whenever `#config` or `#agreed` changes. */
+  #limits: NodeConfig['limits'];
   /** The wall clock for expiry and for times shown to operators. */
   readonly #clock: MajorityClock;
   readonly #turn: Turn;
-  readonly #handshakes: NodeHandshakes;
   #phase: Phase = 'new';
   /** Undefined until the data directory is recovered. */
   #components: NodeComponents | undefined;
@@ -80,22 +82,10 @@ export class Node {
   constructor(options: NodeOptions) {
     this.#options = options;
     this.#config = options.config;
-    this.#settings = new NodeSettings(options.config.limits, options.part?.processes ?? 1);
+    this.#limits = this.#limitsInForce();
     this.#clock = new MajorityClock(options.clock);
     this.#turn = new Turn(options.timers, this.#clock);
     this.#address = options.config.node.advertise;
-    this.#handshakes = new NodeHandshakes({
-      identity: () => this.#recovered().identity,
-      keys: options.keys,
-      random: options.random,
-      keyAgreement: options.keyAgreement,
-      clusterId: () => this.#topology?.clusterId,
-      number: () => this.#number,
-      refuses: (peer) => this.#cluster?.membership.refusalOf({ ...peer, uuid: peer.identity }),
-      address: () => this.#address,
-      versions: options.protocolVersions,
-      features: options.features ?? FEATURES_KNOWN,
-    });
   }
 
   get uuid(): string {
@@ -133,14 +123,6 @@ export class Node {
 
   get epochs(): Epochs | undefined {
     return this.#cluster?.epochs;
-  }
-
-  /**
-   * Whether a majority confirmed that this node is still itself: nothing about data is answered before. Hot, so no
-   * getter: the engine calls its runtime for each private one, 40 ns a time.
-   */
-  #isAdmitted(): boolean {
-    return this.#cluster?.membership.admitted === true;
   }
 
   get changes(): Changes | undefined {
@@ -217,7 +199,7 @@ export class Node {
   /** Why the node does not serve; undefined while it does. */
   ready(): string | undefined {
     if (this.#phase !== 'running') return `the node is ${this.#phase}`;
-    if (this.#isAdmitted()) return this.#cluster?.joining();
+    if (this.#cluster?.membership.admitted === true) return this.#cluster.joining();
     if (this.#cluster !== undefined) return `waiting for ${this.#cluster.membership.waitingFor}`;
     return this.#founding?.waiting ?? 'waiting for the disk';
   }
@@ -227,18 +209,10 @@ export class Node {
     return nodeStatus(this);
   }
 
-  /** Applies what can change while running; returns the names of the settings that need a restart. */
-  reload(config: NodeConfig): string[] {
-    const fixed = (['node', 'cluster', 'storage'] as const).flatMap((section) => {
-      const before: Record<string, unknown> = { ...this.#config[section] };
-      const after: Record<string, unknown> = { ...config[section] };
-      return Object.keys(after)
-        .filter((name) => JSON.stringify(before[name]) !== JSON.stringify(after[name]))
-        .map((name) => `${section}.${name}`);
-    });
-    this.#config = { ...this.#config, limits: config.limits };
-    this.#settings.configure(config.limits);
-    return fixed;
+  /** Applies the limits of a configuration that was read again. Its other sections need a restart. */
+  reload({ limits }: NodeConfig): void {
+    this.#config = { ...this.#config, limits };
+    this.#limits = this.#limitsInForce();
   }
 
   /**
@@ -262,7 +236,7 @@ export class Node {
       const tookMs = clock.monotonicMs() - beganMs;
       const isAnswered =
         ((this.#cluster?.replication.pending ?? 0) === 0 && (this.#redis?.pending ?? 0) === 0) ||
-        tookMs > this.#settings.limits.requestTimeoutMs;
+        tookMs > this.#limits.requestTimeoutMs;
       const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.guests ?? []).length === 0;
       if (isAnswered && isAlone) this.stop(done);
       else this.#drainTimer = timers.start(DRAIN_POLL_MS, poll);
@@ -326,8 +300,8 @@ export class Node {
       turn: this.#turn,
       components: this.#recovered(),
       founding,
-      handshake: () => this.#handshakes.asServer(),
-      limits: () => this.#settings.limits,
+      handshake: () => acceptingHandshake(this, this.#recovered().identity, this.#options),
+      limits: () => this.#limits,
       closing: () => (this.#phase === 'running' ? undefined : SHUTTING_DOWN),
       cluster: () => this.#cluster,
     });
@@ -363,7 +337,7 @@ export class Node {
       turn: this.#turn,
       components: this.#recovered(),
       operations,
-      limits: () => this.#settings.limits,
+      limits: () => this.#limits,
     });
     this.#redis = server;
     server.listen(redis.listen, (error, bound) => {
@@ -400,7 +374,7 @@ export class Node {
   }
 
   #onFounded(topology: WireTopology, { operations }: Serving): void {
-    const { telemetry, part } = this.#options;
+    const { telemetry } = this.#options;
     const components = this.#recovered();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
@@ -409,14 +383,10 @@ export class Node {
     components.store.configurePlacement(topology.partitions, topology.hashSeed);
     this.#cluster = joinCluster({
       ports: this.#options,
-      config: this.#config,
       components,
       clock: this.#clock,
-      turn: this.#turn,
       topology,
       number: self.number,
-      part,
-      epoch: () => this.#topology?.epoch ?? 0,
       describe: () => ({
         ...this.#description(),
         release: RELEASE,
@@ -424,7 +394,6 @@ export class Node {
       }),
       operations,
       link: this.#linkContext(),
-      onRefused: this.#options.onFatal,
       onEpoch: (next) => this.#onEpoch(next),
     });
     this.#setTransferRate();
@@ -449,8 +418,9 @@ export class Node {
 
   #use(topology: WireTopology): void {
     this.#topology = topology;
-    this.#settings.onEpoch(topology);
-    const { agreed } = this.#settings;
+    const agreed = clusterSettings(topology.settings);
+    this.#agreed = agreed;
+    this.#limits = this.#limitsInForce();
     this.#options.onAgreed?.(agreed);
     const { operationLog } = this.#recovered();
     operationLog.every = agreed.followedEvery ?? FOLLOWED_EVERY;
@@ -458,8 +428,20 @@ export class Node {
     this.#setTransferRate();
   }
 
+  /** Cluster-wide settings override the configuration, and the processes of a server share its connections. */
+  #limitsInForce(): NodeConfig['limits'] {
+    const { requestTimeoutMs, inflightMax, connectionsMax } = this.#agreed;
+    const configured = this.#config.limits;
+    return {
+      ...configured,
+      requestTimeoutMs: requestTimeoutMs ?? configured.requestTimeoutMs,
+      inflightMax: inflightMax ?? configured.inflightMax,
+      connectionsMax: Math.ceil((connectionsMax ?? configured.connectionsMax) / (this.#options.part?.processes ?? 1)),
+    };
+  }
+
   #setTransferRate(): void {
-    const bytesPerSecond = this.#settings.agreed.transferBytesPerSecond ?? TRANSFER_BYTES_PER_SECOND;
+    const bytesPerSecond = this.#agreed.transferBytesPerSecond ?? TRANSFER_BYTES_PER_SECOND;
     const transfers = this.#cluster?.transfers;
     if (transfers !== undefined) transfers.bytesPerSecond = bytesPerSecond || Number.MAX_SAFE_INTEGER;
   }
@@ -508,7 +490,7 @@ export class Node {
 
   #linkContext(): PeerLinkContext {
     const { timers, random, transport, telemetry } = this.#options;
-    const { lamport } = this.#recovered();
+    const { lamport, identity } = this.#recovered();
     return {
       timers,
       random,
@@ -517,7 +499,7 @@ export class Node {
       turn: this.#turn,
       lamport,
       epoch: () => this.#topology?.epoch ?? 0,
-      handshake: () => this.#handshakes.toPeer(),
+      handshake: () => dialingHandshake(this, identity, this.#options),
     };
   }
 }

@@ -1,5 +1,7 @@
 import type { KeyAgreement, ServerPart } from '@memdb/protocol';
 import type { ClusterSettings } from '../config/cluster-settings.js';
+import type { Compression, MemDbConfig } from '../config/config.js';
+import type { KeyRole } from '../config/key-ring.js';
 import type { WatchLimits } from '../model/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { Disk } from '../ports/disk.js';
@@ -10,45 +12,15 @@ import type { StartThread } from '../ports/thread.js';
 import type { Timers } from '../ports/timers.js';
 import type { Address, Transport } from '../ports/transport.js';
 import type { ScriptRequest, ScriptResult } from '../redis/lua/script.js';
-import type { Durability, EvictionMode } from '../storage/store.js';
 import type { Departure } from './departure.js';
 
 /** The part of `MemDbConfig` that a node needs. */
 export interface NodeConfig {
-  readonly node: {
-    readonly listen: Address;
-    /** What peers and clients dial. */
-    readonly advertise: Address;
-    readonly http: Address | undefined;
-    readonly zone: string;
-    readonly host: string;
-    readonly weight: number;
-  };
-  readonly cluster: {
-    readonly name: string;
-    readonly seeds: readonly Address[];
-    readonly founders: number;
-    readonly replicationFactor: number;
-    readonly partitions: number;
-  };
-  readonly storage: {
-    readonly durability: Durability;
-    readonly syncIntervalMs: number;
-    readonly segmentBytes: number;
-    /** 0: no bound. */
-    readonly memoryBytesMax: number;
-    /** 0: no bound. */
-    readonly entriesMax: number;
-    readonly eviction: EvictionMode;
-    /** Of the files of full segments; off when not given. */
-    readonly compression?: 'off' | 'on';
-  };
-  readonly limits: {
-    readonly keyBytesMax: number;
-    readonly valueBytesMax: number;
-    readonly connectionsMax: number;
-    readonly inflightMax: number;
-    readonly requestTimeoutMs: number;
+  readonly node: Omit<MemDbConfig['node'], 'dataDir' | 'processes'>;
+  readonly cluster: MemDbConfig['cluster'];
+  /** `compression` is off by default. */
+  readonly storage: Omit<MemDbConfig['storage'], 'compression'> & { readonly compression?: Compression };
+  readonly limits: MemDbConfig['limits'] & {
     /** Most operations that a serial key remembers, 63 to 1023. Not a setting; the simulator lowers it. */
     readonly serialOperationsMax?: number;
     /** Not a setting either. */
@@ -56,13 +28,11 @@ export interface NodeConfig {
   };
 }
 
-export type KeyRoleName = 'client' | 'node' | 'admin';
-
 /** The shared keys. They may change at any time, so they are looked up for each handshake. */
 export interface NodeKeys {
-  secret(role: KeyRoleName, id: string): Uint8Array | undefined;
+  secret(role: KeyRole, id: string): Uint8Array | undefined;
   /** The key with which this node introduces itself in a role. */
-  preferred(role: KeyRoleName): { readonly id: string; readonly secret: Uint8Array } | undefined;
+  preferred(role: KeyRole): { readonly id: string; readonly secret: Uint8Array } | undefined;
 }
 
 /** The outside world of a node (docs/design/life-of-a-write.md#the-outside-world-comes-in-through-ports). */

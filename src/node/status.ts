@@ -1,5 +1,6 @@
 import type { WireTopology } from '@memdb/protocol';
 import type { Changes } from '../cluster/changes/changes.js';
+import { rowOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { LamportClock } from '../model/lamport-clock.js';
@@ -122,10 +123,8 @@ function reachableOf({ topology, membership }: NodeState): number[] {
 function withoutQuorum({ partitions, replicas, owners }: WireTopology, reachable: ReadonlySet<number>): number {
   const majority = Math.floor(replicas / 2) + 1;
   let count = 0;
-  for (let first = 0; first < partitions * replicas; first += replicas) {
-    let live = 0;
-    for (let place = 0; place < replicas; place++) if (reachable.has(owners[first + place] ?? 0)) live++;
-    if (live < majority) count++;
+  for (let partition = 0; partition < partitions; partition++) {
+    if (rowOf(owners, replicas, partition).filter((owner) => reachable.has(owner)).length < majority) count++;
   }
   return count;
 }

@@ -98,7 +98,7 @@ export class Changes {
     this.#poll = new ProgressPoll({
       self: options.self,
       own: options.progress,
-      ask: (node) => this.#send(node, Opcode.transferProgress, new Uint8Array(0)),
+      ask: (node) => options.links[node]?.send(Opcode.transferProgress),
     });
     this.onEpoch();
   }
@@ -128,7 +128,8 @@ export class Changes {
   ask(request: WireRequest, isPassedOn: boolean): string | undefined {
     const { current } = this.#options.epochs;
     if (isTakenUp(current, request)) {
-      if (isAboutPending(request)) return this.#withdraws(request, isPassedOn) ? undefined : this.#overRefusal(request);
+      if (isAboutPending(request))
+        return this.#withdraws(request, isPassedOn) ? undefined : this.#noEffectRefusal(request);
       // The operator asks for the current state, which cancels an older queued request to change it.
       if (!isPassedOn) this.#queue.remove(request);
       return undefined;
@@ -233,7 +234,7 @@ export class Changes {
   }
 
   /** Refuses a pause, resume or abort that would change nothing: the operator may have meant another change. */
-  #overRefusal(request: WireRequest): string | undefined {
+  #noEffectRefusal(request: WireRequest): string | undefined {
     const { pending } = this.#options.epochs.current;
     if (pending === undefined) return 'no change is pending';
     return request.kind === 'pause' ? 'the change is paused already' : 'the change is not paused';
@@ -279,7 +280,8 @@ export class Changes {
   #passOn(driver: number, nowMs: number): void {
     if (driver === 0 || nowMs - this.#passedOnMs < PASS_ON_MS) return;
     this.#passedOnMs = nowMs;
-    for (const { request } of this.#due(nowMs)) this.#send(driver, Opcode.epochChange, encodeRequest(request));
+    const link = this.#options.links[driver];
+    for (const { request } of this.#due(nowMs)) link?.send(Opcode.epochChange, encodeRequest(request));
   }
 
   #stepsIn(nowMs: number): boolean {
@@ -332,13 +334,6 @@ export class Changes {
       owners: newOwnersOf(next).length,
     });
     epochs.propose(next, this.#compose);
-  }
-
-  #send(node: number, opcode: number, body: Uint8Array): void {
-    const link = this.#options.links[node];
-    if (link?.isUp !== true) return;
-    const at = link.begin(opcode, 0, 0, 0, body.length);
-    link.out.bytes.set(body, at);
   }
 }
 

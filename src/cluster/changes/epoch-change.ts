@@ -1,6 +1,6 @@
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import { NODES_MAX, REPLICAS_MAX, serverOf, serversOf, siblingsOf, withCopiesNoted } from '@memdb/protocol';
-import { nodeOf, rowOf, votersOf } from '../epochs/epoch-roles.js';
+import { isSameSet, nodeOf, rowOf, votersOf } from '../epochs/epoch-roles.js';
 import type { NodeRecord } from '../epochs/founding-vote.js';
 import { placeNodes } from '../epochs/place-nodes.js';
 
@@ -59,11 +59,11 @@ export function withoutReleased(topology: WireTopology, isReleased: (entry: Wire
  */
 export function beginChange(topology: WireTopology, requests: readonly ChangeRequest[]): WireTopology {
   if (topology.pending !== undefined) throw new RangeError('a change is pending already');
-  return began(topology, [], requests);
+  return proposeChange(topology, [], requests);
 }
 
 /** `before`: changes carried over from the pending change. Their joining nodes are already in `topology`. */
-function began(
+function proposeChange(
   topology: WireTopology,
   before: readonly WireChange[],
   requests: readonly ChangeRequest[],
@@ -94,7 +94,7 @@ function began(
   const table = placeNodes(next, { partitions: topology.partitions, replicationFactor }, { topology, replaced });
   const pending = { begun: begun.epoch, isPaused: false, changes, ...table };
   const changed = { ...begun, pending };
-  return movesNothing(changed) ? settle(changed) : changed;
+  return movesNothing(topology, table) ? committed(changed) : changed;
 }
 
 /**
@@ -109,13 +109,13 @@ export function amendChange(
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
   if (kept.length + requests.length === 0) return abortChange(topology);
-  const next = began({ ...topology, pending: undefined }, kept, requests);
+  const next = proposeChange({ ...topology, pending: undefined }, kept, requests);
   return next.pending === undefined ? next : { ...next, pending: { ...next.pending, isPaused: pending.isPaused } };
 }
 
 /** The epoch that commits the pending change. The caller has checked that every new owner is complete. */
 export function commitChange(topology: WireTopology): WireTopology {
-  return settle({ ...topology, epoch: topology.epoch + 1 });
+  return committed({ ...topology, epoch: topology.epoch + 1 });
 }
 
 /** The epoch that restores the state before the pending change. Joining nodes are removed for good. */
@@ -151,7 +151,7 @@ export function withSetting(topology: WireTopology, name: string, value: string 
   return { ...topology, epoch: topology.epoch + 1, settings };
 }
 
-function settle(topology: WireTopology): WireTopology {
+function committed(topology: WireTopology): WireTopology {
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
   const { changes, owners, replicas } = pending;
@@ -163,7 +163,7 @@ function settle(topology: WireTopology): WireTopology {
     const standing = left.has(node.number) ? 'departing' : node.standing === 'joining' ? 'member' : node.standing;
     return { ...changedNode(topology, node, changes), standing };
   });
-  const settled: WireTopology = {
+  const next: WireTopology = {
     ...topology,
     nodes,
     owners,
@@ -172,7 +172,7 @@ function settle(topology: WireTopology): WireTopology {
     pending: undefined,
     former: formerAfter(topology, owners, replicas),
   };
-  return withoutNodes({ ...settled, settings: withCopiesNoted(topology, settled) }, removed);
+  return withoutNodes({ ...next, settings: withCopiesNoted(topology, next) }, removed);
 }
 
 function withoutNodes(topology: WireTopology, gone: readonly WireNode[]): WireTopology {
@@ -258,7 +258,8 @@ function changedNode(topology: WireTopology, node: WireNode, changes: readonly W
   return { ...node, weight, zone, host };
 }
 
-function replicationFactorOf(topology: WireTopology, changes: readonly WireChange[]): number {
+/** The replication factor after these changes. */
+export function replicationFactorOf(topology: WireTopology, changes: readonly WireChange[]): number {
   return changes.reduce(
     (factor, change) => (change.kind === 'replicate' ? change.replicationFactor : factor),
     topology.replicationFactor,
@@ -266,12 +267,10 @@ function replicationFactorOf(topology: WireTopology, changes: readonly WireChang
 }
 
 /** Whether every partition has the same owners after the change, in whatever order. */
-function movesNothing({ owners, replicas, partitions, pending }: WireTopology): boolean {
-  if (pending === undefined || pending.replicas !== replicas) return pending === undefined;
-  for (let partition = 0; partition < partitions; partition++) {
-    const row = rowOf(owners, replicas, partition);
-    const next = rowOf(pending.owners, replicas, partition);
-    if (!next.every((owner) => row.includes(owner))) return false;
+function movesNothing(topology: WireTopology, next: Pick<WireTopology, 'owners' | 'replicas'>): boolean {
+  for (let partition = 0; partition < topology.partitions; partition++) {
+    const now = rowOf(topology.owners, topology.replicas, partition);
+    if (!isSameSet(rowOf(next.owners, next.replicas, partition), now)) return false;
   }
   return true;
 }

@@ -98,7 +98,7 @@ function amendedBy(
     .filter((request) => request.kind === 'remove' && owners.includes(request.node));
   return composed(
     removals.filter((request) => refusalOf(topology, request) === undefined),
-    (sound) => amendChange(topology, topology.pending?.changes ?? [], withSiblings(topology, sound, reachable)),
+    (valid) => amendChange(topology, topology.pending?.changes ?? [], withSiblings(topology, valid, reachable)),
   );
 }
 
@@ -118,13 +118,13 @@ function begun(
   requests: readonly ChangeRequest[],
   { reachable }: NextEpochFacts,
 ): WireTopology | undefined {
-  const sound = requests.filter((request) => refusalOf(topology, request) === undefined);
+  const valid = requests.filter((request) => refusalOf(topology, request) === undefined);
   const begin = (chosen: readonly ChangeRequest[]): WireTopology =>
     beginChange(topology, withSiblings(topology, chosen, reachable));
   return (
-    composed(sound, begin) ??
+    composed(valid, begin) ??
     // If both nodes of a two-node cluster ask to leave, only the first may.
-    composed(withoutUnpaired(together(sound, begin)), begin)
+    composed(withoutUnpaired(together(valid, begin)), begin)
   );
 }
 

@@ -1,6 +1,6 @@
 import type { WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import { nodeOf, rowOf } from '../epochs/epoch-roles.js';
-import { beginChange, commitChange, refusalOf } from './epoch-change.js';
+import { beginChange, type ChangeRequest, commitChange, replicationFactorOf } from './epoch-change.js';
 import { isChange } from './next-epoch.js';
 import { withSiblings } from './whole-servers.js';
 
@@ -66,23 +66,13 @@ export function previewChange(topology: WireTopology, request: WireRequest, fact
     bytes: nodes.reduce((sum, { bytesTaken }) => sum + bytesTaken, 0),
     nodes: nodes.filter(({ partitionsBefore, partitionsAfter }) => partitionsBefore + partitionsAfter > 0),
     replicas: next.replicas,
-    replicationFactor:
-      pending?.changes.reduce(
-        (factor, change) => (change.kind === 'replicate' ? change.replicationFactor : factor),
-        after.replicationFactor,
-      ) ?? after.replicationFactor,
+    replicationFactor: replicationFactorOf(after, pending?.changes ?? []),
     withoutQuorum: { count: without.length, partitions: without.slice(0, LISTED_MAX) },
   };
 }
 
 /** The topology with the change pending, or done where nothing has to move. */
-function changed(
-  topology: WireTopology,
-  request: WireRequest & { readonly kind: Exclude<WireRequest['kind'], 'set' | 'pause' | 'resume' | 'abort'> },
-  { freshUuid, reachable }: PreviewFacts,
-): WireTopology {
-  const refusal = refusalOf(topology, request);
-  if (refusal !== undefined) throw new RangeError(refusal);
+function changed(topology: WireTopology, request: ChangeRequest, { freshUuid, reachable }: PreviewFacts): WireTopology {
   const requests = withSiblings(topology, [request], reachable);
   if (request.kind !== 'replace') return beginChange(topology, requests);
   const { address = '', http = '', zone = '', host = '', weight = 1 } = nodeOf(topology, request.node) ?? {};

@@ -1,15 +1,7 @@
-import {
-  type Ballot,
-  decodeTopology,
-  type EpochAccepted,
-  type EpochAnswer,
-  encodeTopology,
-  type WireTopology,
-} from '@memdb/protocol';
-import { viewOf } from '../../model/view-of.js';
+import { type Ballot, type EpochAccepted, type EpochAnswer, encodeTopology, type WireTopology } from '@memdb/protocol';
 import type { Random } from '../../ports/random.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { votersOf } from './epoch-roles.js';
+import { readEpoch, votersOf } from './epoch-roles.js';
 import { beginRound, onAccepted, onPromise, onRefused, propose, type Round } from './paxos.js';
 
 /** Timeout of one attempt. */
@@ -169,7 +161,7 @@ export class EpochProposer {
         return;
       case 'decided': {
         this.stop();
-        const { epoch } = decodeTopology(round.value, viewOf(round.value), 0, round.value.length);
+        const { epoch } = readEpoch(round.value);
         if (epoch !== wanted.epoch) throw new Error(`epoch ${epoch} was decided where ${wanted.epoch} was proposed`);
         this.#options.onDecided(round.value);
         return;

@@ -1,7 +1,13 @@
-import { serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
+import { decodeTopology, serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
+import { viewOf } from '../../model/view-of.js';
 
 /** Name of the meta record that holds the epoch in force. */
 export const EPOCH_META = 'epoch';
+
+/** Decodes an epoch as it is logged and sent. Throws `ProtocolError` when it is malformed. */
+export function readEpoch(encoded: Uint8Array): WireTopology {
+  return decodeTopology(encoded, viewOf(encoded), 0, encoded.length);
+}
 
 /** The nodes that vote on the next epoch: the first committed member of each server (docs/design/owners.md#epochs). */
 export function votersOf(topology: WireTopology): number[] {
@@ -16,4 +22,9 @@ export function nodeOf(topology: WireTopology, number: number): WireNode | undef
 /** A partition's preference list. */
 export function rowOf(owners: Uint16Array, replicas: number, partition: number): Uint16Array {
   return owners.subarray(partition * replicas, (partition + 1) * replicas);
+}
+
+/** Whether two preference lists name the same nodes, in whatever order. */
+export function isSameSet(one: Uint16Array, other: Uint16Array): boolean {
+  return one.length === other.length && one.every((node) => other.includes(node));
 }

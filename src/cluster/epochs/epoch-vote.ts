@@ -1,7 +1,6 @@
 import {
   BodyReader,
   compareBallots,
-  decodeTopology,
   type EpochAccepted,
   type EpochAnswer,
   type EpochProposal,
@@ -10,9 +9,9 @@ import {
   writeBallot,
 } from '@memdb/protocol';
 import { RecordKind, recordBytes } from '../../model/record.js';
-import { sameBytes } from '../../model/same-bytes.js';
 import { viewOf } from '../../model/view-of.js';
 import type { Store } from '../../storage/store.js';
+import { readEpoch } from './epoch-roles.js';
 import { type AcceptorState, accept, FRESH_ACCEPTOR, prepare } from './paxos.js';
 
 const META = 'epoch-vote';
@@ -57,14 +56,14 @@ export class EpochVote {
 
   /** A proposer asks this node to accept. Throws when the value is not a valid next epoch. */
   onAccept(current: WireTopology, { epoch, ballot }: EpochProposal, value: Uint8Array, done: OnVote): void {
-    const topology = decodeTopology(value, viewOf(value), 0, value.length);
-    if (topology.epoch !== epoch || !sameBytesOf(topology.clusterId, current.clusterId)) {
+    const topology = readEpoch(value);
+    if (topology.epoch !== epoch || Buffer.compare(topology.clusterId, current.clusterId) !== 0) {
       throw new Error(`epoch ${topology.epoch} of another cluster was proposed as epoch ${epoch}`);
     }
     this.#turnTo(current, epoch);
     const { accepted } = this.#state;
     const isSameBallot = accepted !== undefined && compareBallots(accepted.ballot, ballot) === 0;
-    if (isSameBallot && !sameBytesOf(accepted.value, value)) throw new Error('one ballot proposes two epochs');
+    if (isSameBallot && Buffer.compare(accepted.value, value) !== 0) throw new Error('one ballot proposes two epochs');
     const next = accept(this.#state, ballot, value);
     if (next === undefined) {
       done({ isRefused: true, promised: this.#state.promised }, undefined);
@@ -103,8 +102,4 @@ export class EpochVote {
     const value = reader.bytes(bytes.length - HEADER_BYTES, 'value');
     this.#state = { promised, accepted: ballot.counter === 0 ? undefined : { ballot, value } };
   }
-}
-
-function sameBytesOf(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && sameBytes(viewOf(a), 0, viewOf(b), 0, a.length);
 }

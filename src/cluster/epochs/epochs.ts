@@ -3,7 +3,6 @@ import {
   decodeEpochAcceptance,
   decodeEpochPrepare,
   decodeEpochPromise,
-  decodeTopology,
   type EpochAccepted,
   type EpochAnswer,
   encodeEpochAccept,
@@ -21,7 +20,6 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import { RecordKind, recordBytes } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { Random } from '../../ports/random.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Timers } from '../../ports/timers.js';
@@ -30,7 +28,7 @@ import type { Store } from '../../storage/store.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import { type Compose, EpochProposer } from './epoch-proposer.js';
-import { EPOCH_META, nodeOf, votersOf } from './epoch-roles.js';
+import { EPOCH_META, nodeOf, readEpoch, votersOf } from './epoch-roles.js';
 import { EpochVote } from './epoch-vote.js';
 
 /** Least time between sending a peer the epoch, or asking for it. Frames with a stale epoch come by the thousand. */
@@ -46,7 +44,7 @@ export interface EpochsOptions {
   readonly turn: Turn;
   readonly telemetry: Telemetry;
   /** The epoch in force when the node starts; already durable. */
-  readonly first: WireTopology;
+  readonly topology: WireTopology;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
   /** Whether the node may enter an epoch now; if not, `onPrepared` is called when it may. */
@@ -90,16 +88,17 @@ export class Epochs {
 
   constructor(options: EpochsOptions) {
     this.#options = options;
-    this.#current = options.first;
-    this.#encoded = encodeTopology(options.first);
-    this.#logged = { epoch: options.first.epoch, encoded: this.#encoded };
+    const { self, links } = options;
+    this.#current = options.topology;
+    this.#encoded = encodeTopology(options.topology);
+    this.#logged = { epoch: options.topology.epoch, encoded: this.#encoded };
     this.#vote = new EpochVote(options.store);
     this.#entered = options.telemetry.counter('epochs_entered_total', 'Epochs that came into force on this node.');
     this.#proposer = new EpochProposer({
       ...options,
       sendPrepare: (voter, attempt, epoch, ballot) => {
         const proposal = { epoch, ballot };
-        if (voter !== options.self) this.#send(voter, Opcode.epochPrepare, attempt, encodeEpochPrepare(proposal));
+        if (voter !== self) links[voter]?.send(Opcode.epochPrepare, encodeEpochPrepare(proposal), attempt);
         else if (epoch === this.#current.epoch + 1) {
           this.#vote.onPrepare(this.#current, proposal, (answer, accepted) =>
             this.#proposer.onPromise(voter, attempt, answer, accepted),
@@ -108,7 +107,7 @@ export class Epochs {
       },
       sendAccept: (voter, attempt, epoch, ballot, value) => {
         const proposal = { epoch, ballot };
-        if (voter !== options.self) this.#send(voter, Opcode.epochAccept, attempt, encodeEpochAccept(proposal, value));
+        if (voter !== self) links[voter]?.send(Opcode.epochAccept, encodeEpochAccept(proposal, value), attempt);
         else if (epoch === this.#current.epoch + 1) {
           this.#vote.onAccept(this.#current, proposal, value, (answer) =>
             this.#proposer.onAcceptance(voter, attempt, answer),
@@ -158,7 +157,7 @@ export class Epochs {
    */
   proposeAccepted(): void {
     const value = this.#vote.acceptedAs(this.#current.epoch + 1);
-    if (value !== undefined) this.propose(decodeTopology(value, viewOf(value), 0, value.length));
+    if (value !== undefined) this.propose(readEpoch(value));
   }
 
   stop(): void {
@@ -171,7 +170,7 @@ export class Epochs {
    */
   learn(encoded: Uint8Array): void {
     const { store, isPrepared, onLogging, telemetry } = this.#options;
-    const topology = decodeTopology(encoded, viewOf(encoded), 0, encoded.length);
+    const topology = readEpoch(encoded);
     // An older epoch must not be logged after a newer one, because a restart uses the last record.
     if (topology.epoch < this.#logged.epoch) return;
     if (topology.epoch === this.#logged.epoch) {
@@ -271,7 +270,7 @@ export class Epochs {
 
   /** Whether a value can be this cluster's next epoch. Both proposer and acceptor check it. */
   #mayFollow(value: Uint8Array): boolean {
-    const { epoch, clusterId } = decodeTopology(value, viewOf(value), 0, value.length);
+    const { epoch, clusterId } = readEpoch(value);
     return epoch === this.#current.epoch + 1 && Buffer.from(clusterId).equals(this.#current.clusterId);
   }
 
@@ -302,12 +301,12 @@ export class Epochs {
 
   /** Sends a member the epoch in force, unless it was just told. */
   #tell(member: number, isNew: boolean): void {
-    const { turn } = this.#options;
+    const { turn, links } = this.#options;
     const told = this.#told.get(member);
     const epoch = this.#current.epoch;
     if (!isNew && told?.epoch === epoch && turn.nowMs - told.atMs < TELL_AGAIN_MS) return;
     this.#told.set(member, { epoch, atMs: turn.nowMs });
-    this.#send(member, Opcode.announceEpoch, 0, this.#encoded);
+    links[member]?.send(Opcode.announceEpoch, this.#encoded);
   }
 
   /** Asks a member for the epoch that it is in. */
@@ -316,17 +315,10 @@ export class Epochs {
     const { nowMs } = turn;
     if (nowMs - (this.#askedMs.get(member) ?? Number.NEGATIVE_INFINITY) < TELL_AGAIN_MS) return;
     this.#askedMs.set(member, nowMs);
-    if (links[member]?.isUp === true) this.#send(member, Opcode.topology, 0, new Uint8Array(0));
+    if (links[member]?.isUp === true) links[member].send(Opcode.topology);
     else {
       // This node may not know that member yet. Any other node that is ahead can send the epoch too.
-      for (const link of links) if (link?.isUp === true) this.#send(link.number, Opcode.topology, 0, new Uint8Array(0));
+      for (const link of links) link?.send(Opcode.topology);
     }
-  }
-
-  #send(member: number, opcode: number, correlation: number, body: Uint8Array): void {
-    const link = this.#options.links[member];
-    if (link?.isUp !== true) return;
-    const at = link.begin(opcode, 0, correlation, 0, body.length);
-    link.out.bytes.set(body, at);
   }
 }

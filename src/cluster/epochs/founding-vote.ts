@@ -1,4 +1,5 @@
 import { BodyReader, type WireNodeRecord } from '@memdb/protocol';
+import { viewOf } from '../../model/view-of.js';
 
 /** A founder's promise to one set of founders under one leader; made once, durably (docs/design/owners.md#founding). */
 export interface Pledge {
@@ -68,8 +69,7 @@ function encodeTexts(prefix: Uint8Array, texts: readonly string[]): Uint8Array {
 }
 
 function decodeTexts(what: string, bytes: Uint8Array, prefixBytes: number): { prefix: Uint8Array; texts: string[] } {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const reader = new BodyReader(what, bytes, view, 0, bytes.length);
+  const reader = new BodyReader(what, bytes, viewOf(bytes), 0, bytes.length);
   const prefix = reader.bytes(prefixBytes, 'fixed part');
   const count = reader.u16('count');
   if (count > FOUNDERS_MAX + 1) reader.fail(`${count} entries, at most ${FOUNDERS_MAX + 1} are accepted`);

@@ -1,7 +1,6 @@
 import type { WireTopology } from '@memdb/protocol';
 import {
   decodeErrorBody,
-  decodeTopology,
   encodeRequest,
   encodeTopology,
   Feature,
@@ -19,7 +18,7 @@ import type { Address } from '../../ports/transport.js';
 import type { Store } from '../../storage/store.js';
 import { PeerLink, type PeerLinkContext } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
-import { EPOCH_META } from './epoch-roles.js';
+import { EPOCH_META, readEpoch } from './epoch-roles.js';
 import { composeFirstEpoch } from './first-epoch.js';
 import {
   decodeFounder,
@@ -59,7 +58,7 @@ type FoundingState =
   | { readonly kind: 'following' }
   /** Asking to join. `shown` is the newest epoch seen; `hindrance` is the last reason given for waiting, or empty. */
   | { readonly kind: 'joining'; readonly shown: WireTopology; readonly hindrance: string }
-  | { readonly kind: 'founded'; readonly topology: WireTopology };
+  | { readonly kind: 'founded' };
 
 const PLEDGE_META = 'pledge';
 /** Meta record with the id of the cluster that this node asked to join. With it the node never founds one. */
@@ -94,10 +93,6 @@ export class Founding {
     this.#options = options;
   }
 
-  get topology(): WireTopology | undefined {
-    return this.#state.kind === 'founded' ? this.#state.topology : undefined;
-  }
-
   /** A sentence for the operator that says what this node is waiting for. */
   get waiting(): string {
     const state = this.#state;
@@ -118,7 +113,7 @@ export class Founding {
     const { store, seeds, founders, self } = this.#options;
     const known = store.meta(EPOCH_META);
     if (known !== undefined) {
-      const topology = decodeStored(known);
+      const topology = readEpoch(known);
       if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#adopt(topology);
       else this.#options.onRemoved(topology);
       return;
@@ -130,7 +125,7 @@ export class Founding {
   }
 
   stop(): void {
-    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+    this.#stopTimer();
     for (const link of this.#links.splice(0)) link.close();
   }
 
@@ -265,12 +260,12 @@ export class Founding {
     const body = encodePledge(pledge);
     for (const link of this.#links) {
       const name = formatAddress(link.address);
-      if (link.isUp && pledge.founders.includes(name) && !pledged.has(name)) send(link, Opcode.pledge, body);
+      if (pledge.founders.includes(name) && !pledged.has(name)) link.send(Opcode.pledge, body);
     }
   }
 
   #askTopology(): void {
-    for (const link of this.#links) if (link.isUp) send(link, Opcode.topology, new Uint8Array(0));
+    for (const link of this.#links) link.send(Opcode.topology);
   }
 
   /** Sends the join request to one contact, and pings the others to learn whether there is a newer epoch. */
@@ -285,15 +280,15 @@ export class Founding {
       );
       return;
     }
-    send(contact, Opcode.epochChange, encodeRequest({ kind: 'join', record: self }));
-    for (const other of up) if (other !== contact) send(other, Opcode.ping, new Uint8Array(0));
+    contact.send(Opcode.epochChange, encodeRequest({ kind: 'join', record: self }));
+    for (const other of up) if (other !== contact) other.send(Opcode.ping);
   }
 
   #onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const body = start + FRAME_HEADER_BYTES;
     if (this.#state.kind === 'joining' && opcode !== Opcode.topology) {
-      if (frameEpoch(view, start) > this.#state.shown.epoch) send(link, Opcode.topology, new Uint8Array(0));
+      if (frameEpoch(view, start) > this.#state.shown.epoch) link.send(Opcode.topology);
     }
     if ((frameFlags(view, start) & Flag.error) !== 0) {
       const error = decodeErrorBody(bytes, view, body, end);
@@ -342,7 +337,7 @@ export class Founding {
     this.#state = { kind: 'composed' };
     store.putMeta(EPOCH_META, encoded);
     store.syncNow(() => {
-      for (const other of this.#links) if (other.isUp) send(other, Opcode.announceEpoch, encoded);
+      for (const other of this.#links) other.send(Opcode.announceEpoch, encoded);
       this.#adopt(topology);
     });
   }
@@ -352,7 +347,7 @@ export class Founding {
     const state = this.#state;
     if (state.kind === 'founded' || state.kind === 'composed') return undefined;
     const { store, self, onRemoved } = this.#options;
-    const topology = decodeStored(encoded);
+    const topology = readEpoch(encoded);
     const made = store.meta(PLEDGE_META);
     const pledge = made === undefined ? undefined : decodePledge(made);
     // A leader may abandon its own founding, since only it can compose epoch 1. A pledge to another leader binds.
@@ -396,7 +391,7 @@ export class Founding {
 
   #adopt(topology: WireTopology): void {
     if (this.#state.kind === 'founded') return;
-    this.#state = { kind: 'founded', topology };
+    this.#state = { kind: 'founded' };
     // The links are closed later, so that the announcements in their buffers are sent first.
     this.#timer = this.#options.timers.start(RETRY_MS, () => this.stop());
     this.#options.onFounded(topology);
@@ -408,13 +403,4 @@ export class Founding {
     this.#complained = message;
     this.#options.link.telemetry.log('warn', 'founding-waits', { message });
   }
-}
-
-function send(link: PeerLink, opcode: number, body: Uint8Array): void {
-  const at = link.begin(opcode, 0, 0, 0, body.length);
-  link.out.bytes.set(body, at);
-}
-
-function decodeStored(bytes: Uint8Array): WireTopology {
-  return decodeTopology(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), 0, bytes.length);
 }

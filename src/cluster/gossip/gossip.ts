@@ -18,7 +18,7 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { MEMBER_STATES, type Member } from '../links/member.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
-import type { SwimAction, SwimMessage } from './message.js';
+import type { SwimMessage } from './message.js';
 import { Swim, type SwimCounts } from './swim.js';
 
 export interface GossipOptions {
@@ -34,6 +34,9 @@ export interface GossipOptions {
   /** Called when gossip reports a later start of this very node. */
   readonly onSuperseded: (by: Member) => void;
 }
+
+const OPCODES = { ping: Opcode.gossipPing, relay: Opcode.gossipRelay, exchange: Opcode.gossipExchange };
+type SwimRequest = SwimMessage & { readonly kind: keyof typeof OPCODES };
 
 /** Metric names for the counters of `Swim`. */
 const COUNTED: Readonly<Record<keyof SwimCounts, readonly [name: string, help: string]>> = {
@@ -107,7 +110,7 @@ export class Gossip {
     this.#act();
   }
 
-  /** Sends a member this node's own entry and the current rumors. */
+  /** Sends a member this node's own entry and the current rumors, if the link is up. */
   greet(link: PeerLink): void {
     if (this.speaks && link.peer !== undefined) {
       this.#write(link, { kind: 'ping', sequence: 0, members: this.swim.newsFor(link.peer.identity) });
@@ -132,9 +135,9 @@ export class Gossip {
 
   /** A gossip frame of a member. Throws `ProtocolError` when it is malformed. */
   onRequest(from: string, request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    this.#count(end - start + FRAME_HEADER_BYTES);
+    this.#countReceived(end - start + FRAME_HEADER_BYTES);
     const message = readRequest(request, bytes, view, start, end);
-    if (message.kind !== 'relay') isFrom(from, message.members, start);
+    if (message.kind !== 'relay') checkSender(from, message.members, start);
     if (!this.speaks) {
       request.refuse('not-founded', 'this node waits to be admitted to its cluster');
       return;
@@ -158,7 +161,7 @@ export class Gossip {
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     if (opcode !== Opcode.gossipPing && opcode !== Opcode.gossipExchange && opcode !== Opcode.gossipRelay) return false;
-    this.#count(end - start);
+    this.#countReceived(end - start);
     const from = link.peer?.identity;
     if ((frameFlags(view, start) & Flag.error) !== 0 || from === undefined || !this.speaks) return true;
     const sequence = frameCorrelation(view, start);
@@ -168,7 +171,7 @@ export class Gossip {
       this.swim.receive(from, { kind: 'relayed', sequence, reached, members });
     } else {
       const members = decodeMembers(bytes, view, body, end);
-      isFrom(from, members, body);
+      checkSender(from, members, body);
       if (opcode === Opcode.gossipPing) this.swim.receive(from, { kind: 'ack', sequence, members });
       else this.swim.receive(from, { kind: 'exchanged', members });
     }
@@ -177,20 +180,10 @@ export class Gossip {
   }
 
   #act(): void {
-    for (const action of this.swim.takeActions()) this.#perform(action);
-  }
-
-  #perform(action: SwimAction): void {
-    switch (action.kind) {
-      case 'changed':
-        this.#options.onChanged(action.member, action.before);
-        return;
-      case 'superseded':
-        this.#options.onSuperseded(action.by);
-        return;
-      case 'send':
-        this.#send(action.to, action.message);
-        return;
+    for (const action of this.swim.takeActions()) {
+      if (action.kind === 'changed') this.#options.onChanged(action.member, action.before);
+      else if (action.kind === 'superseded') this.#options.onSuperseded(action.by);
+      else this.#send(action.to, action.message);
     }
   }
 
@@ -198,8 +191,6 @@ export class Gossip {
     if (!this.speaks) return;
     switch (message.kind) {
       case 'ack':
-        this.#answer(this.#asked, encodeMembers(message.members));
-        return;
       case 'exchanged':
         this.#answer(this.#asked, encodeMembers(message.members));
         return;
@@ -225,14 +216,14 @@ export class Gossip {
     request?.answer(body);
   }
 
-  #write(link: PeerLink, message: SwimMessage & { readonly kind: 'ping' | 'relay' | 'exchange' }): void {
-    const { opcode, correlation, body } = requestOf(message);
+  #write(link: PeerLink, message: SwimRequest): void {
+    const { kind, members } = message;
+    const body = kind === 'relay' ? encodeRelay(message.target, members) : encodeMembers(members);
     this.#countSent(body);
-    const at = link.begin(opcode, 0, correlation, 0, body.length);
-    link.out.bytes.set(body, at);
+    link.send(OPCODES[kind], body, kind === 'exchange' ? 0 : message.sequence);
   }
 
-  #count(bytes: number): void {
+  #countReceived(bytes: number): void {
     this.#receivedMessages.value++;
     this.#receivedBytes.value += bytes;
   }
@@ -247,37 +238,20 @@ export class Gossip {
   }
 }
 
-function requestOf(message: SwimMessage & { readonly kind: 'ping' | 'relay' | 'exchange' }): {
-  readonly opcode: number;
-  readonly correlation: number;
-  readonly body: Uint8Array;
-} {
-  switch (message.kind) {
-    case 'ping':
-      return { opcode: Opcode.gossipPing, correlation: message.sequence, body: encodeMembers(message.members) };
-    case 'relay': {
-      const body = encodeRelay(message.target, message.members);
-      return { opcode: Opcode.gossipRelay, correlation: message.sequence, body };
-    }
-    case 'exchange':
-      return { opcode: Opcode.gossipExchange, correlation: 0, body: encodeMembers(message.members) };
-  }
-}
-
 function readRequest(
   { opcode, correlation: sequence }: PeerRequest,
   bytes: Uint8Array,
   view: DataView,
   start: number,
   end: number,
-): SwimMessage & { readonly kind: 'ping' | 'relay' | 'exchange' } {
+): SwimRequest {
   if (opcode === Opcode.gossipRelay) return { kind: 'relay', sequence, ...decodeRelay(bytes, view, start, end) };
   const members = decodeMembers(bytes, view, start, end);
   return opcode === Opcode.gossipPing ? { kind: 'ping', sequence, members } : { kind: 'exchange', members };
 }
 
 /** Throws unless the message's first member, its sender, is the node that authenticated the connection. */
-function isFrom(from: string, members: readonly Member[], at: number): void {
+function checkSender(from: string, members: readonly Member[], at: number): void {
   if (members[0]?.uuid === from) return;
   throw new ProtocolError('bad-request', at, `${from} speaks for ${members[0]?.uuid ?? 'no member'}`);
 }

@@ -60,6 +60,9 @@ export interface MembershipOptions {
 export class Membership {
   /** By member number; holes where there is no member, or it is this node. Indexed on hot paths. */
   readonly links: readonly (PeerLink | undefined)[];
+  readonly swim: Swim;
+  /** Whether this node may answer requests (`AdmissionClient`). Turns true once, and stays so. Hot. */
+  admitted = false;
   readonly #options: MembershipOptions;
   readonly #gossip: Gossip;
   readonly #admissionClient: AdmissionClient;
@@ -98,6 +101,7 @@ export class Membership {
       onChanged: (member, before) => this.#onChanged(member, before),
       onSuperseded: (by) => this.#onSuperseded(by),
     });
+    this.swim = this.#gossip.swim;
     this.#admissionServer = new AdmissionServer({
       self: () => this.swim.self,
       isAdmitted: () => this.admitted,
@@ -147,15 +151,6 @@ export class Membership {
     });
   }
 
-  get swim(): Swim {
-    return this.#gossip.swim;
-  }
-
-  /** Whether this node may answer: a majority of the voters confirmed that it is still itself. */
-  get admitted(): boolean {
-    return this.#admissionClient.admitted;
-  }
-
   /** What admission still waits for, as the end of a sentence. */
   get waitingFor(): string {
     return this.#admissionClient.waitingFor;
@@ -184,7 +179,7 @@ export class Membership {
   /** Says good-bye and ends all links. */
   stop(): void {
     if (this.#timer !== undefined) this.#options.context.timers.stop(this.#timer);
-    this.#gossip.leave(this.links.flatMap((link) => (link?.isUp === true ? [link] : [])));
+    this.#gossip.leave(this.links.filter((link) => link !== undefined));
     this.#members.stop();
     this.#contacts.stop();
   }
@@ -196,8 +191,7 @@ export class Membership {
 
   /** The current "host:port" of a member, which may differ from the one in the epoch. */
   addressOf({ uuid, address }: Pick<Place, 'uuid' | 'address'>): string {
-    const member = uuid === this.#options.self.uuid ? this.swim.self : this.swim.others.get(uuid);
-    return member?.profile.address || address;
+    return this.#entryOf(uuid)?.profile.address || address;
   }
 
   /** The topology with current addresses, for clients to dial. It must not be logged or compared with the epoch. */
@@ -207,14 +201,13 @@ export class Membership {
 
   /** All nodes that are known, this one included: members of the topology first, in the order of their numbers. */
   view(): MemberView[] {
-    const { self } = this.#options;
     const nameOf = (uuid: string): string => {
       const number = this.#members.numberOf(uuid);
       return number === 0 ? uuid : `node ${number}`;
     };
     const members = [...this.#members.places].map((place): MemberView => {
       const { uuid, number, address } = place;
-      const member = uuid === self.uuid ? this.swim.self : this.swim.others.get(uuid);
+      const member = this.#entryOf(uuid);
       if (member !== undefined) return viewOfMember(member, number, this.reachable(number), nameOf);
       return { ...UNKNOWN, uuid, number, address, reachable: this.reachable(number) };
     });
@@ -275,6 +268,10 @@ export class Membership {
     for (const link of this.#contacts.links) link.flush();
   }
 
+  #entryOf(uuid: string): Member | undefined {
+    return uuid === this.#options.self.uuid ? this.swim.self : this.swim.others.get(uuid);
+  }
+
   /** A link came up, to a member or a contact. */
   #onLinked(link: PeerLink): void {
     const { turn } = this.#options.context;
@@ -307,6 +304,7 @@ export class Membership {
   }
 
   #onAdmitted(): void {
+    this.admitted = true;
     this.#gossip.speaks = true;
     this.#options.context.telemetry.log('info', 'admitted', { node: this.#options.self.uuid });
     this.#options.onAdmitted();

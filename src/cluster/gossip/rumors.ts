@@ -18,12 +18,6 @@ export class Rumors {
   readonly #rumors: Map<string, Map<string, Rumor>> = new Map();
   #made = 0;
 
-  get size(): number {
-    let size = 0;
-    for (const voices of this.#rumors.values()) size += voices.size;
-    return size;
-  }
-
   /** Adds a rumor in place of all earlier ones about that member. */
   replace(member: Member): void {
     this.#rumors.delete(member.uuid);
@@ -32,27 +26,27 @@ export class Rumors {
 
   /** Adds an accusation, and keeps those of other accusers. */
   add(member: Member): void {
-    let voices = this.#rumors.get(member.uuid);
-    if (voices === undefined) {
-      voices = new Map();
-      this.#rumors.set(member.uuid, voices);
+    let byAccuser = this.#rumors.get(member.uuid);
+    if (byAccuser === undefined) {
+      byAccuser = new Map();
+      this.#rumors.set(member.uuid, byAccuser);
     }
-    voices.set(member.claim.by, { member, told: 0, number: this.#made++ });
+    byAccuser.set(member.claim.by, { member, told: 0, number: this.#made++ });
   }
 
   /** Up to `count` rumors for one message. `present` is the number of live members. */
   tell(count: number, present: number): Member[] {
     if (this.#rumors.size === 0) return [];
     const limit = tellings(present);
-    const all = [...this.#rumors.values()].flatMap((voices) => [...voices.values()]);
+    const all = [...this.#rumors.values()].flatMap((byAccuser) => [...byAccuser.values()]);
     const chosen = all.sort((a, b) => a.told - b.told || b.number - a.number).slice(0, count);
     for (const rumor of chosen) if (++rumor.told >= limit) this.#forget(rumor.member);
     return chosen.map(({ member }) => member);
   }
 
   #forget({ uuid, claim }: Member): void {
-    const voices = this.#rumors.get(uuid);
-    voices?.delete(claim.by);
-    if (voices?.size === 0) this.#rumors.delete(uuid);
+    const byAccuser = this.#rumors.get(uuid);
+    byAccuser?.delete(claim.by);
+    if (byAccuser?.size === 0) this.#rumors.delete(uuid);
   }
 }

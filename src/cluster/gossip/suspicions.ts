@@ -22,10 +22,6 @@ interface Suspicion {
 export class Suspicions {
   readonly #of: Map<string, Suspicion> = new Map();
 
-  get size(): number {
-    return this.#of.size;
-  }
-
   /** Records the accusation by `suspect.claim.by`. True if it is new and should be passed on. */
   accuse(suspect: Member, present: number, nowMs: number): boolean {
     const { uuid, generation, bootNonce, claim } = suspect;

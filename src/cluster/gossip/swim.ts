@@ -135,7 +135,7 @@ export class Swim {
     this.#answered(from, message.kind === 'ack' ? message.sequence : undefined);
     switch (message.kind) {
       case 'ping':
-        this.#send(from, { kind: 'ack', sequence: message.sequence, members: this.#news(this.#others.get(from)) });
+        this.#send(from, { kind: 'ack', sequence: message.sequence, members: this.newsFor(from) });
         return;
       case 'ack':
         return;
@@ -178,7 +178,7 @@ export class Swim {
     this.#send(uuid, { kind: 'exchange', members: this.#everything() });
   }
 
-  /** The rumors that a message to a member begins with; for messages that are sent for another reason. */
+  /** The entries that a message to this member carries. */
   newsFor(uuid: string): Member[] {
     return this.#news(this.#others.get(uuid));
   }
@@ -205,7 +205,10 @@ export class Swim {
       },
       next: () => this.#order.next(),
       relays: (count, target) => this.#order.pick(count, (uuid) => uuid !== target && this.#isAlive(uuid)),
-      ping: (target, sequence) => this.#ping(target, sequence),
+      ping: (target, sequence) => {
+        this.counts.probes++;
+        this.#send(target, { kind: 'ping', sequence, members: this.newsFor(target) });
+      },
       askRelay: (relay, sequence, target) => {
         this.counts.relaysAsked++;
         this.#send(relay, { kind: 'relay', sequence, target, members: this.#news(this.#others.get(target), true) });
@@ -301,11 +304,6 @@ export class Swim {
     const { incarnation } = held.claim;
     const claim = { incarnation, state: 'dead', by: this.#self.uuid, sinceMs: this.#wallMs } as const;
     this.#hold({ ...held, claim }, held);
-  }
-
-  #ping(target: string, sequence: number): void {
-    this.counts.probes++;
-    this.#send(target, { kind: 'ping', sequence, members: this.#news(this.#others.get(target)) });
   }
 
   #send(to: string, message: SwimMessage): void {

@@ -68,9 +68,7 @@ export class AdmissionClient {
     if (link.peer === undefined || this.#welcomedBy.has(link.peer.identity)) return;
     if (nowMs < (this.#againMs.get(link) ?? 0)) return;
     this.#againMs.set(link, nowMs + ASK_AGAIN_MS);
-    const body = encodeIntroduction(this.#options.self(), this.#lists < LISTS_WANTED);
-    const at = link.begin(Opcode.introduce, 0, 0, 0, body.length);
-    link.out.bytes.set(body, at);
+    link.send(Opcode.introduce, encodeIntroduction(this.#options.self(), this.#lists < LISTS_WANTED));
   }
 
   /** Lets the next connection of this link ask at once. */

@@ -1,4 +1,4 @@
-import { formatAddress, parseAddress } from '../../ports/address.js';
+import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
 import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from './peer-link.js';
 
@@ -35,8 +35,7 @@ export class Contacts {
       return known.link;
     }
     if (this.#contacts.size >= CONTACTS_MAX) return undefined;
-    const target = parseAddress(name);
-    const link = new PeerLink(0, () => target, this.#context, this.#events);
+    const link = new PeerLink(0, () => address, this.#context, this.#events);
     this.#contacts.set(name, { link, sinceMs: nowMs, usedMs: nowMs });
     link.open();
     return link;

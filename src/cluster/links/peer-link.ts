@@ -62,6 +62,7 @@ const ESTABLISH_TIMEOUT_MS = 3000;
 const CLOCK_ASKED_MS = 1000;
 /** Body size of a `ping` between nodes. The request has zeros, and the answer has the peer's clock. */
 const PING_BYTES = 8;
+const NO_BODY: Uint8Array = new Uint8Array(0);
 
 /** One authenticated outgoing connection to a peer, kept up for ever: it dials again whenever it ends. */
 export class PeerLink implements ConnectionHandler {
@@ -191,6 +192,13 @@ export class PeerLink implements ConnectionHandler {
     return offset + FRAME_HEADER_BYTES;
   }
 
+  /** Sends a request without flags or deadline at the end of the turn. It is dropped while the link is down. */
+  send(opcode: number, body: Uint8Array = NO_BODY, correlation = 0): void {
+    if (!this.isUp) return;
+    const at = this.begin(opcode, 0, correlation, 0, body.length);
+    this.out.bytes.set(body, at);
+  }
+
   /** Whether it is time to ask for the clock of the peer again. */
   asksClock(nowMs: number): boolean {
     return this.#clockAsked === undefined && nowMs - (this.clock?.askedMs ?? Number.NEGATIVE_INFINITY) > CLOCK_ASKED_MS;
@@ -245,7 +253,7 @@ export class PeerLink implements ConnectionHandler {
       onFrame: (bytes, view, start, end) => this.#onFrame(bytes, view, start, end),
     });
     this.#handshake.start(this.out);
-    this.#send();
+    this.#flushHandshake();
   }
 
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
@@ -292,7 +300,7 @@ export class PeerLink implements ConnectionHandler {
     }
     if (this.#state.kind !== 'handshaking' || this.#handshake === undefined) return;
     const step = this.#handshake.onFrame(bytes, view, start, end, this.out);
-    this.#send();
+    this.#flushHandshake();
     if (step.kind === 'continue') return;
     if (step.kind === 'failed') {
       this.#complain(step.error);
@@ -320,7 +328,7 @@ export class PeerLink implements ConnectionHandler {
     this.#context.telemetry.log(level, 'peer-handshake-failed', { peer: this.number, address, code, message });
   }
 
-  #send(): void {
+  #flushHandshake(): void {
     if (this.#connection !== undefined) flushTo(this.out, this.#connection);
   }
 

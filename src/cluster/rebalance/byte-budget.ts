@@ -3,24 +3,20 @@ const SAVED_PART = 0.25;
 
 /** A token bucket for transferred bytes. An answer may overdraw it, and the next request then waits. */
 export class ByteBudget {
-  #bytesPerSecond: number;
+  bytesPerSecond: number;
   #left = 0;
   #filledMs = 0;
 
   constructor(bytesPerSecond: number) {
-    this.#bytesPerSecond = bytesPerSecond;
-  }
-
-  set bytesPerSecond(value: number) {
-    this.#bytesPerSecond = value;
+    this.bytesPerSecond = bytesPerSecond;
   }
 
   /** Whether another request may be sent now. */
   allows(nowMs: number): boolean {
     const passedMs = Math.max(0, nowMs - this.#filledMs);
     this.#filledMs = nowMs;
-    const saved = this.#bytesPerSecond * SAVED_PART;
-    this.#left = Math.min(saved, this.#left + (passedMs / 1000) * this.#bytesPerSecond);
+    const saved = this.bytesPerSecond * SAVED_PART;
+    this.#left = Math.min(saved, this.#left + (passedMs / 1000) * this.bytesPerSecond);
     return this.#left > 0;
   }
 

@@ -24,7 +24,7 @@ export interface FillOptions {
   readonly store: Store;
   readonly asks: PeerAsks;
   /** Called with each batch of records that was stored. */
-  readonly onTaken: (bytes: Uint8Array, view: DataView, start: number, end: number) => void;
+  readonly onTaken: (view: DataView, start: number, end: number) => void;
 }
 
 /** The next request to the current source. */
@@ -241,7 +241,7 @@ export class PartitionFill {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;
       return false;
     }
-    this.#options.onTaken(bytes, view, start, end);
+    this.#options.onTaken(view, start, end);
     return true;
   }
 

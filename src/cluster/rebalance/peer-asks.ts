@@ -54,8 +54,7 @@ export class PeerAsks {
     if (link?.isUp !== true) return false;
     const correlation =
       opcode === Opcode.repair ? ((this.#repairs++ << 16) | REPAIR_SLOT) >>> 0 : link.nextCorrelation();
-    const at = link.begin(opcode, 0, correlation, 0, body.length);
-    link.out.bytes.set(body, at);
+    link.send(opcode, body, correlation);
     this.#asks.set(nameOf(member, opcode, correlation), { member, done, dueMs: nowMs + AUDIT_ANSWER_MS });
     return true;
   }

@@ -38,9 +38,9 @@ export interface ReceivingOptions {
  * up to there, so this node must never stamp a write below it. "Full" holds for one change only.
  */
 export class Receiving {
+  readonly budget: ByteBudget = new ByteBudget(TRANSFER_BYTES_PER_SECOND);
   readonly #options: ReceivingOptions;
   readonly #ledger: FillLedger;
-  readonly #budget: ByteBudget = new ByteBudget(TRANSFER_BYTES_PER_SECOND);
   readonly #bytes: Counter;
   /** The value of `#bytes` when the pending change, or the last one, began. */
   #bytesBefore = 0;
@@ -94,11 +94,6 @@ export class Receiving {
     return this.#bytes.value - this.#bytesBefore;
   }
 
-  /** How many bytes may be taken in a second, from now on. */
-  set bytesPerSecond(value: number) {
-    this.#budget.bytesPerSecond = value;
-  }
-
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
     if ((topology.pending?.begun ?? 0) !== this.#begun) {
@@ -109,15 +104,14 @@ export class Receiving {
 
   /** Starts waiting fills and sends the requests that are due. */
   step(nowMs: number): void {
-    if (this.#topology.pending === undefined) return;
-    if (this.#topology.pending.isPaused) return;
+    if (this.#topology.pending === undefined || this.#topology.pending.isPaused) return;
     while (this.#active.size < TRANSFER_FILLS_MAX) {
       const fill = this.#waiting.shift();
       if (fill === undefined) break;
       this.#active.add(fill);
     }
     for (const fill of [...this.#active]) this.#advance(fill, nowMs);
-    this.#count();
+    this.#logFull();
   }
 
   #begin(topology: WireTopology): void {
@@ -128,7 +122,7 @@ export class Receiving {
     const options = {
       store,
       asks,
-      onTaken: (_bytes: Uint8Array, view: DataView, start: number, end: number) => this.#onTaken(view, start, end),
+      onTaken: (view: DataView, start: number, end: number) => this.#onTaken(view, start, end),
     };
     this.#fills = new Map(
       fillPlans(topology, self).map((plan) => {
@@ -151,7 +145,7 @@ export class Receiving {
   #advance(fill: PartitionFill, nowMs: number): void {
     const { reachable, store } = this.#options;
     if (fill.isTaken || fill.isAsking || fill.dueMs > nowMs) return;
-    if (!this.#budget.allows(nowMs)) return;
+    if (!this.budget.allows(nowMs)) return;
     // Like repairs, transfers may exceed the memory limit, because they only restore acknowledged writes.
     if (store.room(recordBytes(0, 0), RecordKind.tombstone) !== 'ok') return;
     if (fill.advance(nowMs, reachable)) return;
@@ -161,7 +155,7 @@ export class Receiving {
   }
 
   /** Logs the finished partitions as full. They count once that record is synced. */
-  #count(): void {
+  #logFull(): void {
     const { lamport, store } = this.#options;
     const taken = [...this.#active].filter((fill) => fill.isTaken);
     if (taken.length === 0 || this.#isWriting) return;
@@ -185,7 +179,7 @@ export class Receiving {
 
   #onTaken(view: DataView, start: number, end: number): void {
     this.#bytes.value += end - start;
-    this.#budget.spend(end - start);
+    this.budget.spend(end - start);
     let isOwn = false;
     for (let at = start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {
       isOwn ||= recordNode(view, at) === this.#options.self;

@@ -1,5 +1,5 @@
 import type { WireTopology } from '@memdb/protocol';
-import { nodeOf, rowOf } from '../epochs/epoch-roles.js';
+import { isSameSet, nodeOf, rowOf } from '../epochs/epoch-roles.js';
 
 /** A partition whose owners are changing, as one of the next owners sees it. */
 export interface FillPlan {
@@ -67,8 +67,4 @@ export function leftoversBefore(topology: WireTopology, self: number, filling: n
 export function isOwnerOf({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
   if (rowOf(owners, replicas, partition).includes(node)) return true;
   return pending !== undefined && rowOf(pending.owners, pending.replicas, partition).includes(node);
-}
-
-function isSameSet(one: Uint16Array, other: Uint16Array): boolean {
-  return one.length === other.length && one.every((node) => other.includes(node));
 }

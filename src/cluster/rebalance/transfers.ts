@@ -15,7 +15,6 @@ import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
-import { FormerOwners } from './former-owners.js';
 import { GivingAway } from './give-away.js';
 import { PeerAsks } from './peer-asks.js';
 import { Receiving } from './receive.js';
@@ -54,7 +53,11 @@ export class Transfers {
   readonly #source: TransferSource;
   readonly #receiving: Receiving;
   readonly #givingAway: GivingAway;
-  readonly #formerOwners: FormerOwners = new FormerOwners();
+  /**
+   * By former owner: the partitions that it still holds, by its last report in this epoch. Until it has released a
+   * partition it may have the only copy of a write, so the partition is not purged and epochs keep listing that node.
+   */
+  readonly #reported: Map<number, ReadonlySet<number>> = new Map();
   #topology: WireTopology;
   #timer: Timer | undefined;
   #toldMs = Number.NEGATIVE_INFINITY;
@@ -65,7 +68,6 @@ export class Transfers {
     this.#options = options;
     const { topology } = options;
     this.#topology = topology;
-    this.#formerOwners.onEpoch(topology);
     this.#asks = new PeerAsks(options.links, () => this.#topology.epoch);
     this.#source = new TransferSource(options, topology);
     this.#receiving = new Receiving({ ...options, asks: this.#asks }, topology);
@@ -100,15 +102,14 @@ export class Transfers {
   }
 
   /** Whether a former owner has reported in the current epoch that it no longer holds the partition. */
-  isReleased(entry: WireFormerOwner): boolean {
-    return entry.node === this.#options.self
-      ? !this.#givingAway.holdings.includes(entry.partition)
-      : this.#formerOwners.isReleased(entry);
+  isReleased({ partition, node }: WireFormerOwner): boolean {
+    if (node === this.#options.self) return !this.#givingAway.holdings.includes(partition);
+    return this.#reported.get(node)?.has(partition) === false;
   }
 
   /** How many bytes this node may take in a second, from now on. */
   set bytesPerSecond(value: number) {
-    this.#receiving.bytesPerSecond = value;
+    this.#receiving.budget.bytesPerSecond = value;
   }
 
   /** Whether the node may enter that epoch now; if not, `onPrepared` is called when it may. */
@@ -119,7 +120,7 @@ export class Transfers {
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
     this.#asks.forget();
-    this.#formerOwners.onEpoch(topology);
+    this.#reported.clear();
     this.#source.onEpoch(topology);
     this.#receiving.onEpoch(topology);
     this.#givingAway.onEpoch(topology, this.#receiving.begun);
@@ -146,8 +147,10 @@ export class Transfers {
 
   /** Handles a member's report, in the current epoch, of the partitions that it still has to hand over. */
   onHoldings(member: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    for (const partition of this.#formerOwners.note(member, decodeHoldings(bytes, view, start, end))) {
-      this.#options.onReleased(partition, member);
+    const held = new Set(decodeHoldings(bytes, view, start, end));
+    this.#reported.set(member, held);
+    for (const { partition, node } of this.#topology.former) {
+      if (node === member && !held.has(partition)) this.#options.onReleased(partition, member);
     }
   }
 
@@ -181,10 +184,6 @@ export class Transfers {
     this.#told = told;
     this.#toldMs = nowMs;
     const body = encodeHoldings(holdings);
-    for (const link of links) {
-      if (link?.isUp !== true) continue;
-      const at = link.begin(Opcode.holdings, 0, 0, 0, body.length);
-      link.out.bytes.set(body, at);
-    }
+    for (const link of links) link?.send(Opcode.holdings, body);
   }
 }
