@@ -5,7 +5,7 @@ import { Founding } from '../cluster/epochs/founding.js';
 import type { NodeRecord } from '../cluster/epochs/founding-vote.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import { MajorityClock } from '../cluster/links/majority-clock.js';
-import type { PeerLinkContext } from '../cluster/links/peer-link.js';
+import type { PeerLink, PeerLinkContext } from '../cluster/links/peer-link.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import { type ClusterSettings, clusterSettings } from '../config/cluster-settings.js';
 import type { LamportClock } from '../model/lamport-clock.js';
@@ -60,6 +60,8 @@ export class Node {
   /** The wall clock for expiry and for times shown to operators. */
   readonly #clock: MajorityClock;
   readonly #turn: Turn;
+  /** All outgoing links: to members, seeds and founders. */
+  readonly #openLinks: Set<PeerLink> = new Set();
   #phase: Phase = 'new';
   /** Undefined until the data directory is recovered. */
   #components: NodeComponents | undefined;
@@ -469,8 +471,7 @@ export class Node {
   /** Sends and writes all output of this turn. Peers come first, so that they sync while this node does. */
   #endOfTurn(): void {
     this.#cluster?.replication.flush();
-    this.#cluster?.membership.flush();
-    this.#founding?.flush();
+    for (const link of this.#openLinks) link.flush();
     this.#components?.store.commit();
     this.#syncLease();
     this.#components?.replies.flush();
@@ -500,6 +501,7 @@ export class Node {
       lamport,
       epoch: () => this.#topology?.epoch ?? 0,
       handshake: () => dialingHandshake(this, identity, this.#options),
+      openLinks: this.#openLinks,
     };
   }
 }

@@ -59,6 +59,7 @@ function stuck(): { link: PeerLink; connection: StuckConnection } {
     turn: new Turn(ports.timers, ports.clock),
     lamport: new LamportClock({ start: 0, lease: () => {} }),
     epoch: () => 1,
+    openLinks: new Set<PeerLink>(),
     handshake: () => ({
       role: Role.client,
       keyId: 'app',

@@ -129,11 +129,6 @@ export class Founding {
     for (const link of this.#links.splice(0)) link.close();
   }
 
-  /** End of turn. */
-  flush(): void {
-    for (const link of this.#links) link.flush();
-  }
-
   /** The leader asks this node to pledge. */
   onPledgeRequest(request: PeerRequest, body: Uint8Array): void {
     const { store, self } = this.#options;

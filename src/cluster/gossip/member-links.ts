@@ -147,11 +147,6 @@ export class MemberLinks {
     this.#watch.tick(nowMs, this.links, (link) => this.#onSilence(link, nowMs));
   }
 
-  /** End of turn: what stands in the links leaves. */
-  flush(): void {
-    for (const link of this.links) link?.flush();
-  }
-
   #reach(number: number): void {
     const { context, events, onLinked, onRefused, onLost } = this.#options;
     const link = new PeerLink(number, () => this.#whereIs(number), context, {

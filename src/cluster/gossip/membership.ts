@@ -262,12 +262,6 @@ export class Membership {
     }
   }
 
-  /** End of turn: what stands in the links leaves. */
-  flush(): void {
-    this.#members.flush();
-    for (const link of this.#contacts.links) link.flush();
-  }
-
   #entryOf(uuid: string): Member | undefined {
     return uuid === this.#options.self.uuid ? this.swim.self : this.swim.others.get(uuid);
   }

@@ -51,6 +51,8 @@ export interface PeerLinkContext {
   /** The epoch this node is in, carried by every frame; 0 before founding. */
   readonly epoch: () => number;
   readonly handshake: () => ClientHandshakeOptions;
+  /** A link is in this set from `open` until it is ended for good. The node flushes these at the end of each turn. */
+  readonly openLinks: Set<PeerLink>;
 }
 
 /** First and last wait between two attempts to dial, in milliseconds; each wait is jittered to 50–100 %. */
@@ -126,7 +128,9 @@ export class PeerLink implements ConnectionHandler {
 
   /** Starts to dial. */
   open(): void {
-    if (this.#state.kind === 'closed') this.#dial();
+    if (this.#state.kind !== 'closed') return;
+    this.#context.openLinks.add(this);
+    this.#dial();
   }
 
   /** Skips the wait before the next dial. Called on news that the peer is alive or has moved. */
@@ -151,6 +155,7 @@ export class PeerLink implements ConnectionHandler {
   #end(closeConnection: () => void): void {
     const previous = this.#state;
     this.#state = { kind: 'closed' };
+    this.#context.openLinks.delete(this);
     if (previous.kind === 'waiting') this.#context.timers.stop(previous.timer);
     this.#stopEstablishTimer();
     closeConnection();
