@@ -86,7 +86,11 @@ export class Node {
     this.#config = options.config;
     this.#limits = this.#limitsInForce();
     this.#clock = new MajorityClock(options.clock);
-    this.#turn = new Turn(options.timers, this.#clock);
+    this.#turn = new Turn(options.timers, {
+      monotonicMs: () => options.clock.monotonicMs(),
+      wallMs: () => this.#clock.wallMs(),
+      beginMs: () => this.#clock.beginMs(),
+    });
     this.#address = options.config.node.advertise;
   }
 

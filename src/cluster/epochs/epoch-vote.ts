@@ -80,7 +80,7 @@ export class EpochVote {
   }
 
   #keep(state: AcceptorState<Uint8Array>, done: () => void): void {
-    if (compareBallots(state.promised, this.#state.promised) < 0) throw new Error('a promise falls');
+    if (compareBallots(state.promised, this.#state.promised) < 0) throw new Error('the promised ballot would decrease');
     const value = state.accepted?.value ?? new Uint8Array(0);
     if (this.#store.room(recordBytes(META.length, HEADER_BYTES + value.length), RecordKind.tombstone) !== 'ok') return;
     this.#state = state;

@@ -223,7 +223,7 @@ export class Epochs {
       );
     } else {
       if (!this.#mayFollow(accept.value)) {
-        throw new ProtocolError('bad-request', start, `the value that is proposed for epoch ${accept.epoch} is none`);
+        throw new ProtocolError('bad-request', start, `the value proposed for epoch ${accept.epoch} is invalid`);
       }
       this.#vote.onAccept(this.#current, accept, accept.value, (vote) => request.answer(encodeEpochAcceptance(vote)));
       this.#options.onAccepted();
@@ -263,7 +263,7 @@ export class Epochs {
     // A late answer is about an epoch that may be in force by now. It must not count as malformed below.
     if (!this.#proposer.isTrying(attempt)) return;
     if (promise.accepted !== undefined && !this.#mayFollow(promise.accepted.value)) {
-      throw new ProtocolError('bad-request', 0, 'the value that was accepted for the next epoch is none');
+      throw new ProtocolError('bad-request', 0, 'the value accepted for the next epoch is invalid');
     }
     this.#proposer.onPromise(link.number, attempt, promise, promise.accepted);
   }

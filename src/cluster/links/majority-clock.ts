@@ -26,7 +26,7 @@ export const CLOCKS_AGREE_MS = 2000;
  * When an even number of clocks splits in half, a value lives longer: it expires by the slower half, and its time to
  * live starts by the faster half.
  */
-export class MajorityClock implements Clock {
+export class MajorityClock {
   readonly #own: Clock;
   /** Bounds for `wallMs`, in Unix milliseconds. */
   #over: Span = ANY;
@@ -35,10 +35,6 @@ export class MajorityClock implements Clock {
 
   constructor(own: Clock) {
     this.#own = own;
-  }
-
-  monotonicMs(): number {
-    return this.#own.monotonicMs();
   }
 
   /** Values with a deadline up to this time have expired. */
