@@ -41,7 +41,7 @@ import { Scrub } from './scrub/scrub.js';
 import { storeStats } from './store-stats.js';
 import { VersionAudit } from './version-audit.js';
 
-export type { Durability, EvictionMode, Room, StoreOptions, StoreStats } from './log/options.js';
+export type { Durability, Room, StoreOptions, StoreStats } from './log/options.js';
 export type { OnRefused } from './run-intake.js';
 
 const UTF_8 = new TextEncoder();
