@@ -49,7 +49,7 @@ test('a node whose memory is damaged ends with 70, and memdb dev starts it again
   t.true(flipInMemory(pid, Buffer.from(VALUE)) > 0);
   t.is((await runMemDb(t, ['get', 'key'], { directory })).stdout.toString(), VALUE);
 
-  await dev.program.printed(/node1 ended itself, and is started again in 1 s/);
+  await dev.program.printed(/node1 ended itself, and is started again in 0\.5 s/);
   t.false(isAlive(pid));
   t.regex(readFileSync(join(directory, '.memdb/node1/memdb.log'), 'utf8'), /"event":"fatal".*Memory is damaged/);
   await dev.program.printed(/node1 serves again/);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { warningAboutOpen } from '../../src/cli/service/open-addresses.js';
+import { warningAboutOpen } from '../../src/cli/service/node-tls.js';
 import { loadConfig } from '../../src/config/load-config.js';
 
 function warning(redisListen: string, tls?: { readonly acceptsPlain: boolean }): string | undefined {

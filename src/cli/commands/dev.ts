@@ -1,6 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { SystemRandom } from '../../platform/process/system-random.js';
-import { SystemClock, SystemTimers } from '../../platform/process/system-time.js';
 import { defaultDataDirectory } from '../cluster/cluster-file.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
@@ -9,17 +8,9 @@ import { StopRequest } from '../context/stop-request.js';
 import { DevCluster } from '../dev/dev-cluster.js';
 import { DevFiles } from '../dev/dev-files.js';
 import { type DevNodePlan, devNodesMax, planManager, planNodes } from '../dev/dev-plan.js';
-import {
-  deathText,
-  departedText,
-  restartText,
-  servingText,
-  withoutGrpcText,
-  withoutRedisText,
-} from '../dev/dev-text.js';
+import { servingText, withoutGrpcText, withoutRedisText } from '../dev/dev-text.js';
 import { withFreeGrpcPort, withFreeRedisPort } from '../dev/free-port.js';
-import { registerDevAdd } from './dev-add.js';
-import { registerDevStart } from './dev-start.js';
+import { registerDevNodes } from './dev-nodes.js';
 
 const nodesDefault = 3;
 const portDefault = 10_000;
@@ -58,12 +49,10 @@ export function registerDev(program: Command, context: CliContext): void {
     )
     .option('--fresh', 'remove the data of earlier runs first')
     .action((options: DevOptions) => runDev(options, context));
-  registerDevStart(dev, context);
-  registerDevAdd(dev, context);
+  registerDevNodes(dev, context);
 }
 
 async function runDev(options: DevOptions, context: CliContext): Promise<void> {
-  const { report, io } = context;
   const files = new DevFiles(options.data);
   files.lock();
   try {
@@ -74,22 +63,13 @@ async function runDev(options: DevOptions, context: CliContext): Promise<void> {
     const planned = planNodes({ nodes, port: options.port, directory: files.directory });
     const plans = await Promise.all(planned.map((plan) => withFreeRedisPort(plan, managerPort)));
     const cluster = new DevCluster({
+      context,
       files,
+      directory: options.data,
       plans,
       keys: files.keys(new SystemRandom()),
-      environment: io.environment,
-      timers: new SystemTimers(),
-      onDeath: (plan: DevNodePlan, how) => {
-        const isLast = files.readCluster()?.nodes.every(({ pid }) => pid === null) === true;
-        report.note(deathText(plan, how, options.data, isLast));
-      },
-      onRestart: (plan: DevNodePlan, afterMs) => report.note(restartText(plan, afterMs, options.data)),
-      onServingAgain: (plan: DevNodePlan) => report.note(`memdb: ${plan.name} serves again`),
-      onDeparted: (plan: DevNodePlan, message) => report.note(departedText(plan, message)),
       manager: await withFreeGrpcPort(planManager(managerPort, files.directory), plans),
-      random: new SystemRandom(),
       managerIsOptional: options.managerPort === undefined,
-      onNoManager: (why) => report.note(`memdb: no cluster manager runs: ${why}`),
     });
     await runUntilStopped(cluster, plans, options, context);
   } finally {
@@ -104,7 +84,7 @@ async function runUntilStopped(
   context: CliContext,
 ): Promise<void> {
   const { report } = context;
-  const stop = new StopRequest(new SystemClock());
+  const stop = new StopRequest();
   try {
     const running = await Promise.race([cluster.start(), stop.requested]);
     if (typeof running !== 'string') {

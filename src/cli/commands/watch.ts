@@ -1,6 +1,5 @@
 import { jsonOfEvent, type WatchEvent } from '@memdb/client';
 import type { Command } from 'commander';
-import { SystemClock } from '../../platform/process/system-time.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 import { StopRequest } from '../context/stop-request.js';
@@ -28,7 +27,7 @@ export function registerWatch(program: Command, context: CliContext): void {
       const { prefix, from, counters, timeout: timeoutMs } = options;
       const watch = client.watch({ prefix, from, counters, timeoutMs });
       const first = watch.token;
-      const stop = new StopRequest(new SystemClock());
+      const stop = new StopRequest();
       void stop.requested.then(() => watch.return());
       try {
         for await (const events of watch.batches()) {

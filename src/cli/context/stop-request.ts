@@ -1,5 +1,5 @@
 import { onSignals, type ProcessSignal } from '../../platform/process/own-process.js';
-import type { Clock } from '../../ports/clock.js';
+import { SystemClock } from '../../platform/process/system-time.js';
 
 /**
  * Signals closer together than this are one request: Ctrl-C below `npm start` arrives twice, from the terminal and
@@ -19,13 +19,12 @@ export class StopRequest {
   readonly requested: Promise<StopCause>;
   readonly #disconnect: () => void;
   #resolve: (cause: StopCause) => void = () => {};
-  readonly #clock: Clock;
+  readonly #clock: SystemClock = new SystemClock();
   #firstMs: number | undefined;
   #impatient = false;
   #onAgain: () => void = () => {};
 
-  constructor(clock: Clock, signals: readonly ProcessSignal[] = ['SIGTERM', 'SIGINT', 'SIGHUP']) {
-    this.#clock = clock;
+  constructor(signals: readonly ProcessSignal[] = ['SIGTERM', 'SIGINT', 'SIGHUP']) {
     this.requested = new Promise((resolve) => {
       this.#resolve = resolve;
     });

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { watchForChange } from '../../platform/disk/file-watch.js';
-import { SystemClock, SystemTimers } from '../../platform/process/system-time.js';
 import { clusterFileName } from '../cluster/cluster-file.js';
 import type { CliContext } from '../context/cli-context.js';
 import { ExitCode } from '../context/cli-error.js';
@@ -8,7 +7,7 @@ import { StopRequest } from '../context/stop-request.js';
 import type { DevFiles } from './dev-files.js';
 import { DevNode, type ServingNode } from './dev-node.js';
 import type { DevNodePlan } from './dev-plan.js';
-import { departedText, waitingText, withoutRedisText } from './dev-text.js';
+import { waitingText, withoutRedisText } from './dev-text.js';
 
 /**
  * Runs one node of a development cluster below this terminal, until Ctrl-C here, or until the cluster stops. `onServing`
@@ -21,11 +20,10 @@ export async function runAttachedNode(
   onServing: (node: DevNode, serving: ServingNode) => void,
 ): Promise<void> {
   const { report, io } = context;
-  const stop = new StopRequest(new SystemClock());
+  const stop = new StopRequest();
   const node = new DevNode({
     plan,
     environment: io.environment,
-    timers: new SystemTimers(),
     onWaiting: (reason) => report.note(waitingText(plan, reason, files.readCluster())),
     onDeath: (how) => {
       report.note(`memdb: ${plan.name} ended (${how})`);
@@ -33,7 +31,7 @@ export async function runAttachedNode(
       stop.request();
     },
     onDeparted: (message, isOrderly) => {
-      report.note(departedText(plan, message));
+      report.note(`memdb: ${plan.name}: ${message}`);
       if (!isOrderly) context.exitCode = ExitCode.failed;
       stop.request();
     },
@@ -43,7 +41,7 @@ export async function runAttachedNode(
     if (noted !== node.pid) stop.request();
   };
   try {
-    const serving = await Promise.race([node.serving, stop.requested]);
+    const serving = await Promise.race([node.ready, stop.requested]);
     if (typeof serving === 'object') {
       onServing(node, serving);
       if (plan.redis === undefined) report.note(withoutRedisText(plan));

@@ -1,48 +1,38 @@
 import { formatAddress } from '../../config/address.js';
 import type { KeyRing } from '../../config/key-ring.js';
-import type { Random } from '../../ports/random.js';
-import type { Timer, Timers } from '../../ports/timers.js';
-import type { ClusterFile, ClusterFileNode } from '../cluster/cluster-file.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { SystemRandom } from '../../platform/process/system-random.js';
+import type { ClusterFile } from '../cluster/cluster-file.js';
+import type { CliContext } from '../context/cli-context.js';
+import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
+import { RestartPause } from '../service/restart-pause.js';
 import type { DevFiles } from './dev-files.js';
 import { DevManager } from './dev-manager.js';
-import { DevNode, type ServingNode } from './dev-node.js';
+import { DevNode } from './dev-node.js';
 import { type DevManagerPlan, type DevNodePlan, redisUrlFor, urlFor } from './dev-plan.js';
+import { deathText, restartText } from './dev-text.js';
 
 export interface DevClusterOptions {
+  readonly context: CliContext;
   readonly files: DevFiles;
+  /** As the user named it. */
+  readonly directory: string;
   readonly plans: readonly DevNodePlan[];
   readonly keys: KeyRing;
-  readonly environment: Readonly<Record<string, string | undefined>>;
-  readonly timers: Timers;
-  readonly onDeath: (plan: DevNodePlan, how: string) => void;
-  /** A node has ended itself (`ExitCode.fatal`), and is started again after this time. */
-  readonly onRestart: (plan: DevNodePlan, afterMs: number) => void;
-  readonly onServingAgain: (plan: DevNodePlan) => void;
-  /** A node is no longer part of the cluster. */
-  readonly onDeparted: (plan: DevNodePlan, message: string) => void;
   readonly manager: DevManagerPlan;
-  /** What the manager's tokens are made of. */
-  readonly random: Random;
   /** Whether the cluster runs without a manager when that cannot start. */
   readonly managerIsOptional: boolean;
-  /** There is no manager (any more). */
-  readonly onNoManager: (why: string) => void;
 }
 
 const tokenBytes = 32;
-/** A node that ends itself is started again after the first time, then after twice as long, up to the second. */
-const restartMsMin = 1000;
-const restartMsMax = 60_000;
+/** How long the start waits for the manager to reach the nodes, so that the user's first request finds it ready. */
 const connectedMsMax = 10_000;
 
-/** The nodes of one `memdb dev`. */
+/** The nodes and the manager of one `memdb dev`. */
 export class DevCluster {
   readonly #options: DevClusterOptions;
   #nodes: DevNode[] = [];
   #manager: DevManager | undefined;
   #isStopping = false;
-  readonly #restarts: Set<Timer> = new Set();
 
   constructor(options: DevClusterOptions) {
     this.#options = options;
@@ -50,125 +40,102 @@ export class DevCluster {
 
   /** Starts every node; resolves once all serve and `cluster.json` is written. Rejects with the first failure. */
   async start(): Promise<ClusterFile> {
-    const { files, plans, keys } = this.#options;
+    const { context, files, plans, keys } = this.#options;
     for (const plan of plans) files.writeNodeConfig(plan, plans);
-    this.#nodes = plans.map((plan) => this.#launch(plan, restartMsMin));
+    this.#nodes = plans.map((plan) => this.#launch(plan, new RestartPause()));
     const manager = this.#startManager();
-    // The first failure is reported. A second one, of the manager, must not be an unhandled rejection meanwhile.
+    // If a node fails first, the manager's failure must not become an unhandled rejection.
     manager.catch(() => {});
-    const serving = await Promise.all(this.#nodes.map((node) => node.serving));
+    const serving = await Promise.all(this.#nodes.map((node) => node.ready));
     const members = this.#nodes.filter(({ hasDeparted }) => !hasDeparted).map(({ plan }) => plan);
     const cluster: ClusterFile = {
       clientUrl: urlFor('client', keys, members),
       adminUrl: urlFor('admin', keys, members),
       redisUrl: redisUrlFor(keys, members),
       ...(await manager),
-      nodes: this.#nodes.map((node, offset) => describeNode(node, serving[offset])),
+      nodes: this.#nodes.map((node, offset) => node.describe(serving[offset])),
     };
-    if (cluster.manager !== null) await this.#managerConnected();
-    files.writeCluster(cluster);
+    if (cluster.manager !== null) {
+      await Promise.race([this.#manager?.connected, this.#manager?.ended, context.io.pause(connectedMsMax)]);
+    }
+    if (!this.#isStopping) files.writeCluster(cluster);
     return cluster;
   }
 
-  /** What is typed right after the start finds a manager that serves. One that reaches no node holds up nothing for long. */
-  #managerConnected(): Promise<void> {
-    const { timers } = this.#options;
-    return new Promise((resolve) => {
-      const timer = timers.start(connectedMsMax, resolve);
-      void this.#manager?.connected.then(() => {
-        timers.stop(timer);
-        resolve();
-      });
-    });
-  }
-
-  /** Ends every node. Those that `memdb dev start` runs end themselves when `cluster.json` is gone. */
+  /** Ends every process. Nodes of `memdb dev start` and `memdb dev add` end when `cluster.json` is gone. */
   async stop(now: boolean): Promise<void> {
     this.#isStopping = true;
-    for (const timer of this.#restarts) this.#options.timers.stop(timer);
     this.#options.files.removeCluster();
     await Promise.all([...this.#nodes.map((node) => node.stop(now)), this.#manager?.stop(now)]);
   }
 
-  #launch(plan: DevNodePlan, restartMs: number): DevNode {
-    const { files, environment, timers, onDeath, onDeparted } = this.#options;
+  #launch(plan: DevNodePlan, pause: RestartPause): DevNode {
+    const { context, files } = this.#options;
     return new DevNode({
       plan,
-      environment,
-      timers,
+      environment: context.io.environment,
       onDeath: (how, code) => {
         files.updateCluster(plan.index, { pid: null });
-        if (code === ExitCode.fatal) this.#restartLater(plan, restartMs);
-        else onDeath(plan, how);
+        if (code === ExitCode.fatal) void this.#restart(plan, pause);
+        else this.#noteDeath(plan, how);
       },
       onDeparted: (message) => {
         files.updateCluster(plan.index, { pid: null });
-        onDeparted(plan, message);
+        context.report.note(`memdb: ${plan.name}: ${message}`);
       },
     });
   }
 
-  #restartLater(plan: DevNodePlan, afterMs: number): void {
-    const { files, timers, onDeath, onRestart, onServingAgain } = this.#options;
+  async #restart(plan: DevNodePlan, pause: RestartPause): Promise<void> {
+    const { context, files, directory } = this.#options;
+    await pause.wait((pauseMs) => context.report.note(restartText(plan, pauseMs, directory)));
     if (this.#isStopping) return;
-    onRestart(plan, afterMs);
-    const timer = timers.start(afterMs, () => {
-      this.#restarts.delete(timer);
-      const node = this.#launch(plan, Math.min(2 * afterMs, restartMsMax));
-      this.#nodes[plan.index - 1] = node;
-      node.serving.then(
-        () => {
-          files.updateCluster(plan.index, { pid: node.pid });
-          onServingAgain(plan);
-        },
-        (error: unknown) => onDeath(plan, error instanceof Error ? error.message : String(error)),
-      );
-    });
-    this.#restarts.add(timer);
+    const node = this.#launch(plan, pause);
+    this.#nodes[plan.index - 1] = node;
+    await node.ready.then(
+      () => {
+        files.updateCluster(plan.index, { pid: node.pid });
+        context.report.note(`memdb: ${plan.name} serves again`);
+      },
+      (error: unknown) => this.#noteDeath(plan, messageOf(error)),
+    );
+  }
+
+  #noteDeath(plan: DevNodePlan, how: string): void {
+    const { context, files, directory } = this.#options;
+    const isLast = files.readCluster()?.nodes.every(({ pid }) => pid === null) === true;
+    context.report.note(deathText(plan, how, directory, isLast));
   }
 
   async #startManager(): Promise<Pick<ClusterFile, 'manager' | 'http' | 'grpc'>> {
-    const { files, plans, manager: plan, environment, timers, random, managerIsOptional, onNoManager } = this.#options;
-    const [token, dataToken] = [newToken(random), newToken(random)];
+    const { context, files, plans, manager: plan, managerIsOptional } = this.#options;
+    const [token, dataToken] = [newToken(), newToken()];
     files.writeManagerConfig(plan, plans, token, dataToken);
-    const died = (how: string): void => {
+    const noteAbsence = (why: string): void => context.report.note(`memdb: no cluster manager runs: ${why}`);
+    const onDeath = (how: string): void => {
       files.noteManagerEnd();
-      onNoManager(`it ended (${how}); its log is ${plan.logFile}`);
+      noteAbsence(`it ended (${how}); its log is ${plan.logFile}`);
     };
-    const manager = new DevManager({ plan, environment, timers, onDeath: died });
+    const manager = new DevManager({ plan, environment: context.io.environment, onDeath });
     this.#manager = manager;
     try {
-      const url = await manager.listening;
-      const grpc = plan.grpc && { address: formatAddress(plan.grpc), token: dataToken };
+      const url = await manager.ready;
       return {
         manager: { url, token, pid: manager.pid },
         http: { url, token: dataToken },
-        ...(grpc === undefined ? {} : { grpc }),
+        ...(plan.grpc && { grpc: { address: formatAddress(plan.grpc), token: dataToken } }),
       };
     } catch (error) {
       if (!managerIsOptional || !(error instanceof CliError)) throw error;
       // A manager that ends because the cluster is stopped is no failure.
-      if (!this.#isStopping) onNoManager(error.message);
+      if (!this.#isStopping) noteAbsence(error.message);
       return { manager: null };
     }
   }
 }
 
-function newToken(random: Random): string {
-  const bytes = new Uint8Array(tokenBytes);
-  random.fill(bytes);
-  return Buffer.from(bytes).toString('base64url');
-}
-
-/** As it stands in `cluster.json`; one that is no longer part of the cluster keeps its place, without an id. */
-export function describeNode(node: DevNode, answer: ServingNode | undefined): ClusterFileNode {
-  const serving = node.hasDeparted ? undefined : answer;
-  return {
-    id: serving?.id ?? '',
-    number: serving?.number ?? 0,
-    address: formatAddress(node.plan.address),
-    http: formatAddress(node.plan.http),
-    pid: serving === undefined ? null : node.pid,
-    dataDir: node.plan.dataDir,
-  };
+function newToken(): string {
+  const bytes = Buffer.alloc(tokenBytes);
+  new SystemRandom().fill(bytes);
+  return bytes.toString('base64url');
 }

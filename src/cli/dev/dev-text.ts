@@ -40,20 +40,16 @@ Logs: ${directory}/node1/memdb.log and so on. Ctrl-C stops everything; the data 
 
 /** Why clients of Redis cannot connect to a node that serves. */
 export function withoutRedisText({ name, address }: DevNodePlan): string {
-  const port = redisPortOf(address);
-  const reason = port > portMax ? `there is no port ${port}` : `port ${port} is in use`;
-  return `memdb: clients of Redis cannot connect to ${name}: ${reason}`;
+  return `memdb: clients of Redis cannot connect to ${name}: ${portProblem(redisPortOf(address))}`;
 }
 
 /** Why clients of gRPC cannot connect to a manager that runs. */
 export function withoutGrpcText(managerPort: number): string {
-  const port = managerPort + 1;
-  const reason = port > portMax ? `there is no port ${port}` : `port ${port} is in use`;
-  return `memdb: clients of gRPC cannot connect: ${reason}; --manager-port chooses another one, and gRPC has the next`;
+  return `memdb: clients of gRPC cannot connect: ${portProblem(managerPort + 1)}; --manager-port chooses another one, and gRPC has the next`;
 }
 
-export function departedText(plan: DevNodePlan, message: string): string {
-  return `memdb: ${plan.name}: ${message}`;
+function portProblem(port: number): string {
+  return port > portMax ? `there is no port ${port}` : `port ${port} is in use`;
 }
 
 /** Why a node does not serve yet, with the others that it may wait for: those that do not run either. */

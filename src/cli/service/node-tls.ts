@@ -1,3 +1,4 @@
+import { formatAddress, isLoopback } from '../../config/address.js';
 import type { MemDbConfig } from '../../config/config.js';
 import { ConfigError } from '../../config/config-error.js';
 import { isReadableByOthers } from '../../platform/disk/file-watch.js';
@@ -50,4 +51,18 @@ export function registerTlsMetrics(
   return {
     failures: telemetry.counter('tls_failures_total', 'Connections that ended before their TLS handshake was done.'),
   };
+}
+
+/** A sentence about addresses that other machines reach without encryption; undefined where there are none. */
+export function warningAboutOpen(
+  { node, redis }: Pick<MemDbConfig, 'node' | 'redis'>,
+  tls: { readonly acceptsPlain: boolean } | undefined,
+): string | undefined {
+  if (tls?.acceptsPlain === false) return undefined;
+  const open = [node.listen, node.http, redis.listen]
+    .filter((address) => address !== undefined)
+    .filter(({ host }) => !isLoopback(host));
+  if (open.length === 0) return undefined;
+  const advice = tls === undefined ? 'set tls.cert and tls.key' : 'set tls.plain to "refused"';
+  return `${open.map(formatAddress).join(' and ')} can be reached from other machines, and what is sent is not encrypted: ${advice}, or keep it inside a trusted network`;
 }

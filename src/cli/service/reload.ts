@@ -1,6 +1,7 @@
 import type { MemDbConfig } from '../../config/config.js';
 import { changedKeys } from '../../config/print-config.js';
 import type { Telemetry } from '../../ports/telemetry.js';
+import { messageOf } from '../context/cli-error.js';
 
 /** What a reload changes: the configuration in force afterwards, and the settings that wait for a restart. */
 export interface ReloadPlan {
@@ -26,13 +27,14 @@ export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPla
   };
 }
 
-export function logNeedsRestart(telemetry: Telemetry, names: readonly string[]): void {
-  if (names.length === 0) return;
-  const message = `changed, but only a restart applies it: ${names.join(', ')}`;
-  telemetry.log('warn', 'reload-needs-restart', { message, settings: names.join(', ') });
-}
-
-export function logReloadFailure(telemetry: Telemetry, cause: string, error: unknown): void {
-  const message = error instanceof Error ? error.message : String(error);
-  telemetry.log('error', 'reload-failed', { cause, message: `nothing was changed: ${message}` });
+/** Runs `reload` and logs the settings that need a restart. An error is logged, and the server goes on as it was. */
+export function tryReload(telemetry: Telemetry, cause: string, reload: () => ReloadPlan): void {
+  try {
+    const settings = reload().needRestart.join(', ');
+    if (settings === '') return;
+    const message = `changed, but only a restart applies it: ${settings}`;
+    telemetry.log('warn', 'reload-needs-restart', { message, settings });
+  } catch (error) {
+    telemetry.log('error', 'reload-failed', { cause, message: `nothing was changed: ${messageOf(error)}` });
+  }
 }

@@ -4,7 +4,7 @@ import type { MemDbConfig } from '../../config/config.js';
 import type { LoadedConfig } from '../../config/load-config.js';
 import type { TlsCredentials } from '../../platform/network/tls-credentials.js';
 import { openParentChannel, type ParentChannel } from '../../platform/process/parent-channel.js';
-import { SystemClock, SystemTimers } from '../../platform/process/system-time.js';
+import { SystemTimers } from '../../platform/process/system-time.js';
 import { startScriptThread } from '../../platform/script-thread.js';
 import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
 import { ScriptLibrary } from '../../redis/lua/script-library.js';
@@ -41,11 +41,8 @@ export async function runManager({ load, withParent, context }: RunManagerOption
     const credentials = files && loadTls(files, context.io);
     const manager = await start(config, credentials, telemetry, context, parent);
     credentials?.onReplaced((renewed) => manager.setTls(renewed));
-    const timers = new SystemTimers();
-    const unfollow = files && credentials && followTls(credentials, files, { io: context.io, timers, telemetry });
-    const code = await untilStopped(manager, telemetry, parent);
-    unfollow?.();
-    return code;
+    if (files && credentials) followTls(credentials, files, context.io, telemetry);
+    return await untilStopped(manager, telemetry, parent);
   } catch (error) {
     parent?.send({ kind: 'failed', message: describeFailure(error, context).message });
     parent?.close();
@@ -116,7 +113,7 @@ async function untilStopped(
   telemetry: JsonTelemetry,
   parent: ParentChannel | undefined,
 ): Promise<ExitCode> {
-  const stop = new StopRequest(new SystemClock());
+  const stop = new StopRequest();
   parent?.onGone(() => stop.request());
   const cause = await stop.requested;
   telemetry.log('info', 'stopping', { message: cause });

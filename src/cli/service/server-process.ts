@@ -10,7 +10,7 @@ import { partOf } from '../../platform/disk/data-parts.js';
 import { FileDisk } from '../../platform/disk/file-disk.js';
 import { watchForChange } from '../../platform/disk/file-watch.js';
 import { clientsPossible, descriptorsMax } from '../../platform/network/descriptor-limit.js';
-import { HttpHealth } from '../../platform/network/http-health.js';
+import type { HttpHealth } from '../../platform/network/http-health.js';
 import type { ListenTcp } from '../../platform/network/tcp-listener.js';
 import { isFirstProcess, OwnProcess, onSignals } from '../../platform/process/own-process.js';
 import type { ParentChannel } from '../../platform/process/parent-channel.js';
@@ -24,13 +24,12 @@ import type { LogLevel } from '../../ports/telemetry.js';
 import { StorageError } from '../../storage/log/storage-error.js';
 import { ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
-import { StopRequest } from '../context/stop-request.js';
 import { loadKeys } from './load-keys.js';
-import { loadNodeTls, type NodeTls } from './node-tls.js';
+import { loadNodeTls, type NodeTls, warningAboutOpen } from './node-tls.js';
 import { makeTransports } from './node-transports.js';
-import { warningAboutOpen } from './open-addresses.js';
 import type { ProcessHealth } from './processes/assignment.js';
-import { logNeedsRestart, logReloadFailure, planReload } from './reload.js';
+import { planReload, tryReload } from './reload.js';
+import { onStopSignals, serveHealth } from './server-controls.js';
 import { damageError, listenError } from './start-error.js';
 import { followTls } from './tls-files.js';
 
@@ -71,12 +70,11 @@ export class ServerProcess {
   readonly #telemetry: JsonTelemetry;
   readonly #node: Node;
   readonly #disk: FileDisk | undefined;
-  readonly #http: HttpHealth;
   readonly #tls: NodeTls | undefined;
   #config: MemDbConfig;
+  #http: HttpHealth | undefined;
   #resolveEnded: (code: ExitCode) => void = () => {};
   #unwatchKeys: () => void = () => {};
-  #unfollowTls: () => void = () => {};
   /** When the log last said of each thing that the node waits for it. */
   readonly #waitingLoggedMs: Map<string, number> = new Map();
   #started = false;
@@ -146,12 +144,6 @@ export class ServerProcess {
         supervised?.drain ?? (() => this.stop('an administrator asked')),
       ),
     });
-    const health = {
-      live: () => undefined,
-      ready: () => this.#node.ready(),
-      metrics: () => telemetry.metricsText(),
-    };
-    this.#http = new HttpHealth(health, tls?.acceptsPlain === false ? tls.credentials : undefined);
   }
 
   get health(): ProcessHealth {
@@ -190,7 +182,7 @@ export class ServerProcess {
         this.#node.start((error) => (error === undefined ? resolve() : reject(error)));
       });
     } catch (error) {
-      await this.#http.close();
+      await this.#http?.close();
       this.#telemetry.flush();
       if (error instanceof StorageError && error.code === 'corrupt') throw damageError(error, this.#config);
       if (!(error instanceof ListenFailure)) throw error;
@@ -201,11 +193,7 @@ export class ServerProcess {
     tellReady();
     if (!isFirstProcess()) this.#listenToStops();
     this.#watchKeys();
-    if (this.#tls !== undefined) {
-      const { io } = this.#options;
-      const { credentials, files } = this.#tls;
-      this.#unfollowTls = followTls(credentials, files, { io, timers: this.#timers, telemetry: this.#telemetry });
-    }
+    if (this.#tls !== undefined) followTls(this.#tls.credentials, this.#tls.files, this.#options.io, this.#telemetry);
     // The files of the log come first.
     this.#timers.start(reserveDelayMs, () => this.#disk?.keepReserve());
     if (this.#reloadWaits) this.reload('SIGHUP');
@@ -222,7 +210,6 @@ export class ServerProcess {
     }
     this.#telemetry.log('info', 'stopping', { message: `${cause}: finishing what was accepted` });
     this.#unwatchKeys();
-    this.#unfollowTls();
     this.#timers.start(this.#config.limits.requestTimeoutMs + drainGraceMs, () => {
       this.#exit(
         ExitCode.failed,
@@ -243,8 +230,9 @@ export class ServerProcess {
       this.#reloadWaits = true;
       return;
     }
-    try {
-      const { config, applied, needRestart } = planReload(this.#config, withinDescriptors(this.#options.load().config));
+    tryReload(this.#telemetry, cause, () => {
+      const plan = planReload(this.#config, withinDescriptors(this.#options.load().config));
+      const { config, applied } = plan;
       const keys = loadKeys(config.auth.keysFile, this.#options.io);
       this.#config = config;
       this.#keys.replaceWith(keys.ring);
@@ -253,10 +241,8 @@ export class ServerProcess {
       this.#watchKeys();
       for (const message of keys.warnings) this.#warn('config-warning', message);
       this.#telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: keys.ring.describe() });
-      logNeedsRestart(this.#telemetry, needRestart);
-    } catch (error) {
-      logReloadFailure(this.#telemetry, cause, error);
-    }
+      return plan;
+    });
   }
 
   /** About the configuration, which all processes of a server share: the first one says it. */
@@ -265,21 +251,17 @@ export class ServerProcess {
   }
 
   #listenToStops(): void {
-    const stop = new StopRequest(this.#clock, ['SIGTERM', 'SIGINT']);
-    void stop.requested.then((cause) => this.stop(cause));
-    stop.onAgain(() => {
-      this.#exit(ExitCode.failed, 'warn', 'stopped-at-once', 'told again to end: not waiting for the rest');
-    });
+    onStopSignals(
+      (cause) => this.stop(cause),
+      () => this.#exit(ExitCode.failed, 'warn', 'stopped-at-once', 'told again to end: not waiting for the rest'),
+    );
   }
 
   async #listenHttp(): Promise<void> {
     const { http } = this.#config.node;
     if (http === undefined || this.#options.supervised !== undefined) return;
-    try {
-      await this.#http.listen(http);
-    } catch (error) {
-      throw listenError(http, this.#flag('--http'), error);
-    }
+    const health = { live: () => undefined, ready: () => this.#node.ready(), metrics: () => this.metricsText() };
+    this.#http = await serveHealth(http, health, this.#tls, this.#flag('--http'));
   }
 
   /** What a person would use to choose another address: `memdb dev` chooses for its nodes. */
@@ -344,7 +326,7 @@ export class ServerProcess {
     this.#telemetry.flush();
     // Worker threads and open connections must not keep a finished node alive.
     if (code !== ExitCode.done) process.exit(code);
-    void this.#http.close().then(() => process.exit(code));
+    void Promise.resolve(this.#http?.close()).then(() => process.exit(code));
     this.#resolveEnded(code);
   }
 }

@@ -1,8 +1,9 @@
 import { ConfigError } from '../../config/config-error.js';
 import { watchForChange } from '../../platform/disk/file-watch.js';
 import { TlsCredentials, TlsTextError, type TlsTexts } from '../../platform/network/tls-credentials.js';
+import { SystemTimers } from '../../platform/process/system-time.js';
 import type { Telemetry } from '../../ports/telemetry.js';
-import type { Timer, Timers } from '../../ports/timers.js';
+import type { Timer } from '../../ports/timers.js';
 import { CliError } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
 
@@ -22,19 +23,9 @@ export function loadTls(files: TlsFiles, io: CliIo): TlsCredentials {
   return named(files, () => new TlsCredentials(readTexts(files, io)));
 }
 
-/**
- * Has new connections use what the files hold, whenever they change; what cannot be used changes nothing, and the log says
- * why. Returns how to stop.
- */
-export function followTls(
-  credentials: TlsCredentials,
-  files: TlsFiles,
-  {
-    io,
-    timers,
-    telemetry,
-  }: { readonly io: CliIo; readonly timers: Timers; readonly telemetry: Pick<Telemetry, 'log'> },
-): () => void {
+/** Reloads the files for new connections whenever they change. Unusable files are logged and change nothing. */
+export function followTls(credentials: TlsCredentials, files: TlsFiles, io: CliIo, telemetry: Telemetry): void {
+  const timers = new SystemTimers();
   let timer: Timer | undefined;
   const reload = (): void => {
     try {
@@ -54,15 +45,9 @@ export function followTls(
     if (timer !== undefined) timers.stop(timer);
     timer = timers.start(SETTLE_MS, reload);
   };
-  const stops = pathsOf(files).map((path) => watchForChange(path, settle));
-  return () => {
-    for (const stop of stops) stop();
-    if (timer !== undefined) timers.stop(timer);
-  };
-}
-
-function pathsOf({ certFile, keyFile, caFile }: TlsFiles): string[] {
-  return [certFile, keyFile, ...(caFile === undefined ? [] : [caFile])];
+  for (const path of [files.certFile, files.keyFile, files.caFile]) {
+    if (path !== undefined) watchForChange(path, settle);
+  }
 }
 
 function readTexts({ certFile, keyFile, caFile }: TlsFiles, io: CliIo): TlsTexts {

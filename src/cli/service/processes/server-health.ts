@@ -1,6 +1,6 @@
 import type { HealthCallbacks } from '../../../platform/network/http-health.js';
+import { SystemTimers } from '../../../platform/process/system-time.js';
 import { joinMetrics } from '../../../platform/telemetry/join-metrics.js';
-import type { Timers } from '../../../ports/timers.js';
 import type { SupervisedProcess } from './supervised-process.js';
 
 /** A process that has not answered by then stands still, or reads its log. */
@@ -17,18 +17,17 @@ export interface WatchedServer {
   readonly reason: () => string | undefined;
   /** The server began without data. It serves when all its processes do, so that no client is kept by the first. */
   readonly isFresh: boolean;
-  readonly timers: Timers;
 }
 
 /** One answer to `/livez`, `/readyz` and `/metrics` for all processes of a server. */
-export function serverHealth({ processes, reason, isFresh, timers }: WatchedServer): HealthCallbacks {
+export function serverHealth({ processes, reason, isFresh }: WatchedServer): HealthCallbacks {
   const firstReason = async (ask: (each: SupervisedProcess) => Promise<string | undefined>) => {
     const asked = processes();
     const reasons = await Promise.all(asked.map(ask));
     const at = reasons.findIndex((said) => said !== undefined);
     return at === -1 ? undefined : `process ${asked[at].number}: ${reasons[at]}`;
   };
-  const healthOf = (each: SupervisedProcess) => inTime(each.calls.call('health', undefined), timers);
+  const healthOf = (each: SupervisedProcess) => inTime(each.calls.call('health', undefined));
   return {
     // One that starts, or waits to be started again, is taken care of.
     live: () =>
@@ -46,7 +45,7 @@ export function serverHealth({ processes, reason, isFresh, timers }: WatchedServ
       })),
     metrics: async () => {
       const texts = processes().map(async ({ number, phase, calls }) => {
-        const text = phase === 'starting' ? undefined : await inTime(calls.call('metrics', undefined), timers);
+        const text = phase === 'starting' ? undefined : await inTime(calls.call('metrics', undefined));
         return { process: number, text };
       });
       return joinMetrics(await Promise.all(texts));
@@ -55,7 +54,8 @@ export function serverHealth({ processes, reason, isFresh, timers }: WatchedServ
 }
 
 /** Undefined when it takes too long. */
-export function inTime<Result>(answer: Promise<Result>, timers: Timers): Promise<Result | undefined> {
+export function inTime<Result>(answer: Promise<Result>): Promise<Result | undefined> {
+  const timers = new SystemTimers();
   return new Promise((resolve) => {
     const timer = timers.start(ANSWER_MS, () => resolve(undefined));
     void answer.then((result) => {

@@ -3,31 +3,25 @@ import type { Address } from '../../../config/address.js';
 import type { MemDbConfig } from '../../../config/config.js';
 import type { LoadedConfig } from '../../../config/load-config.js';
 import { furtherParts, partOf, removePart } from '../../../platform/disk/data-parts.js';
-import { HttpHealth } from '../../../platform/network/http-health.js';
 import { TcpListener } from '../../../platform/network/tcp-listener.js';
 import { onSignals } from '../../../platform/process/own-process.js';
 import type { HandedSocket } from '../../../platform/process/remote-calls.js';
 import { SystemRandom } from '../../../platform/process/system-random.js';
-import { SystemClock, SystemTimers } from '../../../platform/process/system-time.js';
 import { tellReady } from '../../../platform/service-manager.js';
 import { JsonTelemetry } from '../../../platform/telemetry/json-telemetry.js';
 import { readIdentity } from '../../../storage/recovery/identity-file.js';
-import { CliError, ExitCode } from '../../context/cli-error.js';
+import { CliError, ExitCode, messageOf } from '../../context/cli-error.js';
 import type { CliIo } from '../../context/cli-io.js';
-import { StopRequest } from '../../context/stop-request.js';
+import type { StopRequest } from '../../context/stop-request.js';
 import { loadNodeTls } from '../node-tls.js';
-import { logNeedsRestart, logReloadFailure, planReload } from '../reload.js';
+import { planReload, tryReload } from '../reload.js';
+import { RestartPause } from '../restart-pause.js';
+import { onStopSignals, serveHealth } from '../server-controls.js';
 import { listenError } from '../start-error.js';
 import { followTls } from '../tls-files.js';
 import { type Assignment, configOfProcess } from './assignment.js';
 import { inTime, serverHealth } from './server-health.js';
 import { SupervisedProcess } from './supervised-process.js';
-
-/** A process that dies is started again after the first time, then after twice as long, up to the second. */
-const PAUSE_MS_MIN = 500;
-const PAUSE_MS_MAX = 30_000;
-/** One that has run for so long begins with the shortest pause again. */
-const STEADY_MS = 60_000;
 
 /** Whether `memdb server` has to run several processes: they are configured, or some have data to hand over. */
 export function needsSupervisor({ node, storage }: MemDbConfig): boolean {
@@ -41,8 +35,6 @@ export function needsSupervisor({ node, storage }: MemDbConfig): boolean {
 export class Supervisor {
   readonly #load: () => LoadedConfig;
   readonly #io: CliIo;
-  readonly #clock: SystemClock = new SystemClock();
-  readonly #timers: SystemTimers = new SystemTimers();
   readonly #telemetry: JsonTelemetry;
   readonly #stop: StopRequest;
   readonly #warnings: readonly string[];
@@ -72,9 +64,10 @@ export class Supervisor {
     this.#known = parts.filter((_, at) => uuids[at] !== undefined);
     this.#sibling = uuids.find((uuid) => uuid !== undefined) ?? freshUuid();
     onSignals(['SIGHUP'], () => this.#reload());
-    this.#stop = new StopRequest(this.#clock, ['SIGTERM', 'SIGINT']);
-    void this.#stop.requested.then((cause) => this.#stopAll(cause));
-    this.#stop.onAgain(() => this.#signalAll('SIGKILL'));
+    this.#stop = onStopSignals(
+      (cause) => this.#stopAll(cause),
+      () => this.#signalAll('SIGKILL'),
+    );
   }
 
   /** Resolves when all processes have ended for good. Throws what kept one of them from starting. */
@@ -135,16 +128,16 @@ export class Supervisor {
   }
 
   async #keepRunning(first: readonly SupervisedProcess[]): Promise<void> {
-    let pauseMs = PAUSE_MS_MIN;
-    for (let group = first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-      const beganMs = this.#clock.monotonicMs();
+    const pause = new RestartPause();
+    for (let group = first; ; ) {
       const dead = await this.#endOf(group);
       if (dead === undefined || this.#isStopping() || (group === first && dead.failure !== undefined)) return;
-      if (this.#clock.monotonicMs() - beganMs > STEADY_MS) pauseMs = PAUSE_MS_MIN;
       const why = dead.failure?.message ?? dead.departure?.message ?? `it ended (${await dead.ended})`;
-      const message = `${why}; ${group.length > 1 ? 'all processes are' : 'it is'} started again in ${pauseMs / 1000} s`;
-      this.#telemetry.log('error', 'process-died', { process: dead.number, pauseMs, message });
-      await Promise.race([new Promise<void>((resolve) => this.#timers.start(pauseMs, resolve)), this.#stop.requested]);
+      const paused = pause.wait((pauseMs) => {
+        const message = `${why}; ${group.length > 1 ? 'all processes are' : 'it is'} started again in ${pauseMs / 1000} s`;
+        this.#telemetry.log('error', 'process-died', { process: dead.number, pauseMs, message });
+      });
+      await Promise.race([paused, this.#stop.requested]);
       if (this.#isStopping()) return;
       const again = group.filter((each) => each === dead || each.departure === undefined);
       group = again.map(({ number }) => this.#launch(number));
@@ -177,7 +170,7 @@ export class Supervisor {
       },
       shareScript: async (source) => {
         const others = this.#running().filter((each) => each !== launched);
-        await Promise.all(others.map(({ calls }) => inTime(calls.call('addScript', source), this.#timers)));
+        await Promise.all(others.map(({ calls }) => inTime(calls.call('addScript', source))));
       },
       onLine: (line) => this.#telemetry.pass(line),
       onServing: () => this.#announceServing(),
@@ -226,15 +219,13 @@ export class Supervisor {
   }
 
   #reload(): void {
-    try {
-      const { config, needRestart } = planReload(this.#config, this.#load().config);
-      this.#config = config;
-      this.#telemetry.setLevel(config.log.level);
+    tryReload(this.#telemetry, 'SIGHUP', () => {
+      const plan = planReload(this.#config, this.#load().config);
+      this.#config = plan.config;
+      this.#telemetry.setLevel(plan.config.log.level);
       for (const { number, calls } of this.#members()) void calls.call('reload', this.#assignment(number));
-      logNeedsRestart(this.#telemetry, needRestart);
-    } catch (error) {
-      logReloadFailure(this.#telemetry, 'SIGHUP', error);
-    }
+      return plan;
+    });
   }
 
   #stopAll(cause: string): void {
@@ -243,7 +234,7 @@ export class Supervisor {
     if (cause !== 'internal') this.#telemetry.log('info', 'stopping', { message: `${cause}: ending all processes` });
     this.#redis?.close();
     // Processes pass commands of Redis on to each other, so none may end while another still waits for an answer.
-    const finished = this.#running().map(({ calls }) => inTime(calls.call('finishRedis', undefined), this.#timers));
+    const finished = this.#running().map(({ calls }) => inTime(calls.call('finishRedis', undefined)));
     void Promise.all(finished).then(() => this.#signalAll('SIGTERM'));
   }
 
@@ -258,16 +249,10 @@ export class Supervisor {
       processes: () => this.#members(),
       reason: () => (this.#phase === 'running' ? undefined : `the server is ${this.#phase}`),
       isFresh: this.#known.length === 0,
-      timers: this.#timers,
     });
     const tls = loadNodeTls(this.#config, this.#io);
-    const secure = tls?.acceptsPlain === false ? tls : undefined;
-    if (secure !== undefined) {
-      followTls(secure.credentials, secure.files, { io: this.#io, timers: this.#timers, telemetry: this.#telemetry });
-    }
-    await new HttpHealth(health, secure?.credentials).listen(http).catch((error: unknown) => {
-      throw listenError(http, '--http', error);
-    });
+    if (tls?.acceptsPlain === false) followTls(tls.credentials, tls.files, this.#io, this.#telemetry);
+    await serveHealth(http, health, tls, '--http');
   }
 
   #listenRedis(address: Address): Promise<void> {
@@ -308,8 +293,7 @@ export class Supervisor {
     try {
       return readIdentity(this.#io.openDirectory(directory))?.uuid;
     } catch (error) {
-      const message = `${directory}: ${error instanceof Error ? error.message : String(error)}`;
-      throw new CliError('node-failed', ExitCode.failed, message, error);
+      throw new CliError('node-failed', ExitCode.failed, `${directory}: ${messageOf(error)}`, error);
     }
   }
 }
