@@ -66,7 +66,6 @@ async function run(words: readonly string[], options: RunOptions = {}): Promise<
   let closed = false;
   const io: CliIo = {
     environment: options.environment ?? { MEMDB_URL: url },
-    workingDirectory: '/nowhere',
     outputIsTerminal: options.terminal === true,
     inputIsTerminal: options.answer !== undefined,
     readLine: async () => options.answer ?? '',

@@ -53,8 +53,15 @@ export const MANIFEST_FILE = 'BACKUP.json';
 /** There while a backup runs, and after one that did not come to its end. */
 export const INCOMPLETE_FILE = 'INCOMPLETE';
 
-export function encodeManifest(manifest: BackupManifest): Uint8Array {
-  return Buffer.from(`${JSON.stringify({ manifest, checksum: checksumOf(manifest) }, undefined, 2)}\n`);
+export function markIncomplete(disk: Disk, nowMs: number): void {
+  disk.replace(INCOMPLETE_FILE, Buffer.from(`begun ${new Date(nowMs).toISOString()}\n`));
+}
+
+/** Completes a backup. The caller syncs the directory afterwards. */
+export function writeManifest(disk: Disk, manifest: BackupManifest): void {
+  const text = JSON.stringify({ manifest, checksum: checksumOf(manifest) }, undefined, 2);
+  disk.replace(MANIFEST_FILE, Buffer.from(`${text}\n`));
+  disk.remove(INCOMPLETE_FILE);
 }
 
 /** The manifest of a complete backup; undefined when there is none. Throws `CliError` when it is damaged. */

@@ -2,6 +2,8 @@ import { compareStamps, keyHash } from '@memdb/protocol';
 import { ENTRY_ID_BYTES } from '../../model/record.js';
 import { viewOf } from '../../model/view-of.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
+import { latin1 } from '../context/value-text.js';
+import { HASHES_END } from './newest-index.js';
 
 /** The newest state of an entry, or of a register. */
 interface Part {
@@ -12,7 +14,6 @@ interface Part {
 
 /** Of a part: its name as text twice, the object, its place in a map. */
 const PART_BYTES = 200;
-const HASHES_END: number = 2 ** 32;
 /** In the place of an entry's id: that of the register. */
 const REGISTER = '';
 
@@ -89,10 +90,6 @@ export class CounterTotals {
 
 function hashOf(name: Uint8Array): number {
   return keyHash(name, viewOf(name), 0, name.length, 0);
-}
-
-function latin1(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }
 
 function bytesOf(name: string): Uint8Array {

@@ -14,7 +14,7 @@ const SLOTS_FIRST = 1024;
 const LOAD_MAX = 0.7;
 /** Of an entry, beside its key: slot 4 / 0.7, stamp 10, place 8, key 10, hash 4, kinds 2. */
 const ENTRY_BYTES = 40;
-const HASHES_END: number = 2 ** 32;
+export const HASHES_END: number = 2 ** 32;
 
 /**
  * Which version of each key is the newest, for the keys whose hash lies in a range; the range shrinks when the memory

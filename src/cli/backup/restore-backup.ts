@@ -6,7 +6,7 @@ import { BulkWriter } from '../exchange/bulk-writer.js';
 import type { BackupManifest, BackupSegment } from './backup-manifest.js';
 import { CounterTotals } from './counter-totals.js';
 import { DroppedPartitions } from './dropped-partitions.js';
-import { NewestIndex } from './newest-index.js';
+import { HASHES_END, NewestIndex } from './newest-index.js';
 import { type ExistingKeys, requireNoCounters, restoreCounters } from './restore-counters.js';
 import { readSegment } from './verify-backup.js';
 
@@ -43,8 +43,6 @@ export interface RestoreResult {
   readonly passes: number;
 }
 
-const HASHES_END: number = 2 ** 32;
-
 /** A file of a backup, and what its node had given away, as all files of the node say. */
 interface LogFile {
   readonly segment: BackupSegment;
@@ -77,7 +75,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
     }
     result.deleted += index.deleted;
     let loaded = -1;
-    let content: Uint8Array = NO_BYTES;
+    let content: Uint8Array = new Uint8Array(0);
     for (const { file, offset } of index.values()) {
       if (file !== loaded) {
         content = contentOf(options, files[file].segment);
@@ -101,8 +99,6 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
   await writer?.finish();
   return { ...result, ...counts, written: writer?.written ?? 0, kept: writer?.kept ?? 0 };
 }
-
-const NO_BYTES = new Uint8Array(0);
 
 /**
  * Reads all there is once before the first write: every file is sound, it is known what each node had dropped, and a cluster

@@ -27,13 +27,13 @@ import {
   type BackupManifest,
   type BackupNode,
   type BackupSegment,
-  encodeManifest,
-  INCOMPLETE_FILE,
   MANIFEST_FILE,
+  markIncomplete,
   nodeDirectory,
   type Salvaged,
   segmentChecksum,
   segmentFile,
+  writeManifest,
 } from './backup-manifest.js';
 
 /** The data directory of a node that does not run. */
@@ -69,7 +69,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
     const message = `${directory} holds a backup, which may have what is lost now: name an empty directory`;
     throw new CliError('directory-in-use', ExitCode.failed, message);
   }
-  disk.replace(INCOMPLETE_FILE, Buffer.from(`begun ${new Date(nowMs).toISOString()}\n`));
+  markIncomplete(disk, nowMs);
   const salvage = new Salvage(options);
   const nodes = sources.map((source) => salvage.take(source));
   const { topology } = salvage;
@@ -89,8 +89,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
       damaged: salvage.damage.length,
     },
   };
-  disk.replace(MANIFEST_FILE, encodeManifest(manifest));
-  disk.remove(INCOMPLETE_FILE);
+  writeManifest(disk, manifest);
   disk.syncDirectory('.');
   return { manifest, bytes: salvage.bytes, damage: salvage.damage };
 }
@@ -225,15 +224,4 @@ function whatIsLeft(topology: WireTopology, taken: ReadonlySet<number>): Omit<Sa
   }
   const missing = nodes.filter(({ number }) => !taken.has(number)).map(({ number, address }) => ({ number, address }));
   return { missing, partitions, behind, lost };
-}
-
-/** Whether a directory cannot be read because its node runs. */
-export function isLocked(error: unknown): boolean {
-  return error instanceof DiskError && error.kind === 'locked';
-}
-
-/** Whether it lies on a disk that takes no writes any more, as one does after errors: no node can run on it. */
-export function isReadOnly(error: unknown): boolean {
-  const cause = error instanceof DiskError ? error.cause : undefined;
-  return cause instanceof Error && 'code' in cause && cause.code === 'EROFS';
 }

@@ -6,13 +6,18 @@ import {
   type BackupManifest,
   type BackupNode,
   type BackupSegment,
-  encodeManifest,
-  INCOMPLETE_FILE,
-  MANIFEST_FILE,
+  markIncomplete,
   nodeDirectory,
   readManifest,
+  writeManifest,
 } from './backup-manifest.js';
-import { takeSegment } from './segment-writer.js';
+import { type TakenSegment, takeSegment } from './segment-writer.js';
+
+/** A node that could not be read, by its number. */
+export interface MissingNode {
+  readonly node: number;
+  readonly error: Error;
+}
 
 export interface BackupResult {
   readonly manifest: BackupManifest;
@@ -23,7 +28,7 @@ export interface BackupResult {
   /** Of these: read from the nodes by this run. */
   readonly freshBytes: number;
   /** Numbers of nodes that could not be asked; a majority of the owners of everything could. */
-  readonly missing: readonly { readonly node: number; readonly error: Error }[];
+  readonly missing: readonly MissingNode[];
 }
 
 export interface BackupOptions {
@@ -56,21 +61,26 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
     const message = `${directory} holds a backup of another cluster (${before.cluster}); name another directory`;
     throw new CliError('other-cluster', ExitCode.failed, message);
   }
-  disk.replace(INCOMPLETE_FILE, Buffer.from(`begun ${new Date(nowMs).toISOString()}\n`));
+  markIncomplete(disk, nowMs);
   const { topology, snapshots, missing } = await openInOneEpoch(client, options.timeoutMs);
   try {
-    checkMajorities(topology, snapshots, missing);
-    const progress = new Progress(snapshots, options.onProgress);
-    const nodes = await Promise.all(snapshots.map((snapshot) => takeNode(options, snapshot, before, progress)));
+    checkMajorities(topology, { snapshots, missing });
+    const bytes = snapshots.flatMap(({ segments }) => segments).reduce((sum, segment) => sum + segment.bytes, 0);
+    let doneBytes = 0;
+    let freshBytes = 0;
+    const onTaken = ({ segment, fresh }: TakenSegment): void => {
+      doneBytes += segment.bytes;
+      freshBytes += fresh;
+      options.onProgress(doneBytes, bytes);
+    };
+    const nodes = await Promise.all(snapshots.map((snapshot) => takeNode(options, snapshot, before, onTaken)));
     const begun = new Date(nowMs).toISOString();
     const manifest: BackupManifest = { format: 1, cluster: topology.clusterId, epoch: topology.epoch, begun, nodes };
     for (const { node } of nodes) disk.syncDirectory(nodeDirectory(node));
-    disk.replace(MANIFEST_FILE, encodeManifest(manifest));
-    disk.remove(INCOMPLETE_FILE);
+    writeManifest(disk, manifest);
     removeOthers(disk, manifest, before);
     disk.syncDirectory('.');
     const segments = nodes.reduce((sum, node) => sum + node.segments.length, 0);
-    const { allBytes: bytes, freshBytes } = progress;
     return { manifest, incremental: before !== undefined, segments, bytes, freshBytes, missing };
   } finally {
     await closeAll(snapshots);
@@ -81,7 +91,7 @@ async function takeNode(
   { disk, directory }: BackupOptions,
   snapshot: NodeSnapshot,
   before: BackupManifest | undefined,
-  progress: Progress,
+  onTaken: (taken: TakenSegment) => void,
 ): Promise<BackupNode> {
   const { node, number, lastLsn } = snapshot;
   disk.makeDirectory(nodeDirectory(node));
@@ -93,30 +103,12 @@ async function takeNode(
   for (const wanted of known) await snapshot.letGo(wanted);
   const segments: BackupSegment[] = [];
   for (const wanted of snapshot.segments) {
-    const { segment, fresh } = await takeSegment(disk, directory, snapshot, wanted, heldOf(wanted));
+    const taken = await takeSegment(disk, directory, snapshot, wanted, heldOf(wanted));
     if (!known.has(wanted)) await snapshot.letGo(wanted);
-    segments.push(segment);
-    progress.add(wanted.bytes, fresh);
+    segments.push(taken.segment);
+    onTaken(taken);
   }
   return { node, number, lastLsn, segments };
-}
-
-class Progress {
-  readonly allBytes: number;
-  freshBytes = 0;
-  #doneBytes = 0;
-  readonly #report: (doneBytes: number, allBytes: number) => void;
-
-  constructor(snapshots: readonly NodeSnapshot[], report: (doneBytes: number, allBytes: number) => void) {
-    this.#report = report;
-    this.allBytes = snapshots.flatMap(({ segments }) => segments).reduce((sum, { bytes }) => sum + bytes, 0);
-  }
-
-  add(bytes: number, fresh: number): void {
-    this.#doneBytes += bytes;
-    this.freshBytes += fresh;
-    this.#report(this.#doneBytes, this.allBytes);
-  }
 }
 
 function topologyOf(client: Client): TopologyDescription {
@@ -128,7 +120,7 @@ function topologyOf(client: Client): TopologyDescription {
 /** The snapshots of all nodes that could be asked. */
 interface Opened {
   readonly snapshots: readonly NodeSnapshot[];
-  readonly missing: readonly { readonly node: number; readonly error: Error }[];
+  readonly missing: readonly MissingNode[];
 }
 
 /**
@@ -157,7 +149,7 @@ async function closeAll(snapshots: readonly NodeSnapshot[]): Promise<void> {
 
 async function openAll(client: Client, topology: TopologyDescription, timeoutMs: number): Promise<Opened> {
   const snapshots: NodeSnapshot[] = [];
-  const missing: { node: number; error: Error }[] = [];
+  const missing: MissingNode[] = [];
   await Promise.all(
     topology.nodes.map(({ number }) =>
       client.openSnapshot(number, { timeoutMs }).then(
@@ -171,11 +163,7 @@ async function openAll(client: Client, topology: TopologyDescription, timeoutMs:
 }
 
 /** What was acknowledged at quorum is on a majority of owners: one of them must be in the backup, whichever it was. */
-function checkMajorities(
-  topology: TopologyDescription,
-  snapshots: readonly NodeSnapshot[],
-  missing: readonly { readonly node: number; readonly error: Error }[],
-): void {
+function checkMajorities(topology: TopologyDescription, { snapshots, missing }: Opened): void {
   const taken = new Set(snapshots.map(({ number }) => number));
   const short = topology.owners.some(
     (owners) => owners.filter((owner) => taken.has(owner)).length * 2 <= owners.length,

@@ -19,17 +19,16 @@ export interface BackupCheck {
 /** Reads every file that the manifest names and checks every byte of it; one file is in memory at a time. */
 export function verifyBackup(disk: Disk, manifest: BackupManifest): BackupCheck {
   const damage: BackupDamage[] = [];
-  let segments = 0;
+  const segments = manifest.nodes.flatMap((node) => node.segments);
   let bytes = 0;
   let records = 0;
-  for (const segment of manifest.nodes.flatMap((node) => node.segments)) {
-    segments++;
+  for (const segment of segments) {
     bytes += segment.bytes;
     const found = readSegment(disk, segment);
     if (found instanceof Uint8Array) records += verifySegment(found).records;
     else damage.push(found);
   }
-  return { segments, bytes, records, damage };
+  return { segments: segments.length, bytes, records, damage };
 }
 
 /** The bytes of a segment file as far as they belong to the backup, or where they are damaged. */

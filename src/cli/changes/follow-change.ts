@@ -1,9 +1,9 @@
 import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
 import { isTakenUp, MemDbError, serversOf, unwrapText } from '@memdb/protocol';
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { hindranceText } from '../../model/away-text.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
-import { askNodes, awayNodes, type NodeReport, serverWith } from '../cluster/nodes.js';
+import { askNodes, awayNodes, type Reports, serverWith, totalTransfer } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import { roundBytes } from '../context/text-table.js';
@@ -35,10 +35,9 @@ const LOOK_MS = 500;
 
 /** Options that every command takes that changes the cluster. */
 export function addChangeOptions(command: Command): Command {
-  addDataOptions(command, false);
-  return command
+  return addDataOptions(command)
     .option('--yes', 'do not ask')
-    .addOption(new Option('--no-wait', 'do not wait until it is done: only until it has begun'));
+    .option('--no-wait', 'do not wait until it is done: only until it has begun');
 }
 
 /** Asks for a change and follows it to its end. */
@@ -158,21 +157,16 @@ class ChangeFollower {
     const reports = await askNodes(this.#client, topology);
     const leaving = topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number);
     if (this.#sayAway(topology, reports, topology.pending?.owners ?? leaving)) return;
-    const transfers = [...reports.values()].flatMap((report) => report?.transfer ?? []);
-    const filled = transfers.reduce((sum, transfer) => sum + transfer.filled, 0);
-    const partitions = transfers.reduce((sum, transfer) => sum + transfer.partitions, 0);
-    const bytes = transfers.reduce((sum, transfer) => sum + transfer.bytesTaken, 0);
+    const { filled, partitions, bytesTaken } = totalTransfer(reports);
     if (topology.pending !== undefined) {
-      this.#say(`${filled} of ${partitions} copies of partitions are where they belong, ${roundBytes(bytes)} moved`);
+      this.#say(
+        `${filled} of ${partitions} copies of partitions are where they belong, ${roundBytes(bytesTaken)} moved`,
+      );
     } else this.#say('the new owners own everything; what is left is handed over');
   }
 
   /** Names those of the awaited nodes that are away; false when all are there. */
-  #sayAway(
-    topology: ClusterTopology,
-    reports: ReadonlyMap<number, NodeReport | undefined>,
-    awaited: Iterable<number>,
-  ): boolean {
+  #sayAway(topology: ClusterTopology, reports: Reports, awaited: Iterable<number>): boolean {
     const numbers = new Set(awaited);
     const away = new Set(awayNodes(topology, reports).map(({ number }) => number));
     const text = hindranceText({

@@ -1,14 +1,12 @@
 import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
 import { MemDbError } from '@memdb/protocol';
-import { askNodes, type NodeReport } from '../cluster/nodes.js';
-import type { CliContext } from '../context/cli-context.js';
+import { askNodes, type Reports } from '../cluster/nodes.js';
+import { type CliContext, confirm } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
 /** Between two looks, and how often: what one node passed on to another is forgotten after five seconds. */
 const LOOK_MS = 500;
 const LOOKS_MAX = 20;
-
-type Reports = ReadonlyMap<number, NodeReport | undefined>;
 
 /** What was asked of the nodes and has not begun, each once. Nodes that wait to join are among them. */
 export function waitingChanges(reports: Reports): ClusterChange[] {
@@ -16,15 +14,12 @@ export function waitingChanges(reports: Reports): ClusterChange[] {
   return [...new Map(waiting.map((change) => [changeName(change), change])).values()];
 }
 
-/**
- * Has all nodes forget what waits to begin. Returns the names of what that was, none when nothing waits. `confirmed` is asked
- * before anything is done.
- */
+/** Asks the user, then makes all nodes drop the changes that wait to begin. Returns their names, or '' for none. */
 export async function forgetWaiting(
-  { io }: CliContext,
+  context: CliContext,
   client: Client,
   topology: ClusterTopology,
-  confirmed: (names: string) => Promise<void>,
+  yes: boolean,
 ): Promise<string> {
   let names = '';
   for (let looks = 0; looks < LOOKS_MAX; looks++) {
@@ -33,12 +28,12 @@ export async function forgetWaiting(
     if (waiting.length === 0) return names;
     if (names === '') {
       names = waiting.map(changeName).join(', ');
-      await confirmed(names);
+      await confirm(`Forget what waits to begin (${names})?`, yes, context);
     }
     for (const [node, report] of reports) {
       if (report?.waiting.some(isOperators) === true) await askNode(client, node, { kind: 'abort' });
     }
-    await io.pause(LOOK_MS);
+    await context.io.pause(LOOK_MS);
   }
   throw new CliError('change-waits', ExitCode.failed, `${names} still waits: somebody goes on asking for it`);
 }

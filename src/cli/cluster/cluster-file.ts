@@ -65,36 +65,32 @@ export function parseClusterFile(text: string): ClusterFile | undefined {
   } catch {
     return undefined;
   }
-  if (typeof value !== 'object' || value === null) return undefined;
-  const file = value as Partial<Record<keyof ClusterFile, unknown>>;
+  if (!hasStrings(value, 'clientUrl', 'adminUrl')) return undefined;
   // Earlier versions wrote no `redisUrl`.
-  const { clientUrl, adminUrl, redisUrl = null, manager, http, grpc, nodes } = file;
-  if (typeof clientUrl !== 'string' || typeof adminUrl !== 'string' || !Array.isArray(nodes)) return undefined;
+  const { clientUrl, adminUrl, redisUrl = null, manager, http, grpc, nodes } = value;
   if (redisUrl !== null && typeof redisUrl !== 'string') return undefined;
-  if (!nodes.every(isNode) || !(manager === null || isManager(manager))) return undefined;
-  const data = { ...(isHttp(http) ? { http } : {}), ...(isGrpc(grpc) ? { grpc } : {}) };
+  if (!Array.isArray(nodes) || !nodes.every(isNode) || !(manager === null || isManager(manager))) return undefined;
+  const data = {
+    ...(hasStrings(http, 'url', 'token') && { http }),
+    ...(hasStrings(grpc, 'address', 'token') && { grpc }),
+  };
   return { clientUrl, adminUrl, redisUrl, manager, ...data, nodes };
 }
 
 function isManager(value: unknown): value is ClusterFileManager {
-  if (typeof value !== 'object' || value === null) return false;
-  const { url, token, pid } = value as Partial<Record<keyof ClusterFileManager, unknown>>;
-  return typeof url === 'string' && typeof token === 'string' && (pid === null || typeof pid === 'number');
-}
-
-function isHttp(value: unknown): value is ClusterFileHttp {
-  const { url, token } = (value ?? {}) as Partial<Record<keyof ClusterFileHttp, unknown>>;
-  return typeof url === 'string' && typeof token === 'string';
-}
-
-function isGrpc(value: unknown): value is ClusterFileGrpc {
-  const { address, token } = (value ?? {}) as Partial<Record<keyof ClusterFileGrpc, unknown>>;
-  return typeof address === 'string' && typeof token === 'string';
+  return hasStrings(value, 'url', 'token') && isPid(value.pid);
 }
 
 function isNode(value: unknown): value is ClusterFileNode {
-  if (typeof value !== 'object' || value === null) return false;
-  const { id, number, address, http, pid, dataDir } = value as Partial<Record<keyof ClusterFileNode, unknown>>;
-  const texts = [id, address, http, dataDir].every((field) => typeof field === 'string');
-  return texts && typeof number === 'number' && (pid === null || typeof pid === 'number');
+  return hasStrings(value, 'id', 'address', 'http', 'dataDir') && typeof value.number === 'number' && isPid(value.pid);
 }
+
+function isPid(value: unknown): boolean {
+  return value === null || typeof value === 'number';
+}
+
+function hasStrings<Name extends string>(value: unknown, ...names: Name[]): value is Record<Name, string> & Fields {
+  return names.every((name) => typeof (value as Fields | null | undefined)?.[name] === 'string');
+}
+
+type Fields = Readonly<Record<string, unknown>>;

@@ -19,18 +19,18 @@ export interface DataOptions {
   readonly consistency?: ConsistencyLevel;
 }
 
-/** Adds `--url`, `--timeout` and, where it applies, `--consistency`. */
-export function addDataOptions(command: Command, withConsistency: boolean): Command {
+export const URL_HELP = 'memdb://KEYID:SECRET@host:port,... (default: MEMDB_URL, then the cluster in ./.memdb)';
+
+/** Adds `--url` and `--timeout`, and `--consistency` if asked to. */
+export function addDataOptions(command: Command, { consistency = false }: { consistency?: boolean } = {}): Command {
   command
-    .option('--url <url>', 'memdb://KEYID:SECRET@host:port,... (default: MEMDB_URL, then the cluster in ./.memdb)')
+    .option('--url <url>', URL_HELP)
     .option('--timeout <time>', 'how long the operation may take: 500ms, 2s (default: 2s)', parseTimeout);
-  if (withConsistency) {
-    const levels: readonly ConsistencyLevel[] = ['one', 'quorum', 'all', 'serial'];
-    command.addOption(
-      new Option('--consistency <level>', 'how many replicas to wait for (default: quorum)').choices(levels),
-    );
-  }
-  return command;
+  if (!consistency) return command;
+  const levels: readonly ConsistencyLevel[] = ['one', 'quorum', 'all', 'serial'];
+  return command.addOption(
+    new Option('--consistency <level>', 'how many replicas to wait for (default: quorum)').choices(levels),
+  );
 }
 
 /** `timeoutMs` and `consistency` for a client call; absent ones are left to the URL and the client's defaults. */
@@ -41,15 +41,13 @@ export function callOptions(options: DataOptions): { timeoutMs?: number; consist
   };
 }
 
+type Work<Result> = (client: Client) => Promise<Result>;
+
 /**
  * Runs `work` with a connected client and closes it whatever happens. A key of role client or of role admin will do, and no
  * URL says which it is.
  */
-export async function withClient(
-  context: CliContext,
-  options: DataOptions,
-  work: (client: Client) => Promise<void>,
-): Promise<void> {
+export async function withClient(context: CliContext, options: DataOptions, work: Work<void>): Promise<void> {
   const [first, second] = rolesOf(clusterUrl(options.url, context.io));
   let client: Client;
   try {
@@ -70,13 +68,13 @@ function rolesOf(url: string): readonly ['client' | 'admin', 'client' | 'admin']
 }
 
 /** As `withClient`, for what needs the admin key. */
-export async function withAdmin(
+export async function withAdmin<Result>(
   context: CliContext,
   options: DataOptions,
-  work: (client: Client) => Promise<void>,
-): Promise<void> {
+  work: Work<Result>,
+): Promise<Result> {
   context.needsAdmin = true;
-  await workWith(await connectAs('admin', context, options), context, work);
+  return await workWith(await connectAs('admin', context, options), context, work);
 }
 
 async function connectAs(role: 'client' | 'admin', context: CliContext, options: DataOptions): Promise<Client> {
@@ -86,10 +84,10 @@ async function connectAs(role: 'client' | 'admin', context: CliContext, options:
   return await context.connect(url, role === 'client' ? connectOptions : { ...connectOptions, role });
 }
 
-async function workWith(client: Client, context: CliContext, work: (client: Client) => Promise<void>): Promise<void> {
+async function workWith<Result>(client: Client, context: CliContext, work: Work<Result>): Promise<Result> {
   context.connected = true;
   try {
-    await work(client);
+    return await work(client);
   } finally {
     await client.close();
   }

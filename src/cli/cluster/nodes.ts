@@ -8,30 +8,31 @@ const STATUS_TIMEOUT_MS = 1500;
 /** What a node told of itself, as far as commands show it. */
 export interface NodeReport {
   readonly ready: true | string;
-  readonly epoch: number;
   readonly release: string | undefined;
   readonly keys: number;
   readonly accountedBytes: number;
   readonly lagRecords: number;
   /** Members that it does not reach. */
   readonly missing: readonly number[];
-  readonly transfer: TransferReport | undefined;
+  readonly transfer: Transfer;
   /** Changes that were asked of it and have not begun; those of an older release do not say. */
   readonly waiting: readonly ClusterChange[];
 }
 
-export interface TransferReport {
+/** The progress of a change: how many partition copies are to be received, how many are complete, and their bytes. */
+export interface Transfer {
   readonly partitions: number;
   readonly filled: number;
   readonly bytesTaken: number;
-  readonly isDrained: boolean;
 }
 
+/** By node number; undefined for a node that did not answer. */
+export type Reports = ReadonlyMap<number, NodeReport | undefined>;
+
+export const NODE_HELP = 'its number, address, or the beginning of its id';
+
 /** Asks every node of a topology for its status; undefined for one that does not answer. */
-export async function askNodes(
-  client: Client,
-  topology: ClusterTopology,
-): Promise<Map<number, NodeReport | undefined>> {
+export async function askNodes(client: Client, topology: ClusterTopology): Promise<Reports> {
   const asked = topology.nodes.map(async ({ number }): Promise<[number, NodeReport | undefined]> => {
     try {
       return [number, reportOf(await client.admin.status(number, { timeoutMs: STATUS_TIMEOUT_MS }))];
@@ -43,15 +44,19 @@ export async function askNodes(
 }
 
 /** Nodes of a topology that do not answer, or that most of those who do cannot reach. */
-export function awayNodes(
-  { nodes }: ClusterTopology,
-  reports: ReadonlyMap<number, NodeReport | undefined>,
-): ClusterTopology['nodes'] {
+export function awayNodes({ nodes }: ClusterTopology, reports: Reports): ClusterTopology['nodes'] {
   const told = [...reports.values()].filter((report) => report !== undefined);
   return nodes.filter(({ number }) => {
     const missedBy = told.filter(({ missing }) => missing.includes(number)).length;
     return reports.get(number) === undefined || missedBy > told.length / 2;
   });
+}
+
+/** The transfers of all nodes that answered, added up. */
+export function totalTransfer(reports: Reports): Transfer {
+  const sum = (field: keyof Transfer): number =>
+    [...reports.values()].reduce((total, report) => total + (report?.transfer[field] ?? 0), 0);
+  return { partitions: sum('partitions'), filled: sum('filled'), bytesTaken: sum('bytesTaken') };
 }
 
 function reportOf(status: Readonly<Record<string, unknown>>): NodeReport {
@@ -60,22 +65,17 @@ function reportOf(status: Readonly<Record<string, unknown>>): NodeReport {
   const transfer = fields(status.transfer);
   return {
     ready: typeof status.ready === 'string' ? status.ready : true,
-    epoch: numberOf(status.epoch),
     release: typeof status.release === 'string' ? status.release : undefined,
     keys: numberOf(storage.keys),
     accountedBytes: numberOf(storage.accountedBytes),
     lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOf(lagRecords))),
     waiting: Array.isArray(status.waiting) ? (status.waiting as ClusterChange[]) : [],
     missing: members.filter(({ reachable }) => reachable === false).map(({ number }) => numberOf(number)),
-    transfer:
-      status.transfer === undefined
-        ? undefined
-        : {
-            partitions: numberOf(transfer.partitions),
-            filled: numberOf(transfer.filled),
-            bytesTaken: numberOf(transfer.bytesTaken),
-            isDrained: transfer.isDrained === true,
-          },
+    transfer: {
+      partitions: numberOf(transfer.partitions),
+      filled: numberOf(transfer.filled),
+      bytesTaken: numberOf(transfer.bytesTaken),
+    },
   };
 }
 

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { placeRefusal } from '../../model/place-name.js';
 import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
-import { findNode } from '../cluster/nodes.js';
+import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
@@ -10,7 +10,7 @@ export function registerWeigh(program: Command, context: CliContext): void {
   const command = program
     .command('weigh')
     .description('give a node another share of the data (needs the admin key)')
-    .argument('<node>', 'its number, address, or the beginning of its id')
+    .argument('<node>', NODE_HELP)
     .argument('<weight>', 'relative to the others: 2 takes twice as much as 1', parseWeight);
   addChangeOptions(command).action((name: string, weight: number, options: ChangeOptions) =>
     runChange(context, options, (client): AskedChange => {
@@ -36,7 +36,7 @@ export function registerMove(program: Command, context: CliContext): void {
   const command = program
     .command('move')
     .description('say that a node stands in another zone, or on another host (needs the admin key)')
-    .argument('<node>', 'its number, address, or the beginning of its id')
+    .argument('<node>', NODE_HELP)
     .option('--zone <name>', 'its zone from now on; as it was unless given')
     .option('--host <name>', 'its host from now on; as it was unless given');
   addChangeOptions(command).action((name: string, options: PlaceOptions) =>
@@ -64,15 +64,13 @@ export function registerReplicate(program: Command, context: CliContext): void {
     .description('keep so many copies of each key (needs the admin key)')
     .argument('<copies>', 'the replication factor', parseCopies);
   addChangeOptions(command).action((replicationFactor: number, options: ChangeOptions) =>
-    runChange(context, options, (): AskedChange => {
-      return {
-        request: { kind: 'replicate', replicationFactor },
-        question: `Keep ${replicationFactor} copies of each key? Data moves.`,
-        isDone: (topology) => topology.replicationFactor === replicationFactor,
-        done: `there are ${replicationFactor} copies of each key, or as many as there are nodes`,
-        begun: `the number of copies of each key becomes ${replicationFactor}`,
-      };
-    }),
+    runChange(context, options, () => ({
+      request: { kind: 'replicate', replicationFactor },
+      question: `Keep ${replicationFactor} copies of each key? Data moves.`,
+      isDone: (topology) => topology.replicationFactor === replicationFactor,
+      done: `there are ${replicationFactor} copies of each key, or as many as there are nodes`,
+      begun: `the number of copies of each key becomes ${replicationFactor}`,
+    })),
   );
 }
 

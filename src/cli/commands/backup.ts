@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { type BackupResult, takeBackup } from '../backup/take-backup.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import type { CliContext } from '../context/cli-context.js';
-import { ProgressNotes } from '../context/progress-notes.js';
+import { type CliContext, progressNotes } from '../context/cli-context.js';
+import type { JsonValue } from '../context/report.js';
 import { showBytes } from '../context/text-table.js';
 
 interface BackupOptions extends DataOptions {
@@ -18,11 +18,11 @@ export function registerBackup(program: Command, context: CliContext): void {
     .command('backup')
     .description('copy what the cluster holds into a directory; again into the same one takes only what is new')
     .requiredOption('--to <dir>', 'a directory, which is made when there is none');
-  addDataOptions(command, false).action(async ({ to: directory, ...options }: BackupOptions) => {
+  addDataOptions(command).action(async ({ to: directory, ...options }: BackupOptions) => {
     await withClient(context, options, async (client) => {
       const { io, report } = context;
       const disk = io.openDirectory(directory);
-      const notes = new ProgressNotes(context);
+      const showProgress = progressNotes(context);
       const unsure = disk.lock();
       if (unsure !== undefined) report.note(`memdb: ${unsure}`);
       try {
@@ -32,7 +32,7 @@ export function registerBackup(program: Command, context: CliContext): void {
           directory,
           nowMs: io.nowMs(),
           timeoutMs: options.timeout ?? TIMEOUT_MS,
-          onProgress: (done, all) => notes.show(`${showBytes(done)} of ${showBytes(all)}`),
+          onProgress: (done, all) => showProgress(`${showBytes(done)} of ${showBytes(all)}`),
         });
         for (const { node, error } of result.missing) {
           report.note(`memdb: node ${node} is not in it (a majority of the owners of each key is): ${error.message}`);
@@ -45,23 +45,19 @@ export function registerBackup(program: Command, context: CliContext): void {
   });
 }
 
-function asDocument(directory: string, result: BackupResult): { readonly [name: string]: never } {
-  const { manifest, incremental, segments, bytes, freshBytes, missing } = result;
+function asDocument(directory: string, { manifest, missing, ...sizes }: BackupResult): JsonValue {
   return {
     directory,
-    incremental,
-    segments,
-    bytes,
-    freshBytes,
+    ...sizes,
     begun: manifest.begun,
-    nodes: manifest.nodes.map(({ node, number, lastLsn, segments: own }) => ({
+    nodes: manifest.nodes.map(({ node, number, lastLsn, segments }) => ({
       number,
       id: node,
       lastLsn,
-      segments: own.length,
+      segments: segments.length,
     })),
     missing: missing.map(({ node, error }) => ({ node, message: error.message })),
-  } as never;
+  };
 }
 
 function asText(directory: string, { manifest, incremental, segments, bytes, freshBytes }: BackupResult): string {

@@ -1,11 +1,12 @@
 import type { ClusterChange, ClusterTopology } from '@memdb/client';
 import { isTakenUp } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
+import type { ChangePreview } from '../../cluster/changes/preview.js';
 import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
 import { forgetWaiting } from '../changes/waiting-changes.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode } from '../cluster/nodes.js';
-import { type CliContext, confirm } from '../context/cli-context.js';
+import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import type { JsonValue } from '../context/report.js';
 import { roundBytes, textTable } from '../context/text-table.js';
@@ -14,24 +15,6 @@ interface PreviewOptions extends DataOptions {
   readonly weight: number;
   readonly zone: string;
   readonly host: string;
-}
-
-/** What the node answers to a preview, as far as it is shown to people. */
-interface Preview {
-  readonly waits: boolean;
-  readonly copies: number;
-  readonly bytes: number;
-  readonly replicas: number;
-  readonly replicationFactor: number;
-  readonly nodes: readonly {
-    readonly node: number;
-    readonly address: string;
-    readonly partitionsBefore: number;
-    readonly partitionsAfter: number;
-    readonly taken: number;
-    readonly bytesTaken: number;
-  }[];
-  readonly withoutQuorum: { readonly count: number };
 }
 
 /** `memdb change preview|pause|resume|abort`: what would move, and the change that is under way. */
@@ -48,13 +31,13 @@ export function registerChange(program: Command, context: CliContext): void {
     .option('--weight <weight>', 'join: of the new node', Number, 1)
     .option('--zone <name>', 'join: of the new node; move: of the node', '')
     .option('--host <name>', 'join: of the new node; move: of the node', '');
-  addDataOptions(preview, false).action(
+  addDataOptions(preview).action(
     async (kind: string, node: string | undefined, weight: string | undefined, options: PreviewOptions) => {
       await withAdmin(context, options, async (client) => {
-        const numberOf = (): number => findNode(node ?? '', client.topology).number;
-        const request = requestOf(kind, numberOf, node, weight, options);
+        const nodeNumber = (): number => findNode(node ?? '', client.topology).number;
+        const request = requestOf(kind, nodeNumber, node, weight, options);
         const result = await client.admin.preview(request);
-        context.report.result(result as JsonValue, previewText(result as unknown as Preview));
+        context.report.result(result as JsonValue, previewText(result as unknown as ChangePreview));
       });
     },
   );
@@ -85,18 +68,15 @@ export function registerChange(program: Command, context: CliContext): void {
 }
 
 /** Where no change is under way, an abort is about what waits to begin; false when there is nothing. */
-async function forgetsWaiting(context: CliContext, options: ChangeOptions): Promise<boolean> {
-  let forgotten = '';
-  await withAdmin(context, options, async (client) => {
+function forgetsWaiting(context: CliContext, options: ChangeOptions): Promise<boolean> {
+  return withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
-    if (topology.pending !== undefined) return;
-    forgotten = await forgetWaiting(context, client, topology, async (names) => {
-      await confirm(`Forget what waits to begin (${names})?`, options.yes === true, context);
-    });
-    const { epoch } = topology;
-    if (forgotten !== '') context.report.result({ change: 'abort', epoch, done: true }, `forgotten: ${forgotten}\n`);
+    if (topology.pending !== undefined) return false;
+    const forgotten = await forgetWaiting(context, client, topology, options.yes === true);
+    if (forgotten === '') return false;
+    context.report.result({ change: 'abort', epoch: topology.epoch, done: true }, `forgotten: ${forgotten}\n`);
+    return true;
   });
-  return forgotten !== '';
 }
 
 /** A change that is pending no more was done or aborted: all that it was to change shows, or nothing. */
@@ -109,7 +89,7 @@ function isDone(topology: ClusterTopology, { changes }: NonNullable<ClusterTopol
 
 function requestOf(
   kind: string,
-  numberOf: () => number,
+  nodeNumber: () => number,
   node: string | undefined,
   weight: string | undefined,
   options: PreviewOptions,
@@ -123,13 +103,13 @@ function requestOf(
     case 'leave':
     case 'remove':
     case 'replace':
-      return { kind, node: numberOf() };
+      return { kind, node: nodeNumber() };
     case 'move':
-      return { kind, node: numberOf(), zone: options.zone, host: options.host };
+      return { kind, node: nodeNumber(), zone: options.zone, host: options.host };
     case 'weigh':
-      return { kind, node: numberOf(), weight: wholeOr(weight, 'a weight') };
+      return { kind, node: nodeNumber(), weight: requireNumber(weight, 'a weight') };
     case 'replicate':
-      return { kind, replicationFactor: wholeOr(node, 'the number of copies') };
+      return { kind, replicationFactor: requireNumber(node, 'the number of copies') };
     case 'pause':
     case 'resume':
     case 'abort':
@@ -139,13 +119,13 @@ function requestOf(
   }
 }
 
-function wholeOr(text: string | undefined, what: string): number {
+function requireNumber(text: string | undefined, what: string): number {
   const value = Number(text);
   if (text === undefined || !Number.isFinite(value)) throw new InvalidArgumentError(`Give ${what}.`);
   return value;
 }
 
-function previewText(preview: Preview): string {
+function previewText(preview: ChangePreview): string {
   const { waits, copies, bytes, replicas, replicationFactor, nodes, withoutQuorum } = preview;
   const rows = nodes.map((node) => [
     String(node.node),

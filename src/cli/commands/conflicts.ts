@@ -4,14 +4,14 @@ import type { Command } from 'commander';
 import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { JsonValue } from '../context/report.js';
-import { showValue, valueFields } from '../context/value-text.js';
+import { bytesField, showValue } from '../context/value-text.js';
 
 /** `memdb conflicts`: writes that lost to one that had not seen them. */
 export function registerConflicts(program: Command, context: CliContext): void {
   const command = program
     .command('conflicts')
     .description('print the writes that lost to one that had not seen them, the newest first (needs the admin key)');
-  addDataOptions(command, false).action(async (options: DataOptions) => {
+  addDataOptions(command).action(async (options: DataOptions) => {
     await withAdmin(context, options, async (client) => {
       const lists = await Promise.all(
         (client.topology?.nodes ?? []).map(async ({ number }) => {
@@ -31,7 +31,7 @@ export function registerConflicts(program: Command, context: CliContext): void {
       const conflicts = told.flatMap((list) => list.conflicts).sort((a, b) => b.atMs - a.atMs);
       const text = conflicts.map(conflictText).join('');
       const document = {
-        ...(sinceMs !== undefined && { sinceMs }),
+        sinceMs,
         toldBy: told.map(({ number }) => number),
         conflicts: conflicts.map(conflictDocument),
       };
@@ -45,7 +45,7 @@ function conflictDocument({ atMs, key, winner, loser }: Conflict): JsonValue {
   const version = ({ stamp, value, valueBytes }: ConflictVersion): JsonValue => ({
     stamp: { ...stamp },
     found: value !== undefined,
-    ...(value === undefined ? {} : valueFields(value)),
+    ...bytesField('value', value),
     bytes: valueBytes,
   });
   return { atMs, key: Buffer.from(key).toString(), winner: version(winner), loser: version(loser) };

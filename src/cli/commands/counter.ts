@@ -1,4 +1,3 @@
-import type { Client } from '@memdb/client';
 import { Argument, type Command, InvalidArgumentError } from 'commander';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
@@ -7,31 +6,21 @@ interface CountOptions extends DataOptions {
   readonly serial?: boolean;
 }
 
-type Counter = ReturnType<Client['counter']>;
-
 /** `memdb counter get NAME`, `memdb counter add NAME [N]`, `memdb counter subtract NAME [N]`. */
 export function registerCounter(program: Command, context: CliContext): void {
   const counter = program.command('counter').description('read a counter, or count');
   const get = counter.command('get').description('print the value of a counter').argument('<name>');
-  addDataOptions(get, true).action(async (name: string, options: DataOptions) => {
+  addDataOptions(get, { consistency: true }).action(async (name: string, options: DataOptions) => {
     await withClient(context, options, async (client) => {
       const value = await client.counter(name).get(callOptions(options));
       context.report.result({ counter: name, value: `${value}` }, `${value}\n`);
     });
   });
-  registerCount(counter, context, 'add', 'add to a counter', (named, amount, options) => named.add(amount, options));
-  registerCount(counter, context, 'subtract', 'subtract from a counter', (named, amount, options) =>
-    named.subtract(amount, options),
-  );
+  registerCount(counter, context, 'add', 'add to a counter');
+  registerCount(counter, context, 'subtract', 'subtract from a counter');
 }
 
-function registerCount(
-  counter: Command,
-  context: CliContext,
-  verb: 'add' | 'subtract',
-  description: string,
-  count: (named: Counter, amount: bigint, options: ReturnType<typeof callOptions>) => Promise<bigint | undefined>,
-): void {
+function registerCount(counter: Command, context: CliContext, verb: 'add' | 'subtract', description: string): void {
   const command = counter
     .command(verb)
     .description(`${description}; waits for one replica unless --consistency says otherwise`)
@@ -39,13 +28,15 @@ function registerCount(
     // The help cannot print a bigint by itself.
     .addArgument(new Argument('[n]', 'a whole number').argParser(parseAmount).default(1n, '1'))
     .option('--serial', 'exactly once, and print the new value: the same as --consistency serial');
-  addDataOptions(command, true).action(async (name: string, amount: bigint, options: CountOptions) => {
+  addDataOptions(command, { consistency: true }).action(async (name: string, amount: bigint, options: CountOptions) => {
     context.mayWrite = true;
     await withClient(context, options, async (client) => {
       const serial = options.serial === true ? ({ consistency: 'serial' } as const) : {};
-      const value = await count(client.counter(name), amount, { ...callOptions(options), ...serial });
+      const value: bigint | undefined = await client
+        .counter(name)
+        [verb](amount, { ...callOptions(options), ...serial });
       const done = verb === 'add' ? 'added' : 'subtracted';
-      const document = { counter: name, [done]: `${amount}`, ...(value !== undefined && { value: `${value}` }) };
+      const document = { counter: name, [done]: `${amount}`, value: value?.toString() };
       context.report.result(document, value === undefined ? `${done}\n` : `${value}\n`);
     });
   });

@@ -2,18 +2,16 @@ import type { ClusterTopology } from '@memdb/client';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
 import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
-import { askNodes, findNode, serverWith } from '../cluster/nodes.js';
+import { askNodes, findNode, NODE_HELP, serverWith } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
-
-const NODE = 'its number, address, or the beginning of its id';
 
 /** `memdb leave NODE`: hands over what it has, then its process exits with 0. */
 export function registerLeave(program: Command, context: CliContext): void {
   const command = program
     .command('leave')
     .description('let a node hand over all it has and exit (needs the admin key)')
-    .argument('<node>', NODE);
+    .argument('<node>', NODE_HELP);
   addChangeOptions(command).action((name: string, options: ChangeOptions) =>
     runChange(context, options, async (client, topology): Promise<AskedChange> => {
       const { number, address } = findNode(name, client.topology);
@@ -44,7 +42,7 @@ export function registerRemove(program: Command, context: CliContext): void {
   const command = program
     .command('remove')
     .description('forget a dead node for good; the other replicas make up for it (needs the admin key)')
-    .argument('<node>', NODE);
+    .argument('<node>', NODE_HELP);
   addChangeOptions(command).action((name: string, options: ChangeOptions) =>
     runChange(context, options, (client): AskedChange => {
       const { number, address } = findNode(name, client.topology);
@@ -65,7 +63,7 @@ export function registerReplace(program: Command, context: CliContext): void {
   const command = program
     .command('replace')
     .description('give the place of a dead node to the next node that joins (needs the admin key)')
-    .argument('<node>', NODE);
+    .argument('<node>', NODE_HELP);
   addChangeOptions(command).action((name: string, options: ChangeOptions) =>
     runChange(context, options, (client): AskedChange => {
       const { number, address } = findNode(name, client.topology);

@@ -4,7 +4,8 @@ import { addDataOptions, callOptions, type DataOptions, withClient } from '../cl
 import type { CliContext } from '../context/cli-context.js';
 import { ExitCode } from '../context/cli-error.js';
 import type { JsonValue } from '../context/report.js';
-import { expiryField, expiryRow, showValue, valueFields } from '../context/value-text.js';
+import { textTable } from '../context/text-table.js';
+import { bytesField, expiryRow, showValue, valueFields } from '../context/value-text.js';
 
 /** `memdb explain KEY`: where a key is, what each owner holds, and why one version wins. */
 export function registerExplain(program: Command, context: CliContext): void {
@@ -12,36 +13,38 @@ export function registerExplain(program: Command, context: CliContext): void {
     .command('explain')
     .description('print where a key is, which version each owner holds, and why one of them wins')
     .argument('<key>');
-  addDataOptions(command, false).action(async (key: string, options: DataOptions) => {
+  addDataOptions(command).action(async (key: string, options: DataOptions) => {
     await withClient(context, options, async (client) => {
       const { bytes, stamp, expiresAt, owners, ...facts } = await client.explain(key, callOptions(options));
       if (bytes === undefined) context.exitCode = ExitCode.notFound;
       const document = {
-        ...{ key, ...facts, found: bytes !== undefined },
-        ...(bytes === undefined ? {} : { ...valueFields(bytes), ...expiryField(expiresAt) }),
+        key,
+        ...facts,
+        found: bytes !== undefined,
+        ...valueFields(bytes, expiresAt),
         stamp: { ...stamp },
         owners: owners.map(ownerDocument),
       };
-      const rows: [string, string][] = [
+      const rows = [
         ['value', bytes === undefined ? '(absent)' : showValue(bytes)],
         ...expiryRow(expiresAt),
         ['partition', `${facts.partition}, hash ${facts.hash.toString(16).padStart(8, '0')}, epoch ${facts.epoch}`],
-        ...owners.map((owner): [string, string] => [`${owner.place}. node ${owner.node}`, ownerText(owner)]),
+        ...owners.map((owner) => [`${owner.place}. node ${owner.node}`, ownerText(owner)]),
       ];
-      const width = Math.max(...rows.map(([name]) => name.length));
-      const table = rows.map(([name, text]) => `${name.padEnd(width)}  ${text}`).join('\n');
-      context.report.result(document, `${table}\n\n${facts.why}\n`);
+      context.report.result(document, `${textTable(rows)}\n${facts.why}\n`);
     });
   });
 }
 
 function ownerDocument({ node, place, holds, stamp, bytes, error, consensus }: OwnerVersion): JsonValue {
   return {
-    ...{ node, place, holds },
-    ...(stamp === undefined ? {} : { stamp: { ...stamp } }),
-    ...(bytes === undefined ? {} : valueFields(bytes)),
-    ...(consensus === undefined ? {} : { consensus: consensusDocument(consensus) }),
-    ...(error === undefined ? {} : { error: error.code }),
+    node,
+    place,
+    holds,
+    stamp: stamp && { ...stamp },
+    ...bytesField('value', bytes),
+    consensus: consensus && consensusDocument(consensus),
+    error: error?.code,
   };
 }
 

@@ -32,7 +32,7 @@ export function registerExport(program: Command, context: CliContext): void {
     )
     .option('--prefix <text>', 'only keys and counters that begin so')
     .option('--counter <name...>', 'of the counters these alone, whatever the prefix is');
-  addDataOptions(command, false).action(async (options: ExportOptions) => {
+  addDataOptions(command).action(async (options: ExportOptions) => {
     const { io, report } = context;
     await withClient(context, options, async (client) => {
       report.beginList('entries');

@@ -1,11 +1,10 @@
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import type { CliContext } from '../context/cli-context.js';
+import { type CliContext, progressNotes } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
-import { ProgressNotes } from '../context/progress-notes.js';
 import { readCsv } from '../exchange/csv.js';
 import type { Imported } from '../exchange/entry.js';
-import { importEntries } from '../exchange/import-entries.js';
+import { type ImportResult, importEntries } from '../exchange/import-entries.js';
 import { readJsonLines } from '../exchange/json-lines.js';
 import { peek, readText } from '../exchange/read-text.js';
 
@@ -31,9 +30,9 @@ export function registerImport(program: Command, context: CliContext): void {
     .argument('[file]', 'JSON Lines as `memdb export` writes them, or CSV with a header; - reads standard input')
     .option('--from <url>', 'read a running server instead: redis://HOST:6379; its password may stand in REDISCLI_AUTH')
     .option('--if-absent', 'keys and counters that have a value stay as they are')
-    .addOption(new Option('--skip-other-types', 'lists, hashes and the like of a Redis are no reason to end with 1'))
+    .option('--skip-other-types', 'lists, hashes and the like of a Redis are no reason to end with 1')
     .option('--encoding <name>', 'of a file that is not UTF-8, such as windows-1252');
-  addDataOptions(command, false).action(async (file: string | undefined, options: ImportOptions) => {
+  addDataOptions(command).action(async (file: string | undefined, options: ImportOptions) => {
     if ((file === undefined) === (options.from === undefined)) {
       throw new CliError('usage', ExitCode.usage, 'give either a file (- for standard input) or --from redis://HOST');
     }
@@ -56,7 +55,7 @@ export function registerImport(program: Command, context: CliContext): void {
             onOtherType: (type) => others.set(type, (others.get(type) ?? 0) + 1),
             onNote: (text) => report.note(`memdb: ${text}`),
           });
-    const notes = new ProgressNotes(context);
+    const showProgress = progressNotes(context);
     context.mayWrite = true;
     await withClient(context, options, async (client) => {
       const result = await importEntries({
@@ -65,7 +64,7 @@ export function registerImport(program: Command, context: CliContext): void {
         keepsExisting: options.ifAbsent === true,
         timeoutMs: options.timeout ?? TIMEOUT_MS,
         nowMs: () => io.nowMs(),
-        onProgress: (stored) => notes.show(`${stored} so far`),
+        onProgress: (stored) => showProgress(`${stored} so far`),
         onRefused,
       });
       const otherTypes = Object.fromEntries(others);
@@ -84,19 +83,19 @@ async function* readFile(
   encoding: string | undefined,
 ): AsyncGenerator<Imported, void, undefined> {
   const name = file === '-' ? 'standard input' : file;
-  const { start, whole } = await peek(readText(io.readChunks(file), encoding, name), START_LENGTH);
+  const { start, textFrom } = await peek(readText(io.readChunks(file), encoding, name), START_LENGTH);
   const first = start.trimStart()[0];
   if (first === '[') {
     const message = `${name} is one JSON document: import takes an object a line, which jq -c '.[]' makes of a list`;
     throw new CliError('not-json-lines', ExitCode.failed, message);
   }
   const nowMs = (): number => io.nowMs();
-  if (first === '{') yield* readJsonLines(whole, nowMs);
-  else if (first !== undefined) yield* readCsv(whole, nowMs, name);
+  if (first === '{') yield* readJsonLines(textFrom(0), nowMs);
+  else if (first !== undefined) yield* readCsv(textFrom(0), nowMs, name);
 }
 
 function asText(
-  { keys, counters, kept, expired }: Awaited<ReturnType<typeof importEntries>>,
+  { keys, counters, kept, expired }: ImportResult,
   refused: number,
   others: ReadonlyMap<string, number>,
 ): string {

@@ -18,14 +18,10 @@ export function registerKeys(program: Command, context: CliContext): void {
     .description('print the keys, one a line, in no particular order')
     .option('--prefix <text>', 'only keys that begin so')
     .option('--limit <n>', 'stop after so many', parseLimit);
-  addDataOptions(command, false).action(async (options: KeysOptions) => {
+  addDataOptions(command).action(async (options: KeysOptions) => {
     await withClient(context, options, async (client) => {
       const { prefix, limit = Number.POSITIVE_INFINITY } = options;
-      const { timeoutMs } = callOptions(options);
-      const scan = client.keysBytes({
-        ...(prefix === undefined ? {} : { prefix }),
-        ...(timeoutMs === undefined ? {} : { timeoutMs }),
-      });
+      const scan = client.keysBytes({ ...(prefix !== undefined && { prefix }), ...callOptions(options) });
       const { report, io } = context;
       report.beginList('keys');
       let count = 0;
@@ -36,8 +32,7 @@ export function registerKeys(program: Command, context: CliContext): void {
           break;
         }
         report.listItem(asText(key) ?? { keyBase64: Buffer.from(key).toString('base64') }, Buffer.from([...key, 10]));
-        count++;
-        if (count % LINES_AT_ONCE === 0) await io.outputDrained();
+        if (++count % LINES_AT_ONCE === 0) await io.outputDrained();
       }
       report.endList({ count, complete });
     });

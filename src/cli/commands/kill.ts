@@ -1,7 +1,7 @@
 import { MemDbError } from '@memdb/protocol';
 import type { Command } from 'commander';
-import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
-import { findNode } from '../cluster/nodes.js';
+import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
+import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 
 interface KillOptions extends DataOptions {
@@ -14,10 +14,10 @@ export function registerKill(program: Command, context: CliContext): void {
   const command = program
     .command('kill')
     .description('end the process of a node at once; what it owns stays its own (needs the admin key)')
-    .argument('<node>', 'its number, address, or the beginning of its id')
+    .argument('<node>', NODE_HELP)
     .option('--graceful', 'let it finish what it accepted, sync, and exit with 0')
     .option('--yes', 'do not ask');
-  addDataOptions(command, false).action(async (name: string, options: KillOptions) => {
+  addDataOptions(command).action(async (name: string, options: KillOptions) => {
     await withAdmin(context, options, async (client) => {
       const node = findNode(name, client.topology);
       const graceful = options.graceful === true;
@@ -25,7 +25,7 @@ export function registerKill(program: Command, context: CliContext): void {
       await confirm(`${how} node ${node.number} (${node.address})?`, options.yes === true, context);
       context.mayWrite = true;
       try {
-        await client.admin.kill(node.number, { graceful, ...(options.timeout ? { timeoutMs: options.timeout } : {}) });
+        await client.admin.kill(node.number, { graceful, ...callOptions(options) });
       } catch (error) {
         // It was quicker than its answer.
         if (!(error instanceof MemDbError) || error.code !== 'connection-lost') throw error;

@@ -12,8 +12,8 @@ import { INCOMPLETE_FILE, requireManifest } from '../backup/backup-manifest.js';
 import { verifyBackup } from '../backup/verify-backup.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
-import type { JsonValue } from '../context/report.js';
-import { asText, showValue, valueFields } from '../context/value-text.js';
+import type { JsonObject, JsonValue } from '../context/report.js';
+import { bytesField, showValue } from '../context/value-text.js';
 
 /** `memdb log verify FILE|DIR`, `memdb log dump FILE`: reads a segment file; the node need not run and is not disturbed. */
 export function registerLog(program: Command, context: CliContext): void {
@@ -62,20 +62,19 @@ function verifyDirectory(directory: string, context: CliContext): void {
   const head = `${directory}: backup begun ${manifest.begun}: ${records} records in ${segments} segments, ${bytes} bytes`;
   const damage = check.damage.map((place) => ({ ...place }));
   const nodes = manifest.nodes.map(({ number, node, lastLsn }) => ({ number, id: node, lastLsn }));
-  context.report.result(
-    {
-      directory,
-      valid: damage.length === 0,
-      begun: manifest.begun,
-      nodes,
-      segments,
-      bytes,
-      records,
-      interrupted,
-      damage,
-    },
-    `${[head, ...lines].join('\n')}\n`,
-  );
+  const { begun } = manifest;
+  const document = {
+    directory,
+    valid: damage.length === 0,
+    begun,
+    nodes,
+    segments,
+    bytes,
+    records,
+    interrupted,
+    damage,
+  };
+  context.report.result(document, `${[head, ...lines].join('\n')}\n`);
   if (damage.length > 0) context.exitCode = ExitCode.failed;
 }
 
@@ -95,7 +94,7 @@ function noteDamage(report: SegmentReport, context: CliContext): void {
   if (report.problem?.kind === 'damage') context.exitCode = ExitCode.failed;
 }
 
-function verifyDocument(file: string, report: SegmentReport): { readonly [name: string]: JsonValue } {
+function verifyDocument(file: string, report: SegmentReport): JsonObject {
   const { header, problem, records, ...counts } = report;
   return {
     file,
@@ -131,16 +130,15 @@ function problemText(file: string, report: SegmentReport): string {
 }
 
 function recordDocument(record: DescribedRecord): JsonValue {
-  const { key, value, proven, counter, node, ...plain } = record;
-  const place = { offset: plain.offset, bytes: plain.bytes, kind: plain.kind, lsn: plain.lsn };
+  const { key, value, proven, counter, node, offset, bytes, kind, lsn, expiresAtMs } = record;
+  const place = { offset, bytes, kind, lsn };
   if (record.kind === 'batch') return { ...place, proven: proven === undefined ? null : { ...proven } };
-  const text = asText(key);
   return {
     ...place,
     stamp: { counter, node },
-    ...(text === undefined ? { keyBase64: Buffer.from(key).toString('base64') } : { key: text }),
-    ...(hasValue(record) ? valueFields(value) : {}),
-    ...(plain.expiresAtMs === undefined ? {} : { expiresAtMs: plain.expiresAtMs }),
+    ...bytesField('key', key),
+    ...(hasValue(record) && bytesField('value', value)),
+    expiresAtMs,
     ...(record.kind === 'meta' ? { valueBase64: Buffer.from(value).toString('base64') } : {}),
   };
 }

@@ -2,11 +2,9 @@ import type { ClusterTopology } from '@memdb/client';
 import { processOf, serversOf, type WireNode } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { askNodes, type NodeReport } from '../cluster/nodes.js';
+import { askNodes, type NodeReport, type Reports } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { roundBytes, textTable } from '../context/text-table.js';
-
-type Reports = ReadonlyMap<number, NodeReport | undefined>;
 
 /** `memdb nodes`: the nodes of the cluster and how they are. */
 export function registerNodes(program: Command, context: CliContext): void {
@@ -14,7 +12,7 @@ export function registerNodes(program: Command, context: CliContext): void {
     .command('nodes')
     .description('the nodes of the cluster, and how they are')
     .option('--processes', 'a line for each process of a server that runs several');
-  addDataOptions(command, false).action((options: DataOptions & { readonly processes?: boolean }) =>
+  addDataOptions(command).action((options: DataOptions & { readonly processes?: boolean }) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
       const reports = await askNodes(client, topology);

@@ -4,7 +4,8 @@ import { addDataOptions, callOptions, type DataOptions, withClient } from '../cl
 import type { CliContext } from '../context/cli-context.js';
 import { ExitCode } from '../context/cli-error.js';
 import type { JsonValue } from '../context/report.js';
-import { expiryField, expiryRow, showValue, valueFields } from '../context/value-text.js';
+import { textTable } from '../context/text-table.js';
+import { bytesField, expiryRow, showValue, valueFields } from '../context/value-text.js';
 
 type Replies = 'quorum' | 'all' | number;
 
@@ -19,7 +20,7 @@ export function registerQuorumGet(program: Command, context: CliContext): void {
     .description('print the newest value and what each replica answered')
     .argument('<key>')
     .option('--replies <n>', 'quorum, all, or how many replicas must answer', parseReplies, 'quorum' as Replies);
-  addDataOptions(command, false).action(async (key: string, options: QuorumGetOptions) => {
+  addDataOptions(command).action(async (key: string, options: QuorumGetOptions) => {
     await withClient(context, options, async (client) => {
       const result = await client.quorumGet(key, { ...callOptions(options), replies: options.replies });
       if (result.bytes === undefined) context.exitCode = ExitCode.notFound;
@@ -32,30 +33,26 @@ function asDocument(key: string, result: QuorumGetResult): JsonValue {
   return {
     key,
     found: result.bytes !== undefined,
-    ...(result.bytes === undefined ? {} : { ...valueFields(result.bytes), ...expiryField(result.expiresAt) }),
+    ...valueFields(result.bytes, result.expiresAt),
     stamp: { ...result.stamp },
     agreed: result.agreed,
-    responses: result.responses.map((response) => ({
-      node: response.node,
-      ...(response.bytes === undefined ? {} : valueFields(response.bytes)),
-      ...(response.stamp === undefined ? {} : { found: response.bytes !== undefined, stamp: { ...response.stamp } }),
-      ...(response.error === undefined
-        ? {}
-        : { error: { code: response.error.code, message: response.error.message, outcome: response.error.outcome } }),
+    responses: result.responses.map(({ node, bytes, stamp, error }) => ({
+      node,
+      ...bytesField('value', bytes),
+      ...(stamp && { found: bytes !== undefined, stamp: { ...stamp } }),
+      error: error && { code: error.code, message: error.message, outcome: error.outcome },
     })),
   };
 }
 
 function asTable(result: QuorumGetResult): string {
-  const rows: [string, string][] = [
+  return textTable([
     ['value', result.bytes === undefined ? '(absent)' : showValue(result.bytes)],
     ['stamp', showStamp(result.stamp)],
     ...expiryRow(result.expiresAt),
     ['agreed', result.agreed ? 'yes' : 'no; replicas that were behind are repaired'],
-    ...result.responses.map((response): [string, string] => [`node ${response.node}`, showResponse(response, result)]),
-  ];
-  const width = Math.max(...rows.map(([name]) => name.length));
-  return `${rows.map(([name, text]) => `${name.padEnd(width)}  ${text}`).join('\n')}\n`;
+    ...result.responses.map((response) => [`node ${response.node}`, showResponse(response, result)]),
+  ]);
 }
 
 function showResponse(response: ReplicaResponse, result: QuorumGetResult): string {

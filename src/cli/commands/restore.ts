@@ -1,11 +1,11 @@
+import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
 import { requireManifest } from '../backup/backup-manifest.js';
 import { type RestoreResult, restoreBackup } from '../backup/restore-backup.js';
 import type { ExistingKeys } from '../backup/restore-counters.js';
 import { missingText } from '../backup/salvaged-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import type { CliContext } from '../context/cli-context.js';
-import { ProgressNotes } from '../context/progress-notes.js';
+import { type CliContext, progressNotes } from '../context/cli-context.js';
 
 interface RestoreOptions extends DataOptions {
   readonly from: string;
@@ -25,40 +25,37 @@ export function registerRestore(program: Command, context: CliContext): void {
     .command('restore')
     .description('write what a backup holds into a cluster of any size; an empty one unless told otherwise')
     .requiredOption('--from <dir>', 'the directory that `memdb backup` wrote')
-    .addOption(new Option('--merge', 'keys that exist stay as they are; also to go on after an interruption'))
+    .option('--merge', 'keys that exist stay as they are; also to go on after an interruption')
     .addOption(
       new Option('--overwrite', 'the values of the backup replace those of keys that exist').conflicts('merge'),
     )
     .option('--dry-run', 'only count, without a cluster');
-  addDataOptions(command, false).action(async (options: RestoreOptions) => {
+  addDataOptions(command).action(async (options: RestoreOptions) => {
     const { io, report } = context;
     const { from: directory } = options;
     const disk = io.openDirectory(directory);
     const manifest = requireManifest(disk, directory);
     const { salvaged } = manifest;
     if (salvaged !== undefined) report.note(missingText(salvaged).join('\n'));
-    const notes = new ProgressNotes(context);
+    const showProgress = progressNotes(context);
     const existing: ExistingKeys = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
-    const settings = {
-      disk,
-      directory,
-      manifest,
-      existing,
-      indexBytesMax: INDEX_BYTES_MAX,
-      nowMs: () => io.nowMs(),
-      timeoutMs: options.timeout ?? TIMEOUT_MS,
-      onProgress: (restored: number) => notes.show(`${restored} keys`),
-    };
-    const tell = (result: RestoreResult): void => {
-      const dryRun = options.dryRun === true;
+    const dryRun = options.dryRun === true;
+    const restore = async (client: Client | undefined): Promise<void> => {
+      const result = await restoreBackup({
+        client,
+        disk,
+        directory,
+        manifest,
+        existing,
+        indexBytesMax: INDEX_BYTES_MAX,
+        nowMs: () => io.nowMs(),
+        timeoutMs: options.timeout ?? TIMEOUT_MS,
+        onProgress: (restored) => showProgress(`${restored} keys`),
+      });
       report.result({ directory, dryRun, begun: manifest.begun, ...result }, asText(directory, dryRun, result));
     };
-    if (options.dryRun) {
-      tell(await restoreBackup({ ...settings, client: undefined }));
-      return;
-    }
-    context.mayWrite = true;
-    await withClient(context, options, async (client) => tell(await restoreBackup({ ...settings, client })));
+    context.mayWrite = !dryRun;
+    await (dryRun ? restore(undefined) : withClient(context, options, restore));
   });
 }
 

@@ -7,7 +7,7 @@ import { textTable } from '../context/text-table.js';
 /** `memdb ring`: who owns which partition. */
 export function registerRing(program: Command, context: CliContext): void {
   const command = program.command('ring').description('which nodes own each partition, who is asked first in front');
-  addDataOptions(command, false).action((options: DataOptions) =>
+  addDataOptions(command).action((options: DataOptions) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
       const { partitions, replicas, owners, pending } = topology;

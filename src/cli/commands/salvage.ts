@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
 import { furtherParts, partOf } from '../../platform/disk/data-parts.js';
-import { isLocked, isReadOnly, type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
+import { systemErrorCode } from '../../platform/disk/disk-error.js';
+import { DiskError } from '../../ports/disk.js';
+import { type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
 import { missingText } from '../backup/salvaged-text.js';
-import type { CliContext } from '../context/cli-context.js';
+import { type CliContext, progressNotes } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
-import { ProgressNotes } from '../context/progress-notes.js';
-import type { JsonValue } from '../context/report.js';
+import type { JsonObject } from '../context/report.js';
 import { showBytes } from '../context/text-table.js';
 
 interface SalvageCommandOptions {
@@ -22,14 +23,14 @@ export function registerSalvage(program: Command, context: CliContext): void {
     .requiredOption('--to <dir>', 'an empty directory, which is made when there is none')
     .action(({ from, to }: SalvageCommandOptions) => {
       const { io, report } = context;
-      const notes = new ProgressNotes(context);
+      const showProgress = progressNotes(context);
       const sources: SalvageSource[] = [];
       const disk = io.openDirectory(to);
       disk.lock();
       try {
         const parts = from.flatMap((each) => [1, ...furtherParts(each)].map((process) => partOf(each, process)));
         for (const directory of new Set(parts)) sources.push(opened(directory, context));
-        const onProgress = (bytes: number): void => notes.show(`${showBytes(bytes)} saved`);
+        const onProgress = (bytes: number): void => showProgress(`${showBytes(bytes)} saved`);
         const result = salvageLogs({ sources, disk, directory: to, nowMs: io.nowMs(), onProgress });
         for (const place of result.damage) report.note(`memdb: damaged: ${place}`);
         report.result(asDocument(to, result), asText(to, result));
@@ -49,15 +50,17 @@ function opened(directory: string, { io }: CliContext): SalvageSource {
   try {
     disk.lock();
   } catch (error) {
-    if (isReadOnly(error)) return { directory, disk };
-    if (!isLocked(error)) throw error;
+    if (!(error instanceof DiskError)) throw error;
+    // Disks turn read-only after errors. No node can run on such a disk, so it needs no lock.
+    if (systemErrorCode(error.cause) === 'EROFS') return { directory, disk };
+    if (error.kind !== 'locked') throw error;
     const message = `a node runs on ${directory}: stop it first, so that nothing is written that is not saved`;
     throw new CliError('disk-locked', ExitCode.failed, message, error);
   }
   return { directory, disk };
 }
 
-function asDocument(directory: string, { manifest, bytes, damage }: SalvageResult): { [name: string]: JsonValue } {
+function asDocument(directory: string, { manifest, bytes, damage }: SalvageResult): JsonObject {
   const { cluster, epoch, nodes, salvaged } = manifest;
   return {
     directory,
@@ -65,8 +68,8 @@ function asDocument(directory: string, { manifest, bytes, damage }: SalvageResul
     epoch,
     nodes: nodes.map(({ number, node }) => ({ number, id: node })),
     bytes,
-    damage: [...damage],
-    ...(salvaged === undefined ? {} : { ...salvaged, missing: salvaged.missing.map((node) => ({ ...node })) }),
+    damage,
+    ...salvaged,
   };
 }
 

@@ -33,16 +33,14 @@ const namedFlags = [
   ['zone', 'node.zone'],
 ] as const;
 
-/** `memdb server`: one node, in the foreground, until SIGTERM. `run` is what runs it. */
-export function serverCommand(run: (options: RunServerOptions) => Promise<ExitCode>): RegisterCommand {
+type RunServer = (options: RunServerOptions) => Promise<ExitCode>;
+
+/** `memdb server`: one node, in the foreground, until SIGTERM. `run` is passed in so that it can be loaded late. */
+export function serverCommand(run: RunServer): RegisterCommand {
   return (program, context) => registerServer(program, context, run);
 }
 
-function registerServer(
-  program: Command,
-  context: CliContext,
-  run: (options: RunServerOptions) => Promise<ExitCode>,
-): void {
+function registerServer(program: Command, context: CliContext, run: RunServer): void {
   program
     .command('server')
     .description(

@@ -21,14 +21,12 @@ export function registerSetting(program: Command, context: CliContext): void {
     .option('--unset', 'take it away: the configuration of each node counts again');
   addChangeOptions(command).action(
     async (name: string | undefined, value: string | undefined, options: SettingOptions) => {
-      if (name === undefined) await showAll(context, options);
-      else if (value === undefined && options.unset !== true) await showOne(name, context, options);
-      else {
-        const wanted = options.unset === true ? undefined : value;
-        const refusal = clusterSettingRefusal(name, wanted);
-        if (refusal !== undefined) throw new CliError('setting-refused', ExitCode.usage, refusal);
-        await runChange(context, options, () => changeOf(name, wanted && clusterSettingText(name, wanted)));
-      }
+      if (name === undefined) return await showAll(context, options);
+      const wanted = options.unset === true ? undefined : value;
+      const refusal = clusterSettingRefusal(name, wanted);
+      if (refusal !== undefined) throw new CliError('setting-refused', ExitCode.usage, refusal);
+      if (value === undefined && options.unset !== true) await showOne(name, context, options);
+      else await runChange(context, options, () => changeOf(name, wanted && clusterSettingText(name, wanted)));
     },
   );
 }
@@ -61,8 +59,6 @@ async function showAll(context: CliContext, options: ChangeOptions): Promise<voi
 }
 
 async function showOne(name: string, context: CliContext, options: ChangeOptions): Promise<void> {
-  const refusal = clusterSettingRefusal(name, undefined);
-  if (refusal !== undefined) throw new CliError('setting-refused', ExitCode.usage, refusal);
   await withAdmin(context, options, async (client) => {
     const value = settingOf(await client.admin.topology(), name);
     if (value === undefined) context.exitCode = ExitCode.notFound;

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { clusterUrl } from '../cluster/connection.js';
+import { clusterUrl, URL_HELP } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
@@ -34,7 +34,7 @@ export function registerShell(program: Command, context: CliContext): void {
   program
     .command('shell')
     .description('take commands line by line, with history and completion, over one connection; input may be piped')
-    .option('--url <url>', 'memdb://KEYID:SECRET@host:port,... (default: MEMDB_URL, then the cluster in ./.memdb)')
+    .option('--url <url>', URL_HELP)
     .action(async (options: { readonly url?: string }) => {
       // A shell that has no cluster to talk to says so at once.
       clusterUrl(options.url, context.io);
@@ -92,8 +92,7 @@ function shellIo(io: CliIo, url: string | undefined): CliIo {
   return {
     ...io,
     environment,
-    outputIsTerminal: true,
-    outputIsRead: !io.outputIsTerminal,
+    isShell: true,
     inputIsTerminal: false,
     readLine: noInput,
     readInput: noInput,

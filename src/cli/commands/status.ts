@@ -4,101 +4,70 @@ import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
 import { changeName, waitingChanges } from '../changes/waiting-changes.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { askNodes, type NodeReport, preferenceLists } from '../cluster/nodes.js';
+import { askNodes, preferenceLists, type Reports, totalTransfer } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import type { JsonValue } from '../context/report.js';
 import { roundBytes, textTable } from '../context/text-table.js';
 
 /** `memdb status`: whether all is well, and the change that is under way. */
 export function registerStatus(program: Command, context: CliContext): void {
   const command = program.command('status').description('whether all is well, and what is changing');
-  addDataOptions(command, false).action((options: DataOptions) =>
+  addDataOptions(command).action((options: DataOptions) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
       const reports = await askNodes(client, topology);
-      const away = topology.nodes.filter(({ number }) => reports.get(number) === undefined);
-      const isAway = new Set(away.map(({ number }) => number));
-      const lacking = preferenceLists(topology.owners, topology.replicas, topology.partitions).map(
-        (row) => row.filter((node) => isAway.has(node)).length,
-      );
-      const withoutQuorum = lacking.filter((count) => count > (topology.replicas - 1) / 2).length;
-      const withoutAll = lacking.filter((count) => count > 0).length;
-      const lost = copiesLost(topology);
-      const health = withoutQuorum > 0 ? 'unavailable' : withoutAll + lost > 0 ? 'degraded' : 'healthy';
-      const pending = pendingOf(topology, reports);
-      const document = {
-        health,
-        epoch: topology.epoch,
-        clusterId: Buffer.from(topology.clusterId).toString('hex'),
-        nodes: topology.nodes.length,
-        reachable: topology.nodes.length - away.length,
-        unreachable: away.map(({ number }) => number),
-        partitions: topology.partitions,
-        replicas: topology.replicas,
-        replicationFactor: topology.replicationFactor,
-        copiesLost: lost,
-        partitionsWithoutAllOwners: withoutAll,
-        partitionsWithoutQuorum: withoutQuorum,
-        pending: pending ?? null,
-        waiting: waitingChanges(reports).map(changeName),
-        departing: topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number),
-        settings: Object.fromEntries(topology.settings.map(({ name, value }) => [name, value])),
-      };
-      const advice = lostMajorityText(topology.nodes, (node) => isAway.has(node));
-      const text = statusText(document, pending);
-      context.report.result(document as JsonValue, advice === undefined ? text : `${text}\n${advice}\n`);
+      const status = statusOf(topology, reports);
+      const advice = lostMajorityText(topology.nodes, (node) => status.unreachable.includes(node));
+      const text = statusText(status);
+      context.report.result(status, advice === undefined ? text : `${text}\n${advice}\n`);
     }),
   );
 }
 
-interface PendingReport {
-  readonly begun: number;
-  readonly paused: boolean;
-  readonly changes: readonly string[];
-  readonly copies: number;
-  readonly filled: number;
-  readonly bytesTaken: number;
-}
+type Status = ReturnType<typeof statusOf>;
 
-function pendingOf(
-  { pending }: ClusterTopology,
-  reports: ReadonlyMap<number, NodeReport | undefined>,
-): PendingReport | undefined {
-  if (pending === undefined) return undefined;
-  const transfers = [...reports.values()].flatMap((report) => report?.transfer ?? []);
+/** The document of `memdb status --json`. */
+function statusOf(topology: ClusterTopology, reports: Reports) {
+  const away = topology.nodes.map(({ number }) => number).filter((node) => reports.get(node) === undefined);
+  const lacking = preferenceLists(topology.owners, topology.replicas, topology.partitions).map(
+    (row) => row.filter((node) => away.includes(node)).length,
+  );
+  const withoutQuorum = lacking.filter((count) => count > (topology.replicas - 1) / 2).length;
+  const withoutAll = lacking.filter((count) => count > 0).length;
+  const lost = copiesLost(topology);
+  const health = withoutQuorum > 0 ? 'unavailable' : withoutAll + lost > 0 ? 'degraded' : 'healthy';
   return {
-    begun: pending.begun,
-    paused: pending.isPaused,
-    changes: pending.changes.map(changeName),
-    copies: transfers.reduce((sum, { partitions }) => sum + partitions, 0),
-    filled: transfers.reduce((sum, { filled }) => sum + filled, 0),
-    bytesTaken: transfers.reduce((sum, { bytesTaken }) => sum + bytesTaken, 0),
+    health,
+    epoch: topology.epoch,
+    clusterId: Buffer.from(topology.clusterId).toString('hex'),
+    nodes: topology.nodes.length,
+    reachable: topology.nodes.length - away.length,
+    unreachable: away,
+    partitions: topology.partitions,
+    replicas: topology.replicas,
+    replicationFactor: topology.replicationFactor,
+    copiesLost: lost,
+    partitionsWithoutAllOwners: withoutAll,
+    partitionsWithoutQuorum: withoutQuorum,
+    pending: pendingOf(topology, reports),
+    waiting: waitingChanges(reports).map(changeName),
+    departing: topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number),
+    settings: Object.fromEntries(topology.settings.map(({ name, value }) => [name, value])),
   };
 }
 
-function statusText(
-  status: {
-    readonly health: string;
-    readonly epoch: number;
-    readonly nodes: number;
-    readonly reachable: number;
-    readonly unreachable: readonly number[];
-    readonly partitions: number;
-    readonly replicas: number;
-    readonly replicationFactor: number;
-    readonly copiesLost: number;
-    readonly partitionsWithoutAllOwners: number;
-    readonly partitionsWithoutQuorum: number;
-    readonly departing: readonly number[];
-    readonly waiting: readonly string[];
-  },
-  pending: PendingReport | undefined,
-): string {
-  const { unreachable, replicas, replicationFactor, departing, waiting } = status;
+function pendingOf({ pending }: ClusterTopology, reports: Reports) {
+  if (pending === undefined) return null;
+  const { partitions: copies, filled, bytesTaken } = totalTransfer(reports);
+  const changes = pending.changes.map(changeName);
+  return { begun: pending.begun, paused: pending.isPaused, changes, copies, filled, bytesTaken };
+}
+
+function statusText(status: Status): string {
+  const { unreachable, replicas, replicationFactor, departing, waiting, pending } = status;
   const wanted = replicas < replicationFactor ? ` (${replicationFactor} wanted)` : '';
   const away = unreachable.length === 0 ? '' : `; node ${unreachable.join(', ')} cannot be reached`;
   const change =
-    pending === undefined
+    pending === null
       ? 'none'
       : `${pending.changes.join(', ')}: ${pending.filled} of ${pending.copies} copies of partitions, ${roundBytes(pending.bytesTaken)} moved${pending.paused ? '; paused' : ''}`;
   const rows = [
@@ -119,14 +88,7 @@ function waitingText(waiting: readonly string[]): string {
   return `${waiting.join(', ')}${isOperators ? ' (memdb change abort forgets what was asked for)' : ''}`;
 }
 
-function healthText(status: {
-  readonly health: string;
-  readonly replicas: number;
-  readonly copiesLost: number;
-  readonly partitions: number;
-  readonly partitionsWithoutAllOwners: number;
-  readonly partitionsWithoutQuorum: number;
-}): string {
+function healthText(status: Status): string {
   const { health, partitions, partitionsWithoutAllOwners, partitionsWithoutQuorum } = status;
   if (health === 'healthy') return health;
   if (health === 'degraded' && partitionsWithoutAllOwners === 0) {

@@ -21,7 +21,7 @@ export function registerWatch(program: Command, context: CliContext): void {
     .option('--prefix <text>', 'only keys that begin so')
     .option('--from <token>', 'go on behind the event with this token; "now" leaves out the keys that there are')
     .option('--counters', 'counters in the place of keys');
-  addDataOptions(command, false).action(async (options: WatchOptions) => {
+  addDataOptions(command).action(async (options: WatchOptions) => {
     const { report, io } = context;
     await withClient(context, options, async (client) => {
       const { prefix, from, counters, timeout: timeoutMs } = options;

@@ -2,10 +2,11 @@ import type { connect } from '@memdb/client';
 import type { Command } from 'commander';
 import { CliError, ExitCode } from './cli-error.js';
 import type { CliIo } from './cli-io.js';
+import type { CommandState } from './failure.js';
 import { type Report, visibleText } from './report.js';
 
 /** What commands share during one run of the command line. */
-export interface CliContext {
+export interface CliContext extends CommandState {
   readonly io: CliIo;
   /** Of the program. */
   readonly version: string;
@@ -16,12 +17,6 @@ export interface CliContext {
   run(words: readonly string[], io: CliIo, connectWith: typeof connect): Promise<ExitCode>;
   /** A command that ends well but not with 0 (nothing found) says so here; one that fails throws. */
   exitCode: ExitCode;
-  /** Set once the cluster has answered. */
-  connected: boolean;
-  /** Set by commands that change data: decides what an unanswered request means. */
-  mayWrite: boolean;
-  /** Set by commands that a client's key does not do for. */
-  needsAdmin: boolean;
 }
 
 /** Adds one command to the program. */
@@ -40,4 +35,17 @@ export async function confirm(question: string, yes: boolean, { io, report }: Cl
   io.writeError(visibleText(`${question} [y/N] `));
   const answer = (await io.readLine()).trim().toLowerCase();
   if (answer !== 'y' && answer !== 'yes') throw new CliError('not-confirmed', ExitCode.failed, 'nothing was done');
+}
+
+const PROGRESS_PAUSE_MS = 2000;
+
+/** Returns a function that notes the progress of a long command, at most every two seconds and never with `--json`. */
+export function progressNotes({ io, report }: CliContext): (text: string) => void {
+  let nextMs = io.nowMs() + PROGRESS_PAUSE_MS;
+  return (text) => {
+    const nowMs = io.nowMs();
+    if (report.json || nowMs < nextMs) return;
+    nextMs = nowMs + PROGRESS_PAUSE_MS;
+    report.note(`memdb: ${text}`);
+  };
 }

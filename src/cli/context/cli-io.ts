@@ -3,12 +3,10 @@ import type { Disk } from '../../ports/disk.js';
 /** What a command sees of the process it runs in. Tests pass their own. */
 export interface CliIo {
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Relative paths start here. */
-  readonly workingDirectory: string;
   /** A person is looking: a value gets a newline after it, and nothing in it acts on the terminal. */
   readonly outputIsTerminal: boolean;
-  /** A program reads what is written as for a person: its bytes stay as they are. */
-  readonly outputIsRead?: boolean;
+  /** The command runs in `memdb shell`, where every result ends with a newline. */
+  readonly isShell?: boolean;
   /** A person can be asked. */
   readonly inputIsTerminal: boolean;
   /** The next line of standard input, without its end. */

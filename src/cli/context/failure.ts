@@ -2,7 +2,7 @@ import { MemDbError } from '@memdb/protocol';
 import { CommanderError } from 'commander';
 import { ConfigError, type ConfigProblem } from '../../config/config-error.js';
 import { DiskError } from '../../ports/disk.js';
-import { CliError, ExitCode } from './cli-error.js';
+import { CliError, ExitCode, messageOf } from './cli-error.js';
 
 /** A failed command as scripts (fields) and people (message, hint) see it. */
 export interface Failure {
@@ -10,13 +10,13 @@ export interface Failure {
   readonly message: string;
   readonly exitCode: ExitCode;
   /** What to do next, when there is something better than the message. */
-  readonly hint?: string;
+  readonly hint?: string | undefined;
   readonly outcome?: 'not-applied' | 'unknown';
   readonly retryable?: boolean;
   /** Number or address. */
-  readonly node?: string | number;
+  readonly node?: string | number | undefined;
   /** Of a serial operation of unknown outcome: what `resolve` takes. */
-  readonly operationId?: string;
+  readonly operationId?: string | undefined;
   readonly problems?: readonly ConfigProblem[];
 }
 
@@ -46,14 +46,14 @@ const dashBefore = 'before a value that begins with a dash stands --, as in: mem
 const notAnAdmin =
   'this command needs a key of role admin in --url or MEMDB_URL; `memdb dev` prints that of its cluster, others have it in the keys file of the nodes';
 
-/** How far a command came: decides what an error means. */
-export interface Progress {
-  /** Whether the cluster answered at all. */
-  readonly connected: boolean;
-  /** False for commands that cannot change anything: a read without an answer is unreachable, not of unknown outcome. */
-  readonly mayWrite: boolean;
-  /** Whether the key must be one of role admin. */
-  readonly needsAdmin: boolean;
+/** How far a command got, which decides what an error means. */
+export interface CommandState {
+  /** Set once the cluster has answered. */
+  connected: boolean;
+  /** Set by commands that change data. An unanswered write has an unknown outcome; an unanswered read just failed. */
+  mayWrite: boolean;
+  /** Set by commands that need a key of role admin. */
+  needsAdmin: boolean;
 }
 
 /** What commander says, as a person would say it. */
@@ -64,15 +64,15 @@ function usageText(message: string): string {
 }
 
 /** Turns anything thrown by a command into what is printed. Unexpected errors keep their message and exit with 1. */
-export function describeFailure(error: unknown, progress: Progress): Failure {
+export function describeFailure(error: unknown, state: CommandState): Failure {
   if (error instanceof CliError) return { code: error.code, message: error.message, exitCode: error.exitCode };
-  if (error instanceof MemDbError) return describeMemDbError(error, progress);
+  if (error instanceof MemDbError) return describeMemDbError(error, state);
   if (error instanceof CommanderError) {
     // Commander prints the help then, and has no sentence of its own.
     const message = error.code === 'commander.help' ? 'name one of these commands' : usageText(error.message);
     // No option of ours has one dash: it is a value, as in `memdb set key -x`.
     const isValue = error.code === 'commander.unknownOption' && /'-[^-]/.test(message);
-    return { code: 'usage', message, exitCode: ExitCode.usage, ...(isValue ? { hint: dashBefore } : {}) };
+    return { code: 'usage', message, exitCode: ExitCode.usage, hint: isValue ? dashBefore : undefined };
   }
   if (error instanceof ConfigError) {
     return { code: 'config-invalid', message: error.message, exitCode: ExitCode.failed, problems: error.problems };
@@ -80,29 +80,27 @@ export function describeFailure(error: unknown, progress: Progress): Failure {
   if (error instanceof DiskError) {
     return { code: `disk-${error.kind}`, message: error.message, exitCode: ExitCode.failed };
   }
-  return { code: 'failed', message: error instanceof Error ? error.message : String(error), exitCode: ExitCode.failed };
+  return { code: 'failed', message: messageOf(error), exitCode: ExitCode.failed };
 }
 
-function describeMemDbError(error: MemDbError, progress: Progress): Failure {
-  const { code, message, outcome, retryable, node } = error;
-  const { mayWrite } = progress;
+function describeMemDbError(error: MemDbError, state: CommandState): Failure {
+  const { code, message, outcome, retryable, operationId, node, cause } = error;
+  const { mayWrite } = state;
   // A node that answered and waits for others says more than that no node could be reached.
-  const { cause } = error;
   const waits = cause instanceof MemDbError && cause.code === 'not-founded';
-  const hint = waits ? hints['not-founded'] : hintFor(code, progress);
   return {
     code,
     message,
     exitCode: exitCodeOf(error, mayWrite),
-    ...(hint === undefined ? {} : { hint }),
+    hint: waits ? hints['not-founded'] : hintFor(code, state),
     outcome: mayWrite ? outcome : 'not-applied',
     retryable,
-    ...(error.operationId === undefined ? {} : { operationId: error.operationId }),
-    ...(node === undefined || node === 0 || node === '' ? {} : { node }),
+    operationId,
+    node: node || undefined,
   };
 }
 
-function hintFor(code: string, { connected, needsAdmin }: Progress): string | undefined {
+function hintFor(code: string, { connected, needsAdmin }: CommandState): string | undefined {
   if (!connected && unreachableCodes.has(code)) return nobodyThere;
   return needsAdmin && code === 'authentication-failed' ? notAnAdmin : hints[code];
 }

@@ -3,7 +3,7 @@ import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import { isDirectory, readFileChunks, readWholeFile } from '../../platform/disk/file-calls.js';
 import { FileDisk } from '../../platform/disk/file-disk.js';
 import { SystemClock, SystemTimers } from '../../platform/process/system-time.js';
-import { CliError, ExitCode } from './cli-error.js';
+import { CliError, ExitCode, messageOf } from './cli-error.js';
 import type { CliIo } from './cli-io.js';
 
 /** The real process, which can also be ended. */
@@ -23,19 +23,17 @@ export function processIo(): ProcessIo {
   });
   // A node goes on although its terminal was closed or the disk of its log is full.
   process.stderr.on('error', () => {});
-  const workingDirectory = process.cwd();
   const clock = new SystemClock();
   const timers = new SystemTimers();
   const readFile = (path: string): Uint8Array => {
     try {
-      return readWholeFile(resolve(workingDirectory, path));
+      return readWholeFile(resolve(path));
     } catch (error) {
       throw unreadable(path, error);
     }
   };
   return {
     environment: process.env,
-    workingDirectory,
     outputIsTerminal: process.stdout.isTTY === true,
     inputIsTerminal: process.stdin.isTTY === true,
     readLine,
@@ -43,8 +41,8 @@ export function processIo(): ProcessIo {
     writeOutput: (data) => void process.stdout.write(data),
     nowMs: () => clock.wallMs(),
     pause: (milliseconds) => new Promise((resolve) => timers.start(milliseconds, resolve)),
-    isDirectory: (path) => isDirectory(resolve(workingDirectory, path)),
-    openDirectory: (path) => new FileDisk(resolve(workingDirectory, path)),
+    isDirectory: (path) => isDirectory(resolve(path)),
+    openDirectory: (path) => new FileDisk(resolve(path)),
     outputDrained: () =>
       new Promise((resolve) => {
         if (process.stdout.writableNeedDrain) process.stdout.once('drain', resolve);
@@ -54,7 +52,7 @@ export function processIo(): ProcessIo {
     readInput,
     readChunks: async function* (path) {
       try {
-        yield* path === '-' ? process.stdin : readFileChunks(resolve(workingDirectory, path));
+        yield* path === '-' ? process.stdin : readFileChunks(resolve(path));
       } catch (error) {
         // The reader of the pieces throws errors of its own, which pass through no generator.
         throw unreadable(path, error);
@@ -126,10 +124,6 @@ const reasons: Readonly<Record<string, string>> = {
 };
 
 function unreadable(path: string, error: unknown): CliError {
-  return new CliError('file-unreadable', ExitCode.failed, `cannot read ${path}: ${reason(error)}`, error);
-}
-
-/** Why a file could not be used, for the end of a sentence. */
-function reason(error: unknown): string {
-  return reasons[systemErrorCode(error)] ?? (error instanceof Error ? error.message : String(error));
+  const reason = reasons[systemErrorCode(error)] ?? messageOf(error);
+  return new CliError('file-unreadable', ExitCode.failed, `cannot read ${path}: ${reason}`, error);
 }

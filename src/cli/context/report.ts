@@ -1,13 +1,9 @@
 import type { CliIo } from './cli-io.js';
 import type { Failure } from './failure.js';
 
-export type JsonValue =
-  | string
-  | number
-  | boolean
-  | null
-  | readonly JsonValue[]
-  | { readonly [name: string]: JsonValue };
+export type JsonValue = string | number | boolean | null | readonly JsonValue[] | JsonObject;
+/** Members that are undefined are left out of the output. */
+export type JsonObject = { readonly [name: string]: JsonValue | undefined };
 
 /**
  * The one place that writes. With `--json` exactly one JSON document goes to standard output, whatever happens (`line` aside); without it
@@ -17,14 +13,12 @@ export type JsonValue =
 export class Report {
   readonly json: boolean;
   readonly #io: CliIo;
-  readonly #isTerminal: boolean;
   #written = false;
   /** Items of the list that is being written; undefined while there is none. */
   #listed: number | undefined;
 
   constructor(io: CliIo, json: boolean) {
     this.#io = io;
-    this.#isTerminal = io.outputIsTerminal && io.outputIsRead !== true;
     this.json = json;
   }
 
@@ -51,12 +45,12 @@ export class Report {
     const comma = this.#listed === 0 ? '' : ',';
     this.#listed = (this.#listed ?? 0) + 1;
     if (this.json) this.#write(`${comma}${JSON.stringify(document)}`);
-    else if (!this.#isTerminal) this.#io.writeOutput(text);
+    else if (!this.#io.outputIsTerminal) this.#io.writeOutput(text);
     else this.#io.writeOutput(`${visibleLine(asString(text).slice(0, -1))}\n`);
   }
 
   /** Ends the list; `fields` stand behind it in the document. */
-  endList(fields: { readonly [name: string]: JsonValue }): void {
+  endList(fields: JsonObject): void {
     if (this.json) this.#io.writeOutput(`],${JSON.stringify(fields).slice(1)}\n`);
     this.#listed = undefined;
     this.#written = true;
@@ -70,15 +64,15 @@ export class Report {
   failure(failure: Failure): void {
     const { exitCode, problems, ...rest } = failure;
     const listed = problems?.map(({ source, key, message }) => ({ source, key: key ?? null, message }));
-    const error = listed === undefined ? rest : { ...rest, problems: listed };
+    const error = { ...rest, problems: listed, exitCode };
     if (this.json && this.#listed !== undefined) {
-      this.endList({ count: this.#listed, complete: false, error: { ...error, exitCode } });
-    } else if (this.json) this.result({ error: { ...error, exitCode } }, '');
+      this.endList({ count: this.#listed, complete: false, error });
+    } else if (this.json) this.result({ error }, '');
     else this.#io.writeError(visibleText(failureText(failure)));
   }
 
   #write(text: string | Uint8Array): void {
-    this.#io.writeOutput(this.#isTerminal ? visibleText(asString(text)) : text);
+    this.#io.writeOutput(this.#io.outputIsTerminal ? visibleText(asString(text)) : text);
   }
 }
 

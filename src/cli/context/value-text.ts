@@ -1,4 +1,4 @@
-import type { JsonValue } from './report.js';
+import type { JsonObject } from './report.js';
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -11,10 +11,16 @@ export function asText(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** `{ value }` when the bytes are UTF-8, else `{ valueBase64 }`: JSON strings cannot carry other bytes. */
-export function valueFields(bytes: Uint8Array): { readonly [name: string]: JsonValue } {
+/** Bytes as a string with one character per byte, to be used as the key of a map. */
+export function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+}
+
+/** A JSON member: `{ NAME }` for UTF-8, `{ NAMEBase64 }` for other bytes, and none for undefined. */
+export function bytesField(name: string, bytes: Uint8Array | undefined): { readonly [name: string]: string } {
+  if (bytes === undefined) return {};
   const text = asText(bytes);
-  return text === undefined ? { valueBase64: Buffer.from(bytes).toString('base64') } : { value: text };
+  return text === undefined ? { [`${name}Base64`]: Buffer.from(bytes).toString('base64') } : { [name]: text };
 }
 
 /** One line for a table: text with control characters escaped, or the size of what is not text; cut at `lengthMax`. */
@@ -25,12 +31,12 @@ export function showValue(bytes: Uint8Array, lengthMax = 120): string {
   return quoted.length <= lengthMax ? quoted : `${quoted.slice(0, lengthMax)}… (${bytes.length} bytes)`;
 }
 
-/** When a value expires, in UTC; null for one that stays. */
-export function expiryField(expiresAt: Date | undefined): { readonly expiresAt: string | null } {
-  return { expiresAt: expiresAt?.toISOString() ?? null };
+/** The JSON members for the result of a read; `expiresAt` is null for a value that does not expire. */
+export function valueFields(bytes: Uint8Array | undefined, expiresAt: Date | undefined): JsonObject {
+  return bytes === undefined ? {} : { ...bytesField('value', bytes), expiresAt: expiresAt?.toISOString() ?? null };
 }
 
-/** The same as a row of a table, which one that stays does not have. */
+/** The table row for an expiry time, if there is one. */
 export function expiryRow(expiresAt: Date | undefined): [string, string][] {
   return expiresAt === undefined ? [] : [['expires', expiresAt.toISOString()]];
 }

@@ -1,4 +1,5 @@
 import type { Client, MemDbError } from '@memdb/client';
+import { latin1 } from '../context/value-text.js';
 import { ATTEMPTS } from './attempt.js';
 
 interface Item {
@@ -51,7 +52,7 @@ export class BulkWriter {
 
   /** Takes copies. Waits while too much is under way; rejects when a write has failed for good. */
   async add(key: Uint8Array, value: Uint8Array, ttlMs: number | undefined, place = ''): Promise<void> {
-    this.#batch.push({ key: Uint8Array.from(key), name: nameOf(key), value: Uint8Array.from(value), ttlMs, place });
+    this.#batch.push({ key: Uint8Array.from(key), name: latin1(key), value: Uint8Array.from(value), ttlMs, place });
     this.#batchBytes += key.length + value.length;
     if (this.#batch.length < BATCH_ITEMS && this.#batchBytes < BATCH_BYTES) return;
     this.#send();
@@ -154,17 +155,8 @@ export class BulkWriter {
         ),
       ),
     ]);
-    const failed: { item: Item; error: MemDbError }[] = [];
-    for (const [index, { error }] of results.entries()) {
-      if (error !== undefined) failed.push({ item: lasting[index], error });
-    }
-    for (const [index, error] of single.entries()) {
-      if (error !== undefined) failed.push({ item: expiring[index], error });
-    }
-    return failed;
+    const errors = [...results.map(({ error }) => error), ...single];
+    const sent = [...lasting, ...expiring];
+    return errors.flatMap((error, at) => (error === undefined ? [] : { item: sent[at], error }));
   }
-}
-
-function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }

@@ -1,4 +1,5 @@
 import { MemDbError } from '@memdb/client';
+import { latin1 } from '../context/value-text.js';
 import { bringCounter } from './bring-counter.js';
 import type { BulkWriterOptions } from './bulk-writer.js';
 
@@ -21,7 +22,7 @@ export class CounterWriter {
 
   /** Waits while too much is under way; rejects when a counter has failed for good. */
   async add(name: Uint8Array, value: bigint, place: string): Promise<void> {
-    const id = Buffer.from(name).toString('latin1');
+    const id = latin1(name);
     await this.#underWay.get(id);
     while (this.#underWay.size >= UNDER_WAY) await Promise.race(this.#underWay.values());
     if (this.#failure !== undefined) throw this.#failure;

@@ -1,3 +1,4 @@
+import { pipeline } from 'node:stream';
 import { CsvError, type Options, parse } from 'csv-parse';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import { entryOf, FIELDS_ADVICE, fieldName, type Imported, isFieldName } from './entry.js';
@@ -41,7 +42,7 @@ export async function* readCsv(
   nowMs: () => number,
   file: string,
 ): AsyncGenerator<Imported, void, undefined> {
-  const { start, whole } = await peek(text, HEADER_WITHIN);
+  const { start, textFrom } = await peek(text, HEADER_WITHIN);
   const header = headerOf(start);
   if (header === undefined) {
     const message = `${file} has no header, a row with the names key and value: ${FIELDS_ADVICE}`;
@@ -71,7 +72,8 @@ export async function* readCsv(
   };
   // The types of `parse` know only rows that are lists of cells.
   const parser = parse(options as unknown as Options);
-  const fed = feed(parser, whole, header.start);
+  // An error in reading the text destroys the parser, so the loop below throws it.
+  pipeline(textFrom(header.start), parser, () => {});
   let names: string[] | undefined;
   try {
     for await (const { cells, line, isSound } of parser as AsyncIterable<Row>) {
@@ -86,7 +88,6 @@ export async function* readCsv(
         : `it has text behind a closing quote: ${QUOTES_ADVICE}`;
       yield typeof entry === 'string' ? { place, reason: entry } : { place, entry };
     }
-    await fed;
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
     if (error.code === 'CSV_QUOTE_NOT_CLOSED') throw openQuote(file, nextLine);
@@ -109,22 +110,6 @@ function hasSoundQuotes(cells: readonly string[], raw: string): boolean {
     at += written.length + 1;
   }
   return true;
-}
-
-/** Hands the text from `skipped` on to the parser, as fast as it takes it. */
-async function feed(parser: ReturnType<typeof parse>, text: AsyncIterable<string>, skipped: number): Promise<void> {
-  let left = skipped;
-  try {
-    for await (const piece of text) {
-      const taken = parser.write(piece.slice(left));
-      left = Math.max(0, left - piece.length);
-      if (!taken) await new Promise((resolve) => parser.once('drain', resolve));
-      if (parser.destroyed) return;
-    }
-    parser.end();
-  } catch (error) {
-    parser.destroy(error as Error);
-  }
 }
 
 /** The first line that names a key and a value; a title and "sep=;" may stand above it. */

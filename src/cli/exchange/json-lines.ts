@@ -1,22 +1,16 @@
-import type { JsonValue } from '../context/report.js';
-import { asText } from '../context/value-text.js';
+import type { JsonObject } from '../context/report.js';
+import { bytesField } from '../context/value-text.js';
 import { type Entry, entryOf, fieldName, type Imported } from './entry.js';
 
 /** The longest value, 64 MiB, with every byte written as an escape of six characters. */
 const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 
 /** One line of an export, as `readJsonLines` takes it back. */
-export function jsonOf(entry: Entry): { readonly [name: string]: JsonValue } {
+export function jsonOf(entry: Entry): JsonObject {
   if (entry.kind === 'counter') return { ...bytesField('counter', entry.name), value: `${entry.value}` };
   const { key, value, expiresAtMs } = entry;
-  const expiry = expiresAtMs === undefined ? {} : { expiresAt: new Date(expiresAtMs).toISOString() };
-  return { ...bytesField('key', key), ...bytesField('value', value), ...expiry };
-}
-
-/** JSON strings carry text only; other bytes go as base64. */
-function bytesField(name: string, bytes: Uint8Array): { readonly [name: string]: string } {
-  const text = asText(bytes);
-  return text === undefined ? { [`${name}Base64`]: Buffer.from(bytes).toString('base64') } : { [name]: text };
+  const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
+  return { ...bytesField('key', key), ...bytesField('value', value), ...(expiresAt && { expiresAt }) };
 }
 
 /** The entries of a text with one JSON object a line. */
@@ -79,33 +73,17 @@ function fieldsOf(line: string): ReadonlyMap<string, string> | string {
  * JavaScript would round it. `line` is an object that has the member.
  */
 function sourceOf(line: string, name: string): string {
-  const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:,]|[^\s"{}[\]:,]+/g;
   let depth = 0;
   let found = '';
-  let last = '';
-  for (let token = tokens.exec(line); token !== null; token = tokens.exec(line)) {
-    const [text] = token;
-    if (text === '{' || text === '[') depth++;
-    else if (text === '}' || text === ']') depth--;
-    else if (text === ':' && depth === 1 && JSON.parse(last) === name) {
-      // Of members that have the same name the last one counts, as for JSON.parse.
-      found = valueAt(line, tokens.lastIndex);
-    }
-    last = text;
+  let previous = '';
+  let start: number | undefined;
+  for (const { 0: token, index } of line.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:,]/g)) {
+    if (depth === 1 && token === ':') start = JSON.parse(previous) === name ? index + 1 : undefined;
+    // Of members with the same name the last one counts, as in JSON.parse.
+    if (depth === 1 && start !== undefined && (token === ',' || token === '}')) found = line.slice(start, index).trim();
+    if (token === '{' || token === '[') depth++;
+    else if (token === '}' || token === ']') depth--;
+    previous = token;
   }
   return found;
-}
-
-/** The value that begins at `start`, up to the comma or bracket that ends it. */
-function valueAt(line: string, start: number): string {
-  const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],]/g;
-  tokens.lastIndex = start;
-  let depth = 0;
-  for (let token = tokens.exec(line); token !== null; token = tokens.exec(line)) {
-    const [text] = token;
-    if (depth === 0 && (text === ',' || text === '}')) return line.slice(start, token.index).trim();
-    if (text === '{' || text === '[') depth++;
-    else if (text === '}' || text === ']') depth--;
-  }
-  return line.slice(start).trim();
 }

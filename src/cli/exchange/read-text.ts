@@ -55,11 +55,11 @@ function decoderOf(encoding: string): TextDecoder {
   }
 }
 
-/** The first `length` characters of a text, or all when there are fewer, and the whole text from its beginning. */
+/** Reads at least `length` characters, if there are so many. `textFrom` gives the whole text from an offset in `start`. */
 export async function peek(
   text: AsyncIterable<string>,
   length: number,
-): Promise<{ readonly start: string; readonly whole: AsyncIterable<string> }> {
+): Promise<{ readonly start: string; readonly textFrom: (offset: number) => AsyncIterable<string> }> {
   const rest = text[Symbol.asyncIterator]();
   let start = '';
   while (start.length < length) {
@@ -67,9 +67,9 @@ export async function peek(
     if (done === true) break;
     start += value;
   }
-  const whole = async function* (): AsyncGenerator<string, void, undefined> {
-    yield start;
+  const textFrom = async function* (offset: number): AsyncGenerator<string, void, undefined> {
+    yield start.slice(offset);
     for (let next = await rest.next(); next.done !== true; next = await rest.next()) yield next.value;
   };
-  return { start, whole: whole() };
+  return { start, textFrom };
 }

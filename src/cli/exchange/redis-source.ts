@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
 import { prefixOfDatabase } from '../../redis/endpoint/node-database.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
 import { visibleText } from '../context/report.js';
 import type { Imported } from './entry.js';
 
@@ -218,8 +218,8 @@ function moving(): CliError {
 }
 
 function parseRedisUrl(text: string): RedisAddress {
-  const url = tryUrl(text);
-  const parsed = url !== null && /^(rediss?|valkeys?):$/.test(url.protocol) ? url : tryUrl(`redis://${text}`);
+  const url = URL.parse(text);
+  const parsed = url !== null && /^(rediss?|valkeys?):$/.test(url.protocol) ? url : URL.parse(`redis://${text}`);
   if (parsed === null || parsed.hostname === '' || !/^\/?\d*$/.test(parsed.pathname) || parsed.hash !== '') {
     // Without the text, which may hold a password.
     const message =
@@ -240,14 +240,6 @@ function parseRedisUrl(text: string): RedisAddress {
 /** A percent sign that begins no code stands for itself. */
 function decoded(text: string): string {
   return decodeURIComponent(text.replaceAll(/%(?![0-9a-f]{2})/gi, '%25'));
-}
-
-function tryUrl(text: string): URL | null {
-  try {
-    return new URL(text);
-  } catch {
-    return null;
-  }
 }
 
 async function connectRedis(options: RedisAddress): Promise<Redis> {
@@ -272,18 +264,13 @@ async function connectRedis(options: RedisAddress): Promise<Redis> {
 /** An error of the source, with what to do about it. */
 function describe(error: unknown, { host, port }: RedisAddress): Error {
   if (error instanceof CliError) return error;
-  const text = error instanceof Error ? error.message : String(error);
-  const at = `${host}:${port}`;
+  const text = messageOf(error);
   let advice = '';
   if (/^NOAUTH|^WRONGPASS|invalid password/i.test(text)) {
     advice = '. Put the password into the variable REDISCLI_AUTH, or into the URL as redis://user:password@host';
   } else if (/^(MOVED|ASK|CLUSTERDOWN)/.test(text)) {
     advice = '. The Redis Cluster is moving slots: import again when it is done';
   }
-  return new CliError(
-    'source-failed',
-    ExitCode.failed,
-    visibleText(`the Redis at ${at} failed: ${text}${advice}`),
-    error,
-  );
+  const message = visibleText(`the Redis at ${host}:${port} failed: ${text}${advice}`);
+  return new CliError('source-failed', ExitCode.failed, message, error);
 }

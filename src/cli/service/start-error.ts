@@ -2,7 +2,7 @@ import { type Address, formatAddress } from '../../config/address.js';
 import type { MemDbConfig } from '../../config/config.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import type { StorageError } from '../../storage/log/storage-error.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
 
 /** Why an address cannot be listened on, with what to do; `flag` is how to choose another one. */
 export function listenError(address: Address, flag: string, error: unknown): CliError {
@@ -32,7 +32,7 @@ function listenMessage(address: Address, flag: string, error: unknown): string {
     case 'EACCES':
       return `this user may not listen on ${where}: choose a port above 1023 with ${flag}`;
     default:
-      return `cannot listen on ${where} (${flag}): ${error instanceof Error ? error.message : String(error)}`;
+      return `cannot listen on ${where} (${flag}): ${messageOf(error)}`;
   }
 }
 

@@ -1,0 +1,144 @@
+import { TTL_MS_MAX } from '@memdb/protocol';
+import { type Command, InvalidArgumentError } from 'commander';
+import { parseDurationMs } from '../../config/units.js';
+import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
+import { CliError, ExitCode } from '../context/cli-error.js';
+import type { CliIo } from '../context/cli-io.js';
+import { valueFields } from '../context/value-text.js';
+
+/** `memdb get KEY`: the value as it is; a newline is added only when a person is looking. */
+export function registerGet(program: Command, context: CliContext): void {
+  const command = program.command('get').description('print the value of a key').argument('<key>');
+  addDataOptions(command, { consistency: true }).action(async (key: string, options: DataOptions) => {
+    await withClient(context, options, async (client) => {
+      const { io, report } = context;
+      const { bytes: value, expiresAt } = await client.getVersion(key, callOptions(options));
+      if (value === undefined) {
+        context.exitCode = ExitCode.notFound;
+        if (!report.json) report.note(`memdb: there is no value for ${JSON.stringify(key)}`);
+        report.result({ key, found: false }, '');
+        return;
+      }
+      const isForPerson = io.outputIsTerminal || io.isShell === true;
+      const document = { key, found: true, bytes: value.length, ...valueFields(value, expiresAt) };
+      report.result(document, isForPerson ? Buffer.concat([value, Buffer.from('\n')]) : value);
+      if (expiresAt === undefined || !isForPerson || report.json) return;
+      report.note(`memdb: this value expires at ${expiresAt.toISOString()}`);
+    });
+  });
+}
+
+/** `memdb contains KEY`: prints true or false; the exit code says the same (0 or 3). */
+export function registerContains(program: Command, context: CliContext): void {
+  const command = program.command('contains').description('say whether a key has a value').argument('<key>');
+  addDataOptions(command, { consistency: true }).action(async (key: string, options: DataOptions) => {
+    await withClient(context, options, async (client) => {
+      const found = await client.contains(key, callOptions(options));
+      if (!found) context.exitCode = ExitCode.notFound;
+      context.report.result({ key, found }, `${found}\n`);
+    });
+  });
+}
+
+/** `memdb delete KEY`: afterwards there is no value; it is no error when there was none. */
+export function registerDelete(program: Command, context: CliContext): void {
+  const command = program.command('delete').description('delete a key').argument('<key>');
+  addDataOptions(command, { consistency: true }).action(async (key: string, options: DataOptions) => {
+    context.mayWrite = true;
+    await withClient(context, options, async (client) => {
+      await client.delete(key, callOptions(options));
+      context.report.result({ key, deleted: true }, 'deleted\n');
+    });
+  });
+}
+
+interface CasOptions extends DataOptions {
+  readonly absent?: boolean;
+}
+
+/** `memdb cas KEY EXPECTED NEXT`: exits with 3 when the key holds something else, with 5 when the outcome is unknown. */
+export function registerCas(program: Command, context: CliContext): void {
+  const command = program
+    .command('cas')
+    .description('set a key to a value if it has another one now (with --absent: if it has none)')
+    .argument('<key>')
+    .argument('<values...>', 'EXPECTED NEXT, or NEXT alone with --absent')
+    .option('--absent', 'the key must not exist');
+  addDataOptions(command).action(async (key: string, values: readonly string[], options: CasOptions) => {
+    const wanted = options.absent === true ? 1 : 2;
+    if (values.length !== wanted)
+      command.error(`error: cas takes KEY ${wanted === 1 ? 'NEXT with --absent' : 'EXPECTED NEXT'}`);
+    const expected = options.absent === true ? undefined : values[0];
+    context.mayWrite = true;
+    await withClient(context, options, async (client) => {
+      const next = values[wanted - 1];
+      const { applied, actual, stamp } = await client.compareAndSet(key, { expected, next }, callOptions(options));
+      if (!applied) context.exitCode = ExitCode.notFound;
+      const held = actual === undefined ? 'it has no value' : `it holds ${JSON.stringify(actual)}`;
+      const document = { key, applied, actual: actual ?? null, stamp: { ...stamp } };
+      context.report.result(document, applied ? 'applied\n' : `not applied: ${held}\n`);
+    });
+  });
+}
+
+interface SetOptions extends DataOptions {
+  readonly file?: string;
+  /** Milliseconds. */
+  readonly ttl?: number;
+}
+
+/** `memdb set KEY VALUE`, `memdb set KEY -` (standard input), `memdb set KEY --file FILE`. */
+export function registerSet(program: Command, context: CliContext): void {
+  const command = program
+    .command('set')
+    .description('store a value')
+    .argument('<key>')
+    .argument('[value]', 'the value; - reads standard input')
+    .option('--file <path>', 'store the bytes of a file')
+    .option('--ttl <time>', 'the value is absent after this time: 500ms, 10s, 5m, 2h, 7d', parseTtl);
+  addDataOptions(command, { consistency: true }).action(
+    async (key: string, argument: string | undefined, options: SetOptions) => {
+      const value = await readValue(argument, options.file, context.io);
+      const bytes = typeof value === 'string' ? Buffer.byteLength(value) : value.length;
+      context.mayWrite = true;
+      await withClient(context, options, async (client) => {
+        const expiry = options.ttl === undefined ? {} : { ttlMs: options.ttl };
+        await client.set(key, value, { ...callOptions(options), ...expiry });
+        context.report.result({ key, stored: true, bytes, ...expiry }, 'stored\n');
+      });
+    },
+  );
+}
+
+/** "10s", "2h", "7d": always with a unit, so that seconds are not taken for milliseconds. */
+function parseTtl(text: string): number {
+  const milliseconds = parseDurationMs(text);
+  if (milliseconds === undefined || milliseconds < 1 || milliseconds > TTL_MS_MAX) {
+    throw new InvalidArgumentError('Give a time from 1ms to 3650d (10 years), such as 500ms, 10s, 2h or 7d.');
+  }
+  return milliseconds;
+}
+
+/** No cluster takes a value beyond this (limits.max_value is at most 64 MiB), so reading more is pointless. */
+const valueBytesMax = 64 * 2 ** 20;
+
+/**
+ * The value of a write: the argument, standard input for `-`, or a file; bytes are taken as they are.
+ *
+ * @throws CliError (usage) unless exactly one source is given.
+ */
+async function readValue(
+  argument: string | undefined,
+  file: string | undefined,
+  io: CliIo,
+): Promise<string | Uint8Array> {
+  if (argument !== undefined && file !== undefined) {
+    throw new CliError('usage', ExitCode.usage, 'give the value either as an argument or with --file, not both');
+  }
+  if (file !== undefined) return io.readFile(file);
+  if (argument === undefined) {
+    throw new CliError('usage', ExitCode.usage, 'give a value, - to read standard input, or --file FILE');
+  }
+  return argument === '-' ? await io.readInput(valueBytesMax) : argument;
+}
