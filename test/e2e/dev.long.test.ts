@@ -2,9 +2,22 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as dial } from 'node:net';
 import { dirname, join } from 'node:path';
 import test from 'ava';
+import type { CliContext } from '../../src/cli/context/cli-context.js';
+import { DevCluster } from '../../src/cli/dev/dev-cluster.js';
+import { DevFiles } from '../../src/cli/dev/dev-files.js';
+import { planManager, planNodes } from '../../src/cli/dev/dev-plan.js';
+import { SystemRandom } from '../../src/platform/process/system-random.js';
 import { readCluster, startDev, stopDev } from './dev-process.js';
 import { freePorts } from './free-ports.js';
-import { isAlive, Program, repository, runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
+import {
+  isAlive,
+  Program,
+  repository,
+  runMemDb,
+  startMemDb,
+  temporaryDirectory,
+  withoutMemDb,
+} from './memdb-process.js';
 
 const binary = Uint8Array.from({ length: 70_000 }, (_, index) => index % 251);
 
@@ -134,6 +147,29 @@ test.serial('a killed memdb dev leaves no node behind, and the next start takes 
   const next = await startDev(t, directory);
   t.is((await runMemDb(t, ['get', 'k'], { directory })).stdout.toString(), 'v');
   t.is(await stopDev(next), 0);
+});
+
+test.serial('a stop while memdb dev waits for its manager leaves no cluster file behind', async (t) => {
+  const directory = temporaryDirectory(t);
+  const files = new DevFiles(directory);
+  const port = await freePorts(1);
+  // The only pause of the start is the wait for the manager.
+  const io = { environment: withoutMemDb(process.env), pause: (): Promise<void> => cluster.stop(false) };
+  const cluster: DevCluster = new DevCluster({
+    context: { io } as unknown as CliContext,
+    files,
+    directory,
+    plans: planNodes({ nodes: 1, port, directory }),
+    keys: files.keys(new SystemRandom()),
+    manager: planManager(port + 300, directory),
+    managerIsOptional: false,
+  });
+  try {
+    await cluster.start();
+    t.is(files.readCluster(), undefined);
+  } finally {
+    await cluster.stop(true);
+  }
 });
 
 test.serial('the cluster file says where everything is, and the URLs in it work', async (t) => {

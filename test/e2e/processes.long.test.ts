@@ -67,6 +67,8 @@ test.serial('a server grows to three processes that are one, outlives their deat
   while ((await http('/readyz')) !== 'ok\n') await pause(20);
   t.regex(await ask('nodes'), new RegExp(`id\\n1 +127.0.0.1:${node.port}-${node.port + 2} .* 3 up +16 +\\d+ .*\\n$`));
   t.is((await ask('nodes', '--processes')).match(/ up +[56] /g)?.length, 3);
+  const listed: { server: number; process: number }[] = JSON.parse(await ask('nodes', '--json')).nodes;
+  t.deepEqual(listed.map(({ server, process }) => `${server}/${process}`).sort(), ['1/1', '1/2', '1/3']);
   t.regex(await ask('status'), /16 partitions, 1 copies each \(3 wanted\)/);
   const served = (await http('/metrics')).match(/^memdb_operations_total\{process="\d",operation="get".* [1-9]\d*$/gm);
   t.is(served?.length, 3, 'a client that knew one port has asked all processes');

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Client, QuorumGetResult } from '@memdb/client';
 import { MemDbError } from '@memdb/client';
+import { newNodeUuid } from '@memdb/protocol';
 import test from 'ava';
 import { commandsFor } from '../../src/cli/command-table.js';
 import type { CliIo } from '../../src/cli/context/cli-io.js';
@@ -531,6 +532,24 @@ test('a node that does not answer is not told to leave, which would never end', 
   // Nothing can be removed then.
   t.regex(await leave(2, 3), /node 2 .* cannot hand over .* bring 1 of them back\. .* memdb salvage/);
   t.deepEqual(asked, []);
+});
+
+test('leave of the first process of a server waits until all its processes have left', async (t) => {
+  const [first, second] = [1, 2].map((process) => {
+    const uuid = newNodeUuid(new Uint8Array(16), { sibling: testUuid(1), process, processes: 2 });
+    return { number: process, uuid, address: `10.0.0.1:1000${process}`, standing: 'member' };
+  });
+  const other = { number: 3, uuid: testUuid(3), address: '10.0.0.3:10000', standing: 'member' };
+  const epoch = (number: number, nodes: object[]): object => ({ ...SETTLED, epoch: number, nodes });
+  const departing = (node: object): object => ({ ...node, standing: 'departing' });
+  const shown = [
+    epoch(1, [first, second, other]),
+    epoch(2, [departing(first), departing(second), other]),
+    epoch(3, [departing(second), other]),
+  ];
+  const admin = { topology: async () => shown.shift() ?? epoch(4, [other]), status: async () => ({}) };
+  const { text } = await run(['leave', '1', '--yes', '--json'], { client: { topology: shown[0], admin } });
+  t.deepEqual(JSON.parse(text), { change: 'leave', epoch: 4, done: true });
 });
 
 test('a change that waits for nodes that are away names them, and says what to do', async (t) => {
