@@ -1,7 +1,7 @@
 /**
- * Runs a program as the engine compiled it before: to read and compile a node's half a megabyte of source takes it longer than all
- * else before the log is read (docs/decisions/starting-fast.md). `npm run build` keeps what was compiled beside the
- * program, behind a hash of both.
+ * Runs a program from V8's code cache. Compiling the half megabyte of a node's source takes longer than all else before
+ * the log is read (docs/decisions/starting-fast.md). `npm run build` stores the cache beside the program, after a hash
+ * of both.
  */
 const { createHash } = require('node:crypto');
 const { readFileSync, renameSync, writeFileSync } = require('node:fs');
@@ -11,13 +11,13 @@ const { constants, Script } = require('node:vm');
 
 const HASH_BYTES = 32;
 const keptBeside = (file) => `${file}.kept`;
-/** The engine takes what another build of the same version compiled, and crashes: 20.19.6 with what 20.20.2 kept. */
+/** V8 accepts the cache of another build with the same V8 version and crashes: Node.js 20.19.6 with that of 20.20.2. */
 const build = JSON.stringify([process.version, process.versions.v8, process.config.variables]);
 const hashOf = (source, compiled) => createHash('sha256').update(build).update(source).update(compiled).digest();
 
 /**
- * What this build of the engine kept for this very source, undamaged; undefined when there is nothing. The engine itself looks
- * at the length of the source only, and refuses what was compiled with other options.
+ * The cache, if it is undamaged and was made by this build for exactly this source. V8 itself checks only the length of
+ * the source and the compiler options.
  */
 function readKept(file, source) {
   let kept;
@@ -30,7 +30,7 @@ function readKept(file, source) {
   return hashOf(source, compiled).equals(kept.subarray(0, HASH_BYTES)) ? compiled : undefined;
 }
 
-/** Runs `file`, a function of `require` and its own URL in plain ASCII; returns what `keep` wants. */
+/** Runs `file`, which is ASCII and holds a function of `require` and its own URL. Returns the argument for `keep`. */
 function run(file) {
   const source = readFileSync(file);
   const url = pathToFileURL(file).href;
@@ -43,10 +43,10 @@ function run(file) {
   return { file, source, script };
 }
 
-/** Keeps all that was compiled until now. */
+/** Saves the code that has been compiled so far. */
 function keep({ file, source, script }) {
   const compiled = script.createCachedData();
-  // In one step: who starts meanwhile finds the old one, which is of another source, or this one.
+  // Renamed atomically, so that a process that starts meanwhile reads either the old cache or the new one.
   writeFileSync(`${keptBeside(file)}.tmp`, Buffer.concat([hashOf(source, compiled), compiled]));
   renameSync(`${keptBeside(file)}.tmp`, keptBeside(file));
 }

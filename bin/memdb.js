@@ -10,14 +10,14 @@ const at = (path) => join(__dirname, '..', path);
 /** When the file was written; 0 when there is none. */
 const writtenMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 
-// Few files that start fast, unless the compiler alone ran since they were made of what it makes.
+// The bundle starts faster. It is used unless `tsc` alone has run since it was built.
 const bundle = at('dist/program/main.js');
 const sources = ['dist/src', 'protocol/dist', 'ring/dist', 'clients/typescript/dist'].map((folder) => at(`${folder}/.tsbuildinfo`));
 const bundleIsFresh = sources.every((source) => writtenMs(source) <= writtenMs(bundle));
 const main = bundleIsFresh ? bundle : at('dist/src/main.js');
 const command = process.argv.slice(2).find((word) => !word.startsWith('-'));
 
-// It asks a node for a reload, and would end it: what was not read yet needs none.
+// SIGHUP requests a reload, but by default it would end the process. Before the configuration is read, ignore it.
 if (command === 'server') process.on('SIGHUP', () => {});
 
 if (bundleIsFresh && command === 'server') require('./kept-program.js').run(at('dist/program/platform/server.cjs'));

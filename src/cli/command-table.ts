@@ -3,8 +3,8 @@ import type { ExitCode } from './context/cli-error.js';
 import type { RunServerOptions } from './service/run-server.js';
 
 /**
- * The commands, in the order in which the help lists them. Each is loaded when it is wanted: a command that reads one key
- * starts without the code of a node, and a node without that of a client.
+ * The commands, in the order of the help. Each is loaded on demand, so that `memdb get` starts without the code of a
+ * node, and a node without that of a client.
  */
 const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['dev', async () => (await import('./commands/dev.js')).registerDev],
@@ -44,14 +44,14 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['log', async () => (await import('./commands/log.js')).registerLog],
 ]);
 
-/** The node is half of the program: the help, and a look at a configuration, start faster without it. */
+/** Loads the node late. It is half of the program, and `--help` and `--check-config` start faster without it. */
 async function runServer(options: RunServerOptions): Promise<ExitCode> {
   return await (await import('./service/run-server.js')).runServer(options);
 }
 
 /**
- * What has to be registered for a command line: the command that its first word names. All of them when that names none,
- * for the help, and for the mistake that names the nearest.
+ * The commands to register for a command line: the one that its first word names, or else all of them, for the help and
+ * for "did you mean".
  */
 export async function commandsFor(words: readonly string[]): Promise<RegisterCommand[]> {
   const named = commands.get(words.find((word) => !word.startsWith('-')) ?? '');

@@ -6,11 +6,11 @@ import { describeFailure } from './context/failure.js';
 import { Report } from './context/report.js';
 
 export interface CliOptions {
-  /** What follows `memdb`. */
+  /** The words after `memdb`. */
   readonly arguments: readonly string[];
   readonly version: string;
   readonly io: CliIo;
-  /** What has to be registered for a command line. */
+  /** The commands to register for a command line. */
   readonly commandsFor: (words: readonly string[]) => Promise<readonly RegisterCommand[]>;
   readonly connect: CliContext['connect'];
 }
@@ -67,7 +67,7 @@ function buildProgram(version: string, commands: readonly RegisterCommand[], con
   return program;
 }
 
-/** Known before anything is parsed, because parsing itself may fail. What follows `--` is data. */
+/** Decided before parsing, because a parse error is reported as JSON too. Words after `--` are data. */
 function wantsJson(words: readonly string[]): boolean {
   const end = words.indexOf('--');
   return (end === -1 ? words : words.slice(0, end)).includes('--json');

@@ -8,7 +8,7 @@ export interface BackupSegment {
   readonly file: string;
   readonly id: number;
   readonly generation: number;
-  /** What belongs to the backup lies before this offset. */
+  /** The backup covers the file up to this offset. */
   readonly bytes: number;
   readonly capacity: number;
   /** SHA-256 of these bytes, hexadecimal. */
@@ -23,16 +23,16 @@ export interface BackupNode {
   readonly segments: readonly BackupSegment[];
 }
 
-/** What a backup of the nodes that were left may lack. */
+/** Describes what a backup by `memdb salvage` may lack. */
 export interface Salvaged {
   /** Nodes whose logs are not in it. */
   readonly missing: readonly { readonly number: number; readonly address: string }[];
   readonly partitions: number;
-  /** Partitions of which it has copies, but no majority: the last writes may be missing. */
+  /** Partitions with some copies in the backup, but no majority. Their last writes may be missing. */
   readonly behind: number;
-  /** Partitions of which it has none. */
+  /** Partitions with no copy in the backup. */
   readonly lost: number;
-  /** Places of the logs that could not be read. */
+  /** The number of places in the logs that could not be read. */
   readonly damaged: number;
 }
 
@@ -41,16 +41,16 @@ export interface BackupManifest {
   /** UUID of the cluster. */
   readonly cluster: string;
   readonly epoch: number;
-  /** When it was begun, ISO 8601: everything acknowledged before is in it. */
+  /** When the backup began, ISO 8601. It holds every write acknowledged before then. */
   readonly begun: string;
   readonly nodes: readonly BackupNode[];
-  /** Of one that `memdb salvage` made; others hold all that was acknowledged. */
+  /** Only in a backup by `memdb salvage`; other backups hold every acknowledged write. */
   readonly salvaged?: Salvaged;
 }
 
 /** Its presence makes a directory a backup. */
 export const MANIFEST_FILE = 'BACKUP.json';
-/** There while a backup runs, and after one that did not come to its end. */
+/** Exists while a backup runs, and after one that was interrupted. */
 export const INCOMPLETE_FILE = 'INCOMPLETE';
 
 export function markIncomplete(disk: Disk, nowMs: number): void {
@@ -82,11 +82,11 @@ export function readManifest(disk: Disk, directory: string): BackupManifest | un
   return manifest;
 }
 
-/** As `readManifest`, where a backup must be. */
+/** Like `readManifest`, but throws `CliError` if there is no backup. */
 export function requireManifest(disk: Disk, directory: string): BackupManifest {
   const manifest = readManifest(disk, directory);
   if (manifest !== undefined) return manifest;
-  // A backup keeps its segments one directory deeper. The advice must not be to make one in the log of a node.
+  // Segments at the top level mean the log of a node. The user must not be advised to make a backup there.
   const segment = disk.list('.').find((name) => name.endsWith('.seg'));
   if (segment !== undefined) {
     const message = `${directory} is the log of a node, and no backup; check its files one by one: memdb log verify ${directory}/${segment}`;
@@ -94,12 +94,12 @@ export function requireManifest(disk: Disk, directory: string): BackupManifest {
   }
   const begun = disk.exists(INCOMPLETE_FILE);
   const message = begun
-    ? `the backup in ${directory} never came to its end; run \`memdb backup --to ${directory}\` again: it goes on where it stopped`
+    ? `the backup in ${directory} was interrupted; run \`memdb backup --to ${directory}\` again: it goes on where it stopped`
     : `there is no backup in ${directory}; make one with \`memdb backup --to ${directory}\``;
   throw new CliError(begun ? 'backup-incomplete' : 'no-backup', ExitCode.failed, message);
 }
 
-/** Where a segment goes. Id and generation name its contents, so a file never has to make room for another. */
+/** The path of a segment. Id and generation identify its contents, so no file is replaced by another segment. */
 export function segmentFile(node: string, id: number, generation: number): string {
   return `${nodeDirectory(node)}/${hex(id, 16)}-${hex(generation, 8)}.seg`;
 }

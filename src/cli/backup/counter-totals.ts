@@ -12,19 +12,18 @@ interface Part {
   amount: bigint;
 }
 
-/** Of a part: its name as text twice, the object, its place in a map. */
+/** Estimated memory of a part: its name as text twice, the object, and its map entry. */
 const PART_BYTES = 200;
-/** In the place of an entry's id: that of the register. */
+/** The entry id under which a counter's register is kept. */
 const REGISTER = '';
 
 /**
- * What the counters of a backup add up to: of each entry, and of each register, the newest state that any node of the
- * backup has. For the counters whose name's hash lies in a range, as `NewestIndex`: the range shrinks when the memory does
- * not suffice.
+ * Adds up the counters of a backup from the newest state of each entry and register on any node. Like `NewestIndex`, it
+ * covers a range of name hashes that shrinks when memory runs out.
  */
 export class CounterTotals {
   readonly low: number;
-  /** Counters from this hash on were let go. */
+  /** Counters with this hash or above are left to a later pass. */
   high: number = HASHES_END;
   readonly #bytesMax: number;
   /** By the name as Latin-1, then by the id. */
@@ -50,7 +49,7 @@ export class CounterTotals {
     }
   }
 
-  /** The value of every counter that has one but 0. */
+  /** Yields every counter whose value is not 0. */
   *values(): Generator<{ readonly name: Uint8Array; readonly value: bigint }> {
     for (const [name, parts] of this.#parts) {
       let value = 0n;

@@ -5,15 +5,16 @@ import { decodePlacement, PLACEMENT_META, type Placement } from '../../storage/i
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 
 /**
- * What one node of a backup had given away. Its log keeps the old versions until compaction comes by, while the owners that
- * followed may have purged the deletions that hide them: so they do not count, as they do not when the node starts.
+ * The partitions that one node of a backup had handed over. Its log keeps their old versions until compaction, but the
+ * new owners may already have purged the deletions that hide them. So a restore ignores these versions, as the node
+ * does at its start.
  */
 export class DroppedPartitions {
   #placement: Placement | undefined;
-  /** By partition: nothing with an LSN up to here counts. */
+  /** By partition: records up to this LSN are ignored. */
   readonly #lsns: Map<number, number> = new Map();
 
-  /** Notes what a meta record says of it; all of the log has to be seen before `covers` is asked. */
+  /** Takes a meta record. All of the log's meta records must be noted before `covers` is called. */
   note({ key, value }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
     const partition = partitionOfDropMeta(name);

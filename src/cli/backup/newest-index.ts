@@ -12,17 +12,17 @@ export interface NewestEntry {
 
 const SLOTS_FIRST = 1024;
 const LOAD_MAX = 0.7;
-/** Of an entry, beside its key: slot 4 / 0.7, stamp 10, place 8, key 10, hash 4, kinds 2. */
+/** Bytes per entry without its key: slot 4 / 0.7, stamp 10, place 8, key position 10, hash 4, flags 2. */
 const ENTRY_BYTES = 40;
 export const HASHES_END: number = 2 ** 32;
 
 /**
- * Which version of each key is the newest, for the keys whose hash lies in a range; the range shrinks when the memory
- * does not suffice, and the rest is left to another pass. Keys are kept as they are: two of the same hash are two.
+ * Finds the newest version of each key whose hash lies in a range. The range shrinks when memory runs out, and the rest
+ * is left to another pass. Whole keys are stored, so hash collisions do no harm.
  */
 export class NewestIndex {
   readonly low: number;
-  /** Keys from this hash on were let go. */
+  /** Keys with this hash or above are left to a later pass. */
   high: number = HASHES_END;
   readonly #bytesMax: number;
   #entries: Entries = new Entries();
@@ -36,13 +36,14 @@ export class NewestIndex {
     return this.#entries.count;
   }
 
-  /** Notes a version, value, tombstone or serial state, at `record.offset` of a file. */
+  /** Adds a value, tombstone or serial state that lies at `record.offset` of a file. */
   add(record: DescribedRecord, file: number): void {
     const { key } = record;
     const hash = keyHash(key, viewOf(key), 0, key.length, 0);
     if (hash < this.low || hash >= this.high) return;
     const { serial } = record;
-    // What a bare promise found is a plain version; what was accepted beats all plain ones, and goes by its ballot.
+    // A serial state with only a promise counts as a plain version. Accepted states beat all plain versions, and are
+    // ordered by ballot.
     const isSerial = serial !== undefined && serial.accepted.counter !== 0;
     const { counter, node } = isSerial ? serial.accepted : record;
     const isValue = serial?.hasValue ?? record.kind === 'value';
@@ -50,7 +51,7 @@ export class NewestIndex {
     while (this.#entries.bytes > this.#bytesMax && this.high - this.low > 1) this.#narrow();
   }
 
-  /** The values among the newest versions, in the order of files and places. */
+  /** The newest versions that are not deletions, sorted by file and offset. */
   values(): NewestEntry[] {
     return this.#entries.values();
   }
@@ -77,7 +78,7 @@ interface Version {
   readonly offset: number;
 }
 
-/** The newest version of each key, in arrays of fields instead of an object for each key. */
+/** A hash table of the newest versions. It keeps one typed array per field, which is smaller than objects. */
 class Entries {
   count = 0;
   deleted = 0;
@@ -113,7 +114,7 @@ class Entries {
     }
   }
 
-  /** By a newer stamp; at the same one by the eviction of the value (decisions/eviction-at-the-stamp-it-saw.md). */
+  /** A newer stamp wins. At the same stamp, an eviction wins (decisions/eviction-at-the-stamp-it-saw.md). */
   #isReplacedBy(entry: number, { counter, node, isValue, isSerial }: Version): boolean {
     if (isSerial !== (this.#serial[entry] === 1)) return isSerial;
     const order = compareStamps(counter, node, this.#counters[entry], this.#nodes[entry]);

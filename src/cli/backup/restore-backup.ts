@@ -11,7 +11,7 @@ import { type ExistingKeys, requireNoCounters, restoreCounters } from './restore
 import { readSegment } from './verify-backup.js';
 
 export interface RestoreOptions {
-  /** Undefined: only count. */
+  /** Undefined for a dry run, which only counts. */
   readonly client: Client | undefined;
   readonly disk: Disk;
   /** As the user named it. */
@@ -30,31 +30,31 @@ export interface RestoreOptions {
 export interface RestoreResult {
   /** Keys with a value that has not expired. */
   readonly keys: number;
-  /** Of these: written by this run. */
+  /** Keys written by this run. */
   readonly written: number;
-  /** With `merge`: that were there already. */
+  /** Keys that existed already and were kept (`merge`). */
   readonly kept: number;
   readonly deleted: number;
   readonly expired: number;
-  /** Counters with a value, and those of them that were written, and that had one already and kept it. */
+  /** The counters with a value in the backup; of those, how many were written, and how many were left as they were. */
   readonly counters: number;
   readonly countersWritten: number;
   readonly countersKept: number;
   readonly passes: number;
 }
 
-/** A file of a backup, and what its node had given away, as all files of the node say. */
+/** A segment file of a backup, with the partitions that its node had dropped. */
 interface LogFile {
   readonly segment: BackupSegment;
   readonly dropped: DroppedPartitions;
 }
 
 /**
- * Writes the newest version of every key of a backup into a cluster of any size: ordinary writes, with fresh stamps, at
- * quorum. Deleted keys and expired values are left out; a deadline that is still to come is kept. Counters get the value
- * that they have in the backup, once.
+ * Writes the newest version of every key of a backup into a cluster of any size, as ordinary quorum writes with fresh
+ * stamps. Deleted keys and expired values are left out; future expiry times are kept. Counters are set to their value
+ * in the backup.
  *
- * Run again after an interruption with `merge`, it goes on: what is there already is not written again.
+ * After an interruption, a run with `merge` continues without rewriting the keys that exist.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoreResult> {
   const { client, existing, indexBytesMax, timeoutMs } = options;
@@ -101,8 +101,8 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
 }
 
 /**
- * Reads all there is once before the first write: every file is sound, it is known what each node had dropped, and a cluster
- * that has to be empty has no key, and none of the counters of the backup.
+ * Reads the whole backup before the first write. It verifies every file, collects the dropped partitions and, with
+ * `refuse`, checks that the cluster has no keys and none of the backup's counters.
  */
 async function survey(options: RestoreOptions): Promise<LogFile[]> {
   const { client, existing, manifest, indexBytesMax, timeoutMs } = options;

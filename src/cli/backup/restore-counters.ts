@@ -6,7 +6,7 @@ import type { CounterTotals } from './counter-totals.js';
 /** Counters that are restored at once. */
 const UNDER_WAY = 64;
 
-/** `refuse`: only into an empty cluster. `merge`: keys that exist stay as they are. `overwrite`: the backup's win. */
+/** `refuse`: the cluster must be empty. `merge`: existing keys are kept. `overwrite`: the backup wins. */
 export type ExistingKeys = 'refuse' | 'merge' | 'overwrite';
 
 /** What became of the counters of a backup. */
@@ -17,8 +17,8 @@ export interface CounterCounts {
 }
 
 /**
- * Brings every counter to the value that it has in the backup. A counter that has a value already is refused, kept, or changed, as
- * `existing` says; so a restore that was interrupted goes on with `merge`. No other program counts meanwhile.
+ * Sets every counter to its value in the backup. `existing` decides whether a counter that has a value is refused, kept
+ * or changed. Assumes that no other program changes the counters meanwhile.
  */
 export async function restoreCounters(
   client: Client | undefined,
@@ -44,7 +44,7 @@ export function requireNoCounters(client: Client, totals: CounterTotals, timeout
   });
 }
 
-/** Several at once. */
+/** Calls `act` for every counter, `UNDER_WAY` at a time. */
 async function forEach(totals: CounterTotals, act: (name: Uint8Array, value: bigint) => Promise<void>): Promise<void> {
   const values = totals.values();
   const work = async (): Promise<void> => {

@@ -55,13 +55,13 @@ export interface SalvageOptions {
 export interface SalvageResult {
   readonly manifest: BackupManifest;
   readonly bytes: number;
-  /** What could not be read, with file and place. */
+  /** The parts that could not be read, each with file and offset. */
   readonly damage: readonly string[];
 }
 
 /**
- * Makes a backup of what the data directories of some nodes hold. Unlike one that is taken of a cluster it need not have a
- * majority of anything: its manifest says what may be missing.
+ * Makes a backup from the data directories of some nodes. Unlike `takeBackup` it needs no majority, so its manifest
+ * says what may be missing.
  */
 export function salvageLogs(options: SalvageOptions): SalvageResult {
   const { sources, disk, directory, nowMs } = options;
@@ -163,7 +163,7 @@ type NoteDamage = (path: string, what: string) => void;
 interface SegmentContent {
   readonly path: string;
   readonly content: Uint8Array;
-  /** It ends with its last record, and not where its header says. */
+  /** The content ends at its last record, not at the capacity in its header. */
   readonly isCut: boolean;
 }
 
@@ -179,14 +179,14 @@ function* contentsOf(disk: Disk, noteDamage: NoteDamage): Generator<SegmentConte
       noteDamage(path, `all of it is lost: ${error.message}`);
       continue;
     }
-    // A file of an old segment that waits to be used again has the header of that one.
+    // A recycled file that is not in use yet still has the header of its old segment.
     const header = readSegmentHeader(viewOf(content));
     if (typeof header !== 'object' || header.id === id)
       yield { path, content, isCut: compressed || Number.isFinite(end) };
   }
 }
 
-/** What the manifest names, and the files that follow it; without a manifest all that are there. */
+/** The segments in the log's manifest and the newer ones after them. If the manifest is damaged, all files. */
 function segmentsOf(disk: Disk, noteDamage: NoteDamage): Pick<ManifestSegment, 'id' | 'end' | 'compressed'>[] {
   const names = disk.list(LOG_DIRECTORY);
   const plain = names.map(segmentIdOf).filter((id) => id !== undefined);
@@ -211,7 +211,7 @@ function numberOf({ nodes, removed }: WireTopology, uuid: string): number {
   return [...nodes, ...removed].find((node) => node.uuid === uuid)?.number ?? 0;
 }
 
-/** What the logs of these nodes may lack, by the owners of each partition. */
+/** Counts the partitions of which the `taken` nodes hold no copy, or no majority of the copies. */
 function whatIsLeft(topology: WireTopology, taken: ReadonlySet<number>): Omit<Salvaged, 'damaged'> {
   const { partitions, replicas, owners, nodes } = topology;
   let behind = 0;

@@ -1,6 +1,6 @@
 import type { Salvaged } from './backup-manifest.js';
 
-/** What a salvaged backup may lack, for people. */
+/** Lines that tell the user what a salvaged backup may lack. */
 export function missingText({ missing, partitions, behind, lost, damaged }: Salvaged): string[] {
   if (behind + lost + damaged === 0)
     return ['Nothing that was acknowledged at quorum is missing: a majority of each key is in it.'];

@@ -4,10 +4,9 @@ import { verifySegment } from '../../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import { type BackupSegment, segmentChecksum, segmentFile } from './backup-manifest.js';
 
-/** Chunks of 256 KiB asked for and not there yet: enough to keep a fast link busy, 1 MiB for each node. */
+/** Chunks of 256 KiB in flight: 1 MiB for each node, enough to keep a fast link busy. */
 const CHUNKS_UNDER_WAY = 4;
 
-/** What taking one segment cost. */
 export interface TakenSegment {
   readonly segment: BackupSegment;
   /** Bytes that were read from the node. */
@@ -15,8 +14,8 @@ export interface TakenSegment {
 }
 
 /**
- * Makes the file of one segment complete: what an earlier backup holds, or one that was interrupted left behind, is
- * checked and kept; the rest is read from the node, checked and synced.
+ * Completes the file of one segment. Bytes from an earlier or interrupted backup are verified and kept; the rest is
+ * read from the node, synced and verified.
  */
 export async function takeSegment(
   disk: Disk,
@@ -49,7 +48,7 @@ export async function takeSegment(
   }
 }
 
-/** How much of a file that no manifest names is good: what an interrupted backup left behind its last record is not. */
+/** How many bytes to keep of a file from an interrupted backup: up to its last valid record. */
 function keptOf(disk: Disk, path: string, { id, generation, bytes }: SnapshotSegment): number {
   if (!disk.exists(path)) return 0;
   const content = disk.read(path);
@@ -59,7 +58,7 @@ function keptOf(disk: Disk, path: string, { id, generation, bytes }: SnapshotSeg
   return Math.min(report.bytes, bytes);
 }
 
-/** Nothing is added to a file that is damaged. */
+/** Verifies the file of an earlier backup, so that nothing is appended to a damaged one. Returns its length. */
 function checkHeld(disk: Disk, directory: string, held: BackupSegment): number {
   const content = disk.exists(held.file) ? disk.read(held.file).subarray(0, held.bytes) : undefined;
   if (content !== undefined && segmentChecksum(content) === held.checksum) return held.bytes;

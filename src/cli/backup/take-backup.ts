@@ -21,13 +21,13 @@ export interface MissingNode {
 
 export interface BackupResult {
   readonly manifest: BackupManifest;
-  /** Whether an earlier backup was gone on from. */
+  /** Whether the directory held an earlier backup. */
   readonly incremental: boolean;
   readonly segments: number;
   readonly bytes: number;
-  /** Of these: read from the nodes by this run. */
+  /** The part of `bytes` that this run read from the nodes. */
   readonly freshBytes: number;
-  /** Numbers of nodes that could not be asked; a majority of the owners of everything could. */
+  /** Nodes that are not in the backup. A majority of the owners of every partition is. */
   readonly missing: readonly MissingNode[];
 }
 
@@ -43,16 +43,16 @@ export interface BackupOptions {
   readonly onProgress: (doneBytes: number, allBytes: number) => void;
 }
 
-/** Epochs of one change follow each other within moments; more than these few in a row are many changes. */
+/** The epochs of one change follow within moments. More epochs in a row than this mean many changes. */
 const OPEN_TRIES = 5;
 
 /**
- * Copies the logs of all nodes that can be reached into a directory, without stopping writes: each node's log as it is
- * durable at one moment after the beginning. What was acknowledged at quorum before is durable on a majority of its
- * owners, and a majority of the owners of everything is among the nodes, or there is no backup: so it is in there.
+ * Copies the logs of all reachable nodes into a directory, without stopping writes. Each log is taken as it was durable
+ * at one moment after the start. A write acknowledged at quorum is durable on a majority of its owners, and the backup
+ * fails unless it has a majority of the owners of every partition. So it holds every such write.
  *
- * Each backup replaces the one before by its manifest, in one step. It names a node's log as a whole, so that keys whose
- * deletion has been purged since do not come back; files that are the same as before are not read again.
+ * Writing the manifest replaces the previous backup atomically. The manifest lists each node's log as a whole, so keys
+ * whose deletion has been purged since do not come back. Unchanged files are not read again.
  */
 export async function takeBackup(options: BackupOptions): Promise<BackupResult> {
   const { client, disk, directory, nowMs } = options;
@@ -98,7 +98,7 @@ async function takeNode(
   const held = before?.nodes.find((earlier) => earlier.node === node)?.segments ?? [];
   const heldOf = (wanted: SnapshotSegment): BackupSegment | undefined =>
     held.find(({ id, generation }) => id === wanted.id && generation === wanted.generation);
-  // What need not be read the node can do without at once, the rest as soon as it was read: its memory may be bounded.
+  // Releases each segment on the node as early as possible, because the node's memory may be limited.
   const known = new Set(snapshot.segments.filter((wanted) => heldOf(wanted)?.bytes === wanted.bytes));
   for (const wanted of known) await snapshot.letGo(wanted);
   const segments: BackupSegment[] = [];
@@ -124,8 +124,8 @@ interface Opened {
 }
 
 /**
- * Opens the snapshots again when a node was in a later epoch than the one that says whom to ask: the owners of that may be
- * others, and what they alone acknowledged would be missing. The answer of that node has the client learn the epoch.
+ * Opens the snapshots, and retries if a node is in a later epoch than the client. That epoch may have other owners,
+ * whose writes would be missing. The node's answer makes the client learn the new epoch.
  */
 async function openInOneEpoch(
   client: Client,
@@ -142,7 +142,7 @@ async function openInOneEpoch(
   throw new CliError('owners-changed', ExitCode.failed, message);
 }
 
-/** A node that is gone by now has let its snapshot go anyway, or does so by itself. */
+/** Failures are ignored, because an unreachable node releases its snapshot by itself. */
 async function closeAll(snapshots: readonly NodeSnapshot[]): Promise<void> {
   await Promise.allSettled(snapshots.map((snapshot) => snapshot.close()));
 }
@@ -162,7 +162,7 @@ async function openAll(client: Client, topology: TopologyDescription, timeoutMs:
   return { snapshots, missing };
 }
 
-/** What was acknowledged at quorum is on a majority of owners: one of them must be in the backup, whichever it was. */
+/** Requires a majority of the owners of every partition, so that it overlaps with every write quorum. */
 function checkMajorities(topology: TopologyDescription, { snapshots, missing }: Opened): void {
   const taken = new Set(snapshots.map(({ number }) => number));
   const short = topology.owners.some(
@@ -174,7 +174,7 @@ function checkMajorities(topology: TopologyDescription, { snapshots, missing }: 
   throw new CliError('nodes-missing', ExitCode.unreachable, message);
 }
 
-/** Files that this backup does not need any more. A crash before this leaves them to the next one. */
+/** Removes the files that this backup no longer needs. After a crash, the next backup removes them. */
 function removeOthers(disk: Disk, manifest: BackupManifest, before: BackupManifest | undefined): void {
   const named = new Set(manifest.nodes.flatMap(({ segments }) => segments.map(({ file }) => file)));
   const nodes = new Set([...manifest.nodes, ...(before?.nodes ?? [])].map(({ node }) => node));

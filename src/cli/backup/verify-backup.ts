@@ -2,7 +2,7 @@ import type { Disk } from '../../ports/disk.js';
 import { verifySegment } from '../../storage/recovery/log-inspect.js';
 import { type BackupManifest, type BackupSegment, segmentChecksum } from './backup-manifest.js';
 
-/** A place where a backup is not what it was. */
+/** A place where a backup is damaged. */
 export interface BackupDamage {
   readonly file: string;
   readonly offset: number;
@@ -45,7 +45,7 @@ export function readSegment(disk: Disk, segment: BackupSegment): Uint8Array | Ba
   }
   const part = content.subarray(0, bytes);
   if (segmentChecksum(part) === checksum) return part;
-  // The records say where: each has a checksum of its own, and the header too.
+  // Finds the place of the damage by the checksums of the header and of each record.
   const report = verifySegment(content);
   if (report.header === undefined) return { file, offset: 0, reason: report.problem?.reason ?? 'no segment' };
   const offset = Math.min(report.bytes, bytes);

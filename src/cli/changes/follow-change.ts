@@ -14,26 +14,26 @@ export interface ChangeOptions extends DataOptions {
   readonly wait: boolean;
 }
 
-/** One change that a person asks for. */
+/** A change of the cluster that the user asks for. */
 export interface AskedChange {
   readonly request: ClusterChange;
   /** Undefined if it needs no confirmation. */
   readonly question: string | undefined;
-  /** Whether it is done, once it was taken up. */
+  /** Whether the change is complete. Asked only after it has begun. */
   readonly isDone: (topology: ClusterTopology) => boolean;
-  /** Why it came too late, where what was asked for can be overtaken; undefined when it did not. */
+  /** The error message if the pending change ended before this request could affect it; otherwise undefined. */
   readonly tooLate?: (topology: ClusterTopology) => string | undefined;
-  /** Address of the node that goes. */
+  /** The address of the node that the change takes out. */
   readonly leaves?: string;
-  /** What is said in the end, and when it was only taken up. */
+  /** The messages for a change that is complete, and for one that has only begun. */
   readonly done: string;
   readonly begun: string;
 }
 
-/** Between two looks at the cluster; it is asked again each time, until the change shows. */
+/** Time between polls. Each poll repeats the request until the topology shows the change. */
 const LOOK_MS = 500;
 
-/** Options that every command takes that changes the cluster. */
+/** Adds the options of all commands that change the cluster. */
 export function addChangeOptions(command: Command): Command {
   return addDataOptions(command)
     .option('--yes', 'do not ask')
@@ -54,7 +54,7 @@ export async function runChange(
     context.mayWrite = true;
     if (!isAboutPending(asked.request)) await overrule(client, topology, asked.request);
     const last = await new ChangeFollower(context, client, asked).follow(options.wait);
-    // The file of a development cluster has its URL, and is kept up to date.
+    // Only a URL that the user gave needs advice, not the one from the file of a development cluster.
     const url = options.url ?? context.io.environment.MEMDB_URL ?? '';
     if (asked.leaves === undefined || url === '' || !asked.isDone(last)) return;
     const advice = newUrlText(url, last, asked.leaves);
@@ -62,7 +62,7 @@ export async function runChange(
   });
 }
 
-/** What becomes of a change, as the epochs show it. */
+/** Requests a change and polls the topology to follow it. */
 class ChangeFollower {
   readonly #context: CliContext;
   readonly #client: Client;
@@ -75,7 +75,7 @@ class ChangeFollower {
     this.#asked = asked;
   }
 
-  /** Returns the epoch in which it was done; in which it began, unless it `waits`. */
+  /** Returns the topology in which the change is complete or, without `waits`, in which it has begun. */
   async follow(waits: boolean): Promise<ClusterTopology> {
     const { request, isDone, done, begun } = this.#asked;
     const { report } = this.#context;
@@ -84,7 +84,7 @@ class ChangeFollower {
     if (late !== undefined) throw new CliError('no-change', ExitCode.failed, late);
     let topology = taken;
     while (waits && !isDone(topology)) {
-      // A change of owners that is pending no more, and is not done, was aborted.
+      // A change that is no longer pending and is not complete was aborted.
       if (isAborted(taken, topology, request)) {
         throw new CliError('change-aborted', ExitCode.failed, abortedText(topology, request));
       }
@@ -108,7 +108,7 @@ class ChangeFollower {
         isKept = true;
       } catch (error) {
         if (!(error instanceof MemDbError) || !isKept) throw error;
-        // It was taken up since, and asking for it again is refused: the next look shows it. Or it cannot be any more.
+        // A repeated request is refused if the change has begun meanwhile, or has become impossible.
         const now = await this.#client.admin.topology();
         if (isTakenUp(now, request)) return now;
         if (!error.retryable) throw error;
@@ -118,12 +118,12 @@ class ChangeFollower {
     }
   }
 
-  /** Why the change that was asked for has not begun. */
+  /** Prints why the requested change has not begun. */
   async #sayWhyItWaits(topology: ClusterTopology): Promise<void> {
     const { request } = this.#asked;
     if (isAboutPending(request) || request.kind === 'set') return;
     const { owners, pending } = topology;
-    // The change does not wait for the node that it takes out. An earlier change does, unless that node is removed.
+    // A change does not wait for the node that it takes out. An earlier change does, unless the node is removed.
     const letsGo = request.kind === 'remove' || (pending === undefined && /^(leave|replace)$/.test(request.kind));
     const reports = await askNodes(this.#client, topology);
     const going = waitingChanges(reports).flatMap((other) => (other.kind === 'remove' ? [other.node] : []));
@@ -138,7 +138,7 @@ class ChangeFollower {
     else if (request.kind === 'replace') this.#say('waiting for a new node: start one with an empty data directory');
   }
 
-  /** The newest that a node shows; nodes come and go meanwhile. */
+  /** The newer of `last` and the topology that a node reports now. Nodes may be unreachable during a change. */
   async #topology(last: ClusterTopology): Promise<ClusterTopology> {
     try {
       const topology = await this.#client.admin.topology();
@@ -165,7 +165,7 @@ class ChangeFollower {
     } else this.#say('the new owners own everything; what is left is handed over');
   }
 
-  /** Names those of the awaited nodes that are away; false when all are there. */
+  /** Prints which of the awaited nodes are unreachable. Returns false if none is. */
   #sayAway(topology: ClusterTopology, reports: Reports, awaited: Iterable<number>): boolean {
     const numbers = new Set(awaited);
     const away = new Set(awayNodes(topology, reports).map(({ number }) => number));
@@ -191,7 +191,7 @@ function isAborted(taken: ClusterTopology, topology: ClusterTopology, request: C
   return topology.pending?.begun !== taken.pending.begun && !isTakenUp(topology, request);
 }
 
-/** A removal that is gone was aborted, or its node is back. */
+/** A removal ends early if it is aborted or if its node comes back. */
 function abortedText({ nodes }: ClusterTopology, request: ClusterChange): string {
   const stays = /^(remove|replace)$/.test(request.kind) && 'node' in request ? request.node : 0;
   return nodes.some(({ number }) => number === stays)
@@ -203,12 +203,12 @@ function isAboutPending({ kind }: ClusterChange): boolean {
   return kind === 'pause' || kind === 'resume' || kind === 'abort';
 }
 
-/** A URL that names so many nodes finds its cluster while any of them lives. */
+/** The suggested URL names at most this many servers. It works while any one of them is up. */
 const NAMED_MAX = 5;
 
 /**
- * What has to be written anew once a node has gone, for people: a URL, and `cluster.seeds`, go on naming the machine that it was
- * on. Undefined where a node is at that address again. The secret of the URL is not repeated.
+ * Advice to update URLs and `cluster.seeds` that still name the address of a node that has left. Undefined if another
+ * node has that address now. The secret of the URL is not printed.
  *
  * @example newUrlText('memdb://app:0Jm…@h1:1,h2:1/?tls=true', topology, 'h2:1')
  */

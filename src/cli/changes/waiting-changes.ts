@@ -4,11 +4,11 @@ import { askNodes, type Reports } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
-/** Between two looks, and how often: what one node passed on to another is forgotten after five seconds. */
+/** Time between polls, and their number. A request that one node forwarded to another expires after five seconds. */
 const LOOK_MS = 500;
 const LOOKS_MAX = 20;
 
-/** What was asked of the nodes and has not begun, each once. Nodes that wait to join are among them. */
+/** The requested changes that have not begun, including joins, without duplicates. */
 export function waitingChanges(reports: Reports): ClusterChange[] {
   const waiting = [...reports.values()].flatMap((report) => report?.waiting ?? []);
   return [...new Map(waiting.map((change) => [changeName(change), change])).values()];
@@ -35,10 +35,10 @@ export async function forgetWaiting(
     }
     await context.io.pause(LOOK_MS);
   }
-  throw new CliError('change-waits', ExitCode.failed, `${names} still waits: somebody goes on asking for it`);
+  throw new CliError('change-waits', ExitCode.failed, `${names} still waits: another client keeps requesting it`);
 }
 
-/** Nodes that keep another wish about the same thing are told of this one: what was wanted last counts. */
+/** Sends `change` to each node that holds a conflicting waiting request, so that the latest request wins. */
 export async function overrule(client: Client, topology: ClusterTopology, change: ClusterChange): Promise<void> {
   for (const [node, report] of await askNodes(client, topology)) {
     const isOverruled = report?.waiting.some(
@@ -48,7 +48,7 @@ export async function overrule(client: Client, topology: ClusterTopology, change
   }
 }
 
-/** A node that refuses it, or ended, keeps nothing that would have to be told. */
+/** Errors are ignored: a node that refuses the change, or has ended, holds no request to replace. */
 async function askNode(client: Client, node: number, change: ClusterChange): Promise<void> {
   try {
     await client.admin.change(change, { node });

@@ -16,26 +16,26 @@ export interface ClusterFileNode {
 
 /** The manager of a running development cluster. */
 export interface ClusterFileManager {
-  /** Of the dashboard; the REST API is below it. */
+  /** The URL of the dashboard; the REST API is below it. */
   readonly url: string;
-  /** A bearer token, good until the cluster is stopped. */
+  /** A bearer token, valid until the cluster is stopped. */
   readonly token: string;
   /** null once it has ended. */
   readonly pid: number | null;
 }
 
-/** Where programs find data over HTTP. */
+/** The HTTP endpoint for data. */
 export interface ClusterFileHttp {
   readonly url: string;
-  /** A bearer token that opens data alone, good until the cluster is stopped. */
+  /** A bearer token for data only, valid until the cluster is stopped. */
   readonly token: string;
 }
 
-/** Where clients of gRPC find data. */
+/** The gRPC endpoint for data. */
 export interface ClusterFileGrpc {
   /** As in "127.0.0.1:8081", without TLS. */
   readonly address: string;
-  /** The same as over HTTP. */
+  /** The same token as for HTTP. */
   readonly token: string;
 }
 
@@ -43,12 +43,12 @@ export interface ClusterFileGrpc {
 export interface ClusterFile {
   readonly clientUrl: string;
   readonly adminUrl: string;
-  /** For clients of Redis; null where none can connect. */
+  /** For Redis clients; null if no node has a Redis port. */
   readonly redisUrl: string | null;
   readonly manager: ClusterFileManager | null;
   /** Absent without a manager, which serves it. */
   readonly http?: ClusterFileHttp;
-  /** Absent without a manager, and where its port was taken. */
+  /** Absent without a manager, or if the gRPC port was in use. */
   readonly grpc?: ClusterFileGrpc;
   readonly nodes: readonly ClusterFileNode[];
 }

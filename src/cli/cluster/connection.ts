@@ -44,8 +44,8 @@ export function callOptions(options: DataOptions): { timeoutMs?: number; consist
 type Work<Result> = (client: Client) => Promise<Result>;
 
 /**
- * Runs `work` with a connected client and closes it whatever happens. A key of role client or of role admin will do, and no
- * URL says which it is.
+ * Runs `work` with a connected client and always closes it. The URL does not say whether its key has role client or
+ * admin, so both are tried.
  */
 export async function withClient(context: CliContext, options: DataOptions, work: Work<void>): Promise<void> {
   const [first, second] = rolesOf(clusterUrl(options.url, context.io));
@@ -60,14 +60,14 @@ export async function withClient(context: CliContext, options: DataOptions, work
   await workWith(client, context, work);
 }
 
-/** The likelier role of the key first: `memdb keygen` and `memdb dev` name keys after their roles. */
+/** The roles to try, the likelier first. `memdb keygen` and `memdb dev` name keys after their roles. */
 function rolesOf(url: string): readonly ['client' | 'admin', 'client' | 'admin'] {
   return /^["'\s]*memdb:\/\/(dev-admin|admin-[0-9a-f]{4}):/i.test(url.trim())
     ? ['admin', 'client']
     : ['client', 'admin'];
 }
 
-/** As `withClient`, for what needs the admin key. */
+/** Like `withClient`, for commands that need a key of role admin. */
 export async function withAdmin<Result>(
   context: CliContext,
   options: DataOptions,
@@ -93,7 +93,7 @@ async function workWith<Result>(client: Client, context: CliContext, work: Work<
   }
 }
 
-/** A URL that cannot be is a mistake in the command line, not a failure of the cluster. */
+/** Reports a malformed URL as a usage error, not as a failure of the cluster. */
 function checkUrl(url: string): void {
   try {
     parseUrl(url);

@@ -2,20 +2,20 @@ import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyD
 import { siblingsOf } from '@memdb/protocol';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
-/** A node that says nothing for so long is shown as unreachable. */
+/** A node that does not answer within this time is shown as unreachable. */
 const STATUS_TIMEOUT_MS = 1500;
 
-/** What a node told of itself, as far as commands show it. */
+/** The parts of a node's status that commands use. */
 export interface NodeReport {
   readonly ready: true | string;
   readonly release: string | undefined;
   readonly keys: number;
   readonly accountedBytes: number;
   readonly lagRecords: number;
-  /** Members that it does not reach. */
+  /** The members that this node cannot reach. */
   readonly missing: readonly number[];
   readonly transfer: Transfer;
-  /** Changes that were asked of it and have not begun; those of an older release do not say. */
+  /** Changes that were requested at this node and have not begun. */
   readonly waiting: readonly ClusterChange[];
 }
 
@@ -43,7 +43,7 @@ export async function askNodes(client: Client, topology: ClusterTopology): Promi
   return new Map(await Promise.all(asked));
 }
 
-/** Nodes of a topology that do not answer, or that most of those who do cannot reach. */
+/** The nodes that do not answer, or that most of the answering nodes cannot reach. */
 export function awayNodes({ nodes }: ClusterTopology, reports: Reports): ClusterTopology['nodes'] {
   const told = [...reports.values()].filter((report) => report !== undefined);
   return nodes.filter(({ number }) => {
@@ -88,9 +88,9 @@ function numberOf(value: unknown): number {
 }
 
 /**
- * The node that a person means: by its number, `node2`, its address, or its UUID or the beginning of that.
+ * Finds a node by its number (`2` or `node2`), its address, or a prefix of its UUID.
  *
- * @throws CliError (usage) that lists the nodes when it is none of them, or more than one.
+ * @throws CliError (usage) with a list of the nodes, unless exactly one matches.
  */
 export function findNode(name: string, topology: TopologyDescription | undefined): NodeDescription {
   const nodes = topology?.nodes ?? [];
@@ -105,12 +105,12 @@ export function findNode(name: string, topology: TopologyDescription | undefined
   throw new CliError('no-such-node', ExitCode.usage, `${problem}; the cluster has ${known}`);
 }
 
-/** The numbers of all nodes of the server that has this one, in the order of its processes. */
+/** The numbers of all nodes on the same server as `node`, in the order of their processes. */
 export function serverWith({ nodes }: ClusterTopology, node: number): number[] {
   return siblingsOf(nodes, nodes.find(({ number }) => number === node)?.uuid ?? '').map(({ number }) => number);
 }
 
-/** The owners of each partition, who is asked first in front. */
+/** The owners of each partition, in the order in which they are asked. */
 export function preferenceLists(owners: Uint16Array, replicas: number, partitions: number): number[][] {
   return Array.from({ length: partitions }, (_, partition) => [
     ...owners.subarray(partition * replicas, (partition + 1) * replicas),

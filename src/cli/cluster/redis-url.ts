@@ -2,7 +2,7 @@ import { type Address, formatAddress } from '../../config/address.js';
 import type { SharedKey } from '../../config/key-ring.js';
 import { redisPassword } from '../../redis/endpoint/password.js';
 
-/** What a client of Redis needs to connect as the program that has `key`. */
+/** The URL with which a Redis client logs in as `key`. */
 export function redisUrl(key: SharedKey, address: Address, isEncrypted: boolean): string {
   const scheme = isEncrypted ? 'rediss' : 'redis';
   return `${scheme}://${key.id}:${redisPassword(key.secret)}@${formatAddress(address)}`;

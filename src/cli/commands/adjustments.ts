@@ -31,7 +31,7 @@ interface PlaceOptions extends ChangeOptions {
   readonly host?: string;
 }
 
-/** `memdb move NODE --zone Z --host H`: where a node stands, so that replicas are spread. */
+/** `memdb move NODE --zone Z --host H`: changes the zone or host of a node, by which replicas are spread. */
 export function registerMove(program: Command, context: CliContext): void {
   const command = program
     .command('move')
@@ -74,7 +74,7 @@ export function registerReplicate(program: Command, context: CliContext): void {
   );
 }
 
-/** As weights travel: hundredths. */
+/** Rounds to hundredths, the unit of weights on the wire. */
 function parseWeight(text: string): number {
   const weight = Math.round(Number(text) * 100) / 100;
   if (!/^\d+(\.\d+)?$/.test(text) || weight < 0.01 || weight > 655.35) {

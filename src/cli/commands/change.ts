@@ -67,7 +67,7 @@ export function registerChange(program: Command, context: CliContext): void {
   }
 }
 
-/** Where no change is under way, an abort is about what waits to begin; false when there is nothing. */
+/** With no change under way, `abort` drops the changes that wait to begin. Returns false if it dropped none. */
 function forgetsWaiting(context: CliContext, options: ChangeOptions): Promise<boolean> {
   return withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
@@ -79,7 +79,7 @@ function forgetsWaiting(context: CliContext, options: ChangeOptions): Promise<bo
   });
 }
 
-/** A change that is pending no more was done or aborted: all that it was to change shows, or nothing. */
+/** Whether a change that is no longer pending was completed and not aborted: the topology shows all its parts. */
 function isDone(topology: ClusterTopology, { changes }: NonNullable<ClusterTopology['pending']>): boolean {
   const now = { ...topology, pending: undefined };
   return changes.every((part) =>
@@ -115,7 +115,9 @@ function requestOf(
     case 'abort':
       return { kind };
     default:
-      throw new InvalidArgumentError(`"${kind}" is no change: join, leave, remove, replace, weigh, move or replicate.`);
+      throw new InvalidArgumentError(
+        `"${kind}" is not a kind of change: join, leave, remove, replace, weigh, move or replicate.`,
+      );
   }
 }
 

@@ -6,7 +6,7 @@ import type { CliContext } from '../context/cli-context.js';
 import type { JsonValue } from '../context/report.js';
 import { bytesField, showValue } from '../context/value-text.js';
 
-/** `memdb conflicts`: writes that lost to one that had not seen them. */
+/** `memdb conflicts`: writes that were overwritten by a concurrent write. */
 export function registerConflicts(program: Command, context: CliContext): void {
   const command = program
     .command('conflicts')

@@ -25,7 +25,7 @@ function registerCount(counter: Command, context: CliContext, verb: 'add' | 'sub
     .command(verb)
     .description(`${description}; waits for one replica unless --consistency says otherwise`)
     .argument('<name>')
-    // The help cannot print a bigint by itself.
+    // Commander cannot print a bigint as a default, so it gets the text too.
     .addArgument(new Argument('[n]', 'a whole number').argParser(parseAmount).default(1n, '1'))
     .option('--serial', 'exactly once, and print the new value: the same as --consistency serial');
   addDataOptions(command, { consistency: true }).action(async (name: string, amount: bigint, options: CountOptions) => {

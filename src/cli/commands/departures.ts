@@ -6,7 +6,7 @@ import { askNodes, findNode, NODE_HELP, serverWith } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
-/** `memdb leave NODE`: hands over what it has, then its process exits with 0. */
+/** `memdb leave NODE`: the node hands over its data, then its process exits with 0. */
 export function registerLeave(program: Command, context: CliContext): void {
   const command = program
     .command('leave')

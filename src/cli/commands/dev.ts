@@ -20,7 +20,7 @@ interface DevOptions {
   readonly nodes?: number;
   readonly data: string;
   readonly port: number;
-  /** Undefined: the usual one, and no manager when that is taken. */
+  /** Undefined means the default port, and no manager if that port is in use. */
   readonly managerPort?: number;
   readonly fresh?: boolean;
 }
@@ -103,7 +103,7 @@ async function runUntilStopped(
   }
 }
 
-/** How many nodes there are was decided when the cluster was founded, and by `memdb dev add` since. */
+/** The size of an existing cluster is fixed by its founding and by `memdb dev add`; `--nodes` cannot change it. */
 function countNodes(options: DevOptions, existing: number): number {
   if (existing === 0) return options.nodes ?? nodesDefault;
   if (options.nodes !== undefined && options.nodes !== existing) {

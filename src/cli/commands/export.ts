@@ -14,11 +14,11 @@ interface ExportOptions extends DataOptions {
   readonly counter?: readonly string[];
 }
 
-/** Lines written before the reader of a pipe is waited for. */
+/** After this many lines, waits for the reader of the output to catch up. */
 const LINES_AT_ONCE = 100;
-/** A read waits behind those before it. */
+/** Longer than the default, because each read queues behind earlier ones. */
 const TIMEOUT_MS = 10_000;
-/** Values that are read at once, and how many at first, when it is not known how long they are. */
+/** Concurrent reads: the maximum, and the number at first, while the size of values is unknown. */
 const READS_UNDER_WAY = 32;
 const READS_AT_FIRST = 4;
 const HELD_BYTES: number = 32 * 1024 * 1024;
@@ -57,7 +57,7 @@ export function registerExport(program: Command, context: CliContext): void {
 type Read = () => Promise<Entry | undefined>;
 type OnUnreadable = (name: Uint8Array, reason: string) => void;
 
-/** The reads of all keys and counters, each begun when it is asked for; undefined where the key went meanwhile. */
+/** Yields a function for each key and counter that reads it. A read gives undefined if the key is gone by then. */
 async function* entriesOf(
   client: Client,
   options: ExportOptions,
@@ -78,7 +78,7 @@ async function* entriesOf(
   if (options.counter === undefined) yield* countersOf(client, prefix, call.timeoutMs, onUnreadable);
 }
 
-/** The reads of all counters; undefined for one at 0, which is like one that nobody added to. */
+/** Yields the reads of all counters. A counter at 0 gives undefined, since it equals one that was never used. */
 async function* countersOf(
   client: Client,
   prefix: string,
@@ -101,21 +101,21 @@ async function* countersOf(
   } catch (error) {
     if (!(error instanceof MemDbError) || error.code !== 'not-supported') throw error;
     const message = `only keys were exported (--counter exports the counters that you name): ${error.message}`;
-    // In its turn, behind the keys that are being read.
+    // Yielded as a read, so that the keys still being read are printed before the failure.
     yield () => Promise.reject(new CliError('not-supported', ExitCode.failed, message, error));
   }
 }
 
 /**
- * The results of work that is begun in order, some of it at the same time: as much as fits into `HELD_BYTES` if each value
- * is as long as the longest so far.
+ * Runs reads concurrently and yields their results in order. As many run as fit into `HELD_BYTES` if each value is as
+ * long as the longest so far.
  */
 async function* inOrder(work: AsyncIterable<Read>): AsyncGenerator<Entry | undefined, void, undefined> {
   const underWay: Promise<Entry | undefined>[] = [];
   let longest: number | undefined;
   for await (const begin of work) {
     const result = begin();
-    // It is awaited in its turn; a failure before that is no unhandled one.
+    // It is awaited later. Until then, a failure must not count as an unhandled rejection.
     result.catch(() => {});
     underWay.push(result);
     while (underWay.length >= readsAtOnce(longest)) {

@@ -15,11 +15,11 @@ interface ImportOptions extends DataOptions {
   readonly encoding?: string;
 }
 
-/** A cluster that is filled as fast as it can be makes writes wait for its disks. */
+/** Longer than the default, because writes at full speed wait for the disks of the cluster. */
 const TIMEOUT_MS = 10_000;
-/** Refusals that are told one by one; the rest is counted. */
+/** This many refusals are listed; the rest are only counted. */
 const REFUSALS_TOLD = 100;
-/** Enough to see what a file holds. */
+/** Characters that are read ahead to detect the format. */
 const START_LENGTH = 1024;
 
 /** `memdb import FILE`, `memdb import -`, `memdb import --from redis://HOST`. */
@@ -76,7 +76,7 @@ export function registerImport(program: Command, context: CliContext): void {
   });
 }
 
-/** JSON Lines begin with a bracket; everything else is a table. */
+/** A file that begins with `{` is JSON Lines; any other is CSV. */
 async function* readFile(
   { io }: CliContext,
   file: string,

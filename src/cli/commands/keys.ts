@@ -8,7 +8,7 @@ interface KeysOptions extends DataOptions {
   readonly limit?: number;
 }
 
-/** Lines written before the reader of a pipe is waited for. */
+/** After this many lines, waits for the reader of the output to catch up. */
 const LINES_AT_ONCE = 1000;
 
 /** `memdb keys`: one key a line, in no order, as they come. */

@@ -9,7 +9,7 @@ interface KillOptions extends DataOptions {
   readonly yes?: boolean;
 }
 
-/** `memdb kill NODE`: the process ends at once; who owns what stays as it is. */
+/** `memdb kill NODE`: ends the node's process at once. The node keeps its partitions. */
 export function registerKill(program: Command, context: CliContext): void {
   const command = program
     .command('kill')
@@ -27,7 +27,7 @@ export function registerKill(program: Command, context: CliContext): void {
       try {
         await client.admin.kill(node.number, { graceful, ...callOptions(options) });
       } catch (error) {
-        // It was quicker than its answer.
+        // The node exited before its answer arrived.
         if (!(error instanceof MemDbError) || error.code !== 'connection-lost') throw error;
       }
       const document = { node: node.number, id: node.id, address: node.address, graceful };

@@ -15,7 +15,7 @@ import { CliError, ExitCode } from '../context/cli-error.js';
 import type { JsonObject, JsonValue } from '../context/report.js';
 import { bytesField, showValue } from '../context/value-text.js';
 
-/** `memdb log verify FILE|DIR`, `memdb log dump FILE`: reads a segment file; the node need not run and is not disturbed. */
+/** `memdb log verify FILE|DIR`, `memdb log dump FILE`: reads a segment file, whether or not its node runs. */
 export function registerLog(program: Command, context: CliContext): void {
   const log = program.command('log').description('read a segment file of a data directory');
   log

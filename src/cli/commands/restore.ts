@@ -14,7 +14,7 @@ interface RestoreOptions extends DataOptions {
   readonly dryRun?: true;
 }
 
-/** A cluster that is filled as fast as it can be makes writes wait for its disks. */
+/** Longer than the default, because writes at full speed wait for the disks of the cluster. */
 const TIMEOUT_MS = 10_000;
 /** About 4 million keys of 16 bytes; more are restored in several passes over the backup. */
 const INDEX_BYTES_MAX: number = 256 * 1024 * 1024;

@@ -4,9 +4,11 @@ import { preferenceLists } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { textTable } from '../context/text-table.js';
 
-/** `memdb ring`: who owns which partition. */
+/** `memdb ring`: the owners of each partition. */
 export function registerRing(program: Command, context: CliContext): void {
-  const command = program.command('ring').description('which nodes own each partition, who is asked first in front');
+  const command = program
+    .command('ring')
+    .description('the owners of each partition, in the order in which they are asked');
   addDataOptions(command).action((options: DataOptions) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();

@@ -14,7 +14,7 @@ interface SalvageCommandOptions {
   readonly to: string;
 }
 
-/** `memdb salvage --from DATA_DIR... --to DIR`: what is left of a cluster that lost most of its nodes for good. */
+/** `memdb salvage --from DATA_DIR... --to DIR`: backs up the rest of a cluster that lost most nodes for good. */
 export function registerSalvage(program: Command, context: CliContext): void {
   program
     .command('salvage')
@@ -42,7 +42,7 @@ export function registerSalvage(program: Command, context: CliContext): void {
 }
 
 function opened(directory: string, { io }: CliContext): SalvageSource {
-  // To lock a directory that is not there would make it.
+  // Locking would create a missing directory.
   if (!io.isDirectory(directory)) {
     throw new CliError('no-data-directory', ExitCode.usage, `there is no directory ${directory}`);
   }

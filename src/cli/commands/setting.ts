@@ -11,7 +11,7 @@ interface SettingOptions extends ChangeOptions {
   readonly unset?: boolean;
 }
 
-/** `memdb setting [NAME [VALUE]]`: what the whole cluster agrees on, over what the files of its nodes say. */
+/** `memdb setting [NAME [VALUE]]`: cluster-wide settings, which override the configuration of each node. */
 export function registerSetting(program: Command, context: CliContext): void {
   const command = program
     .command('setting')

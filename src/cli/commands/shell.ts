@@ -8,7 +8,7 @@ import { Report } from '../context/report.js';
 import { SharedClients } from '../shell/shared-clients.js';
 import { splitWords } from '../shell/split-words.js';
 
-/** What the shell takes; everything else is a command of its own. With what may follow, for completion. */
+/** The commands that the shell accepts, each with the words that completion offers after it. */
 const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   get: [],
   set: [],
@@ -36,7 +36,7 @@ export function registerShell(program: Command, context: CliContext): void {
     .description('take commands line by line, with history and completion, over one connection; input may be piped')
     .option('--url <url>', URL_HELP)
     .action(async (options: { readonly url?: string }) => {
-      // A shell that has no cluster to talk to says so at once.
+      // Fails at once if no cluster is named.
       clusterUrl(options.url, context.io);
       const clients = new SharedClients(context.connect);
       const io = shellIo(context.io, options.url);
@@ -45,7 +45,7 @@ export function registerShell(program: Command, context: CliContext): void {
         for await (const line of context.io.readLines('memdb> ', complete)) {
           const code = await runLine(line, context, io, clients);
           if (code === undefined) break;
-          // A script hears of the first line that failed; a person has seen it.
+          // With piped input, the shell exits with the code of the first line that failed.
           if (!inputIsTerminal && context.exitCode === ExitCode.done) context.exitCode = code;
         }
       } finally {
@@ -65,7 +65,7 @@ async function runLine(
   try {
     const [word, ...rest] = splitWords(line);
     if (word === undefined) return ExitCode.done;
-    // Some write commands in capitals.
+    // Users of Redis often write commands in capitals.
     const name = word.toLowerCase();
     if (name === 'exit' || name === 'quit') return undefined;
     if (name === 'help') {
@@ -83,7 +83,7 @@ async function runLine(
   }
 }
 
-/** A command in the shell cannot read its input, which has the commands, and each result ends its line. */
+/** Commands in the shell must not read standard input, because it carries the next commands. */
 function shellIo(io: CliIo, url: string | undefined): CliIo {
   const environment = url === undefined ? io.environment : { ...io.environment, MEMDB_URL: url };
   const noInput = async (): Promise<never> => {
@@ -99,7 +99,7 @@ function shellIo(io: CliIo, url: string | undefined): CliIo {
   };
 }
 
-/** What the last word of a line may become, and that word. */
+/** Returns the completions for the last word of a line, and that word. */
 function complete(line: string): [string[], string] {
   const words = line.trimStart().split(/\s+/);
   const last = words.at(-1) ?? '';

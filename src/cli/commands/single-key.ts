@@ -7,7 +7,7 @@ import { CliError, ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
 import { valueFields } from '../context/value-text.js';
 
-/** `memdb get KEY`: the value as it is; a newline is added only when a person is looking. */
+/** `memdb get KEY`: prints the raw value. A newline is added only on a terminal and in the shell. */
 export function registerGet(program: Command, context: CliContext): void {
   const command = program.command('get').description('print the value of a key').argument('<key>');
   addDataOptions(command, { consistency: true }).action(async (key: string, options: DataOptions) => {
@@ -57,7 +57,7 @@ interface CasOptions extends DataOptions {
   readonly absent?: boolean;
 }
 
-/** `memdb cas KEY EXPECTED NEXT`: exits with 3 when the key holds something else, with 5 when the outcome is unknown. */
+/** `memdb cas KEY EXPECTED NEXT`: exits with 3 if the key has another value, with 5 if the outcome is unknown. */
 export function registerCas(program: Command, context: CliContext): void {
   const command = program
     .command('cas')

@@ -83,7 +83,7 @@ function statusText(status: Status): string {
 }
 
 function waitingText(waiting: readonly string[]): string {
-  // A node that wants to join goes on asking until it is stopped.
+  // An abort does not drop joins: a joining node keeps asking until it is stopped.
   const isOperators = waiting.some((name) => !name.startsWith('join '));
   return `${waiting.join(', ')}${isOperators ? ' (memdb change abort forgets what was asked for)' : ''}`;
 }

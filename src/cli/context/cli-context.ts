@@ -8,14 +8,14 @@ import { type Report, visibleText } from './report.js';
 /** What commands share during one run of the command line. */
 export interface CliContext extends CommandState {
   readonly io: CliIo;
-  /** Of the program. */
+  /** The version of memdb. */
   readonly version: string;
   readonly report: Report;
   /** The client's `connect`; tests pass their own. */
   readonly connect: typeof connect;
-  /** Runs another command line to its end, with a process and a `connect` of its own. Never throws. */
+  /** Runs another command line to its end, with its own `io` and `connect`. Never throws. */
   run(words: readonly string[], io: CliIo, connectWith: typeof connect): Promise<ExitCode>;
-  /** A command that ends well but not with 0 (nothing found) says so here; one that fails throws. */
+  /** Set by a command that reports a result but does not exit with 0, as for a missing key. Failures throw. */
   exitCode: ExitCode;
 }
 
@@ -23,14 +23,17 @@ export interface CliContext extends CommandState {
 export type RegisterCommand = (program: Command, context: CliContext) => void;
 
 /**
- * Asks a person before something is done that cannot be taken back; `yes` is what `--yes` says.
- *
- * @throws CliError when the answer is no, or when no person can be asked.
+ * Asks the user to confirm a step that cannot be undone, unless `yes` (`--yes`) is set. Throws `CliError` if the answer
+ * is no, or if there is no terminal to ask on.
  */
 export async function confirm(question: string, yes: boolean, { io, report }: CliContext): Promise<void> {
   if (yes) return;
   if (!io.inputIsTerminal || report.json) {
-    throw new CliError('not-confirmed', ExitCode.usage, 'nobody can be asked here: add --yes to do it unasked');
+    throw new CliError(
+      'not-confirmed',
+      ExitCode.usage,
+      'cannot ask for confirmation without a terminal or with --json: add --yes',
+    );
   }
   io.writeError(visibleText(`${question} [y/N] `));
   const answer = (await io.readLine()).trim().toLowerCase();

@@ -1,4 +1,4 @@
-/** What the process tells its caller. Fixed: scripts rely on the numbers. */
+/** The exit codes of `memdb`. Scripts rely on the numbers. */
 export const ExitCode = {
   done: 0,
   failed: 1,
@@ -7,12 +7,12 @@ export const ExitCode = {
   notFound: 3,
   unreachable: 4,
   outcomeUnknown: 5,
-  /** EX_SOFTWARE of sysexits(3): the node met something it must not survive. */
+  /** EX_SOFTWARE of sysexits(3): the node's disk failed, its memory is damaged, or an invariant broke. */
   fatal: 70,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
-/** A failure of the command line itself, with the sentence that a person reads and the code that a script reads. */
+/** A failure of a command, with a message for people and a code for scripts. */
 export class CliError extends Error {
   /** Stable kebab-case name. */
   readonly code: string;

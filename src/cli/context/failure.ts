@@ -9,13 +9,13 @@ export interface Failure {
   readonly code: string;
   readonly message: string;
   readonly exitCode: ExitCode;
-  /** What to do next, when there is something better than the message. */
+  /** Advice on what to do next. */
   readonly hint?: string | undefined;
   readonly outcome?: 'not-applied' | 'unknown';
   readonly retryable?: boolean;
   /** Number or address. */
   readonly node?: string | number | undefined;
-  /** Of a serial operation of unknown outcome: what `resolve` takes. */
+  /** For a serial operation with an unknown outcome: the id to pass to `resolve`. */
   readonly operationId?: string | undefined;
   readonly problems?: readonly ConfigProblem[];
 }
@@ -41,7 +41,7 @@ const hints: Readonly<Record<string, string>> = {
 const nobodyThere =
   'is a cluster running there? Start one with `npm start`, or nodes of it that died with `npx memdb dev start NODE`; or check the hosts and ports in --url or MEMDB_URL';
 
-const dashBefore = 'before a value that begins with a dash stands --, as in: memdb set KEY -- -x';
+const dashBefore = 'put -- before a value that begins with a dash, as in: memdb set KEY -- -x';
 
 const notAnAdmin =
   'this command needs a key of role admin in --url or MEMDB_URL; `memdb dev` prints that of its cluster, others have it in the keys file of the nodes';
@@ -56,7 +56,7 @@ export interface CommandState {
   needsAdmin: boolean;
 }
 
-/** What commander says, as a person would say it. */
+/** Rewords a message of commander in plainer terms. */
 function usageText(message: string): string {
   return message
     .replace(/^error: /, '')
@@ -68,9 +68,9 @@ export function describeFailure(error: unknown, state: CommandState): Failure {
   if (error instanceof CliError) return { code: error.code, message: error.message, exitCode: error.exitCode };
   if (error instanceof MemDbError) return describeMemDbError(error, state);
   if (error instanceof CommanderError) {
-    // Commander prints the help then, and has no sentence of its own.
+    // Commander has printed the help, and gives no message.
     const message = error.code === 'commander.help' ? 'name one of these commands' : usageText(error.message);
-    // No option of ours has one dash: it is a value, as in `memdb set key -x`.
+    // All our options have two dashes, so this is a value, as in `memdb set key -x`.
     const isValue = error.code === 'commander.unknownOption' && /'-[^-]/.test(message);
     return { code: 'usage', message, exitCode: ExitCode.usage, hint: isValue ? dashBefore : undefined };
   }
@@ -86,7 +86,7 @@ export function describeFailure(error: unknown, state: CommandState): Failure {
 function describeMemDbError(error: MemDbError, state: CommandState): Failure {
   const { code, message, outcome, retryable, operationId, node, cause } = error;
   const { mayWrite } = state;
-  // A node that answered and waits for others says more than that no node could be reached.
+  // If a node answered that it waits for the founders, that is a better hint than "unreachable".
   const waits = cause instanceof MemDbError && cause.code === 'not-founded';
   return {
     code,

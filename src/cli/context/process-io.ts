@@ -8,20 +8,20 @@ import type { CliIo } from './cli-io.js';
 
 /** The real process, which can also be ended. */
 export interface ProcessIo extends CliIo {
-  /** Ends the process once what was written has left. */
+  /** Exits once standard output and standard error are flushed. */
   end(code: number): void;
 }
 
 /** The real process: its standard streams, environment and files. */
 export function processIo(): ProcessIo {
-  // The reader of the output may stop reading (`| head`): nothing is left to do then.
+  // The reader of the output may close the pipe (`| head`). Then nothing is left to do.
   process.stdout.on('error', (error) => {
     if (systemErrorCode(error) === 'EPIPE') process.exit(ExitCode.failed);
     process.stderr.write(`memdb: the output could not be written: ${error.message}\n`, () =>
       process.exit(ExitCode.failed),
     );
   });
-  // A node goes on although its terminal was closed or the disk of its log is full.
+  // A node keeps running when its terminal is closed or the disk with its log output is full.
   process.stderr.on('error', () => {});
   const clock = new SystemClock();
   const timers = new SystemTimers();
@@ -54,7 +54,7 @@ export function processIo(): ProcessIo {
       try {
         yield* path === '-' ? process.stdin : readFileChunks(resolve(path));
       } catch (error) {
-        // The reader of the pieces throws errors of its own, which pass through no generator.
+        // Only errors of the file arrive here; those of the consumer do not enter the generator.
         throw unreadable(path, error);
       }
     },
@@ -73,7 +73,7 @@ export function processIo(): ProcessIo {
   };
 }
 
-/** Empty when the input ends before there is one. */
+/** Returns '' if the input ends before a line. */
 async function readLine(): Promise<string> {
   const { createInterface } = await import('node:readline/promises');
   const lines = createInterface({ input: process.stdin });

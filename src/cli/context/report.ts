@@ -6,15 +6,15 @@ export type JsonValue = string | number | boolean | null | readonly JsonValue[] 
 export type JsonObject = { readonly [name: string]: JsonValue | undefined };
 
 /**
- * The one place that writes. With `--json` exactly one JSON document goes to standard output, whatever happens (`line` aside); without it
- * results go to standard output and everything else to standard error. Stored text, which anybody may have written, does
- * not act on a terminal; a pipe gets its bytes.
+ * Writes the output of a command. With `--json`, exactly one JSON document goes to standard output, even on failure
+ * (`line` is the exception). Without it, results go to standard output and all else to standard error. Stored text is
+ * untrusted, so its control characters are escaped on a terminal; a pipe gets the raw bytes.
  */
 export class Report {
   readonly json: boolean;
   readonly #io: CliIo;
   #written = false;
-  /** Items of the list that is being written; undefined while there is none. */
+  /** How many items of the current list were written; undefined outside a list. */
   #listed: number | undefined;
 
   constructor(io: CliIo, json: boolean) {
@@ -29,12 +29,12 @@ export class Report {
     this.#written = true;
   }
 
-  /** One of the results of a command that has no end: with `--json` each is a document on a line of its own. */
+  /** One result of a command that streams them. With `--json`, each is a document on its own line. */
   line(document: JsonValue, text: string): void {
     this.#write(`${this.json ? JSON.stringify(document) : text}\n`);
   }
 
-  /** Begins a result that is a list too long to be held: items are written as they come. */
+  /** Begins a result that is a list too long for memory. Its items are written as they come. */
   beginList(name: string): void {
     this.#listed = 0;
     if (this.json) this.#io.writeOutput(`{${JSON.stringify(name)}:[`);
@@ -49,14 +49,14 @@ export class Report {
     else this.#io.writeOutput(`${visibleLine(asString(text).slice(0, -1))}\n`);
   }
 
-  /** Ends the list; `fields` stand behind it in the document. */
+  /** Ends the list; `fields` follow it in the document. */
   endList(fields: JsonObject): void {
     if (this.json) this.#io.writeOutput(`],${JSON.stringify(fields).slice(1)}\n`);
     this.#listed = undefined;
     this.#written = true;
   }
 
-  /** Something to know beside the result; never part of standard output. */
+  /** Writes a remark to standard error. */
   note(text: string): void {
     this.#io.writeError(visibleText(text.endsWith('\n') ? text : `${text}\n`));
   }
@@ -88,19 +88,16 @@ function failureText(failure: Failure): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** What a terminal obeys, and what turns the direction of the text around it. */
+/** Characters that control a terminal or reverse the direction of text. */
 const acting = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const actingExceptLayout = /(?!\r?\n|\t)[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
-/**
- * Text for a terminal: characters that would act there are shown, as `\u001b`. Line ends and tabs stay. What is JSON stays
- * the same JSON.
- */
+/** Escapes control characters as in `\u001b`, except line ends and tabs. JSON keeps its meaning. */
 export function visibleText(text: string): string {
   return text.replace(actingExceptLayout, escaped);
 }
 
-/** As `visibleText`, for what takes one line whatever is in it. */
+/** Like `visibleText`, but escapes line ends and tabs too. */
 function visibleLine(text: string): string {
   return text.replace(acting, escaped);
 }

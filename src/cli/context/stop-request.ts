@@ -2,7 +2,7 @@ import { onSignals, type ProcessSignal } from '../../platform/process/own-proces
 import { SystemClock } from '../../platform/process/system-time.js';
 
 /**
- * Signals closer together than this are one request: Ctrl-C below `npm start` arrives twice, from the terminal and
+ * Signals closer together than this count as one. Under `npm start`, Ctrl-C arrives twice: from the terminal, and
  * forwarded by npm.
  */
 const sameRequestMs = 500;
@@ -11,8 +11,8 @@ const sameRequestMs = 500;
 export type StopCause = ProcessSignal | 'internal';
 
 /**
- * Waits for the request to end: Ctrl-C, SIGTERM or a closed terminal. While it is open, Node.js does not end the
- * process by itself on these signals.
+ * Waits for a request to stop: Ctrl-C, SIGTERM or a closed terminal. Until `close`, these signals do not end the
+ * process.
  */
 export class StopRequest {
   /** Resolves with the first request. */
@@ -31,12 +31,12 @@ export class StopRequest {
     this.#disconnect = onSignals(signals, (signal) => this.#received(signal));
   }
 
-  /** The process asks itself. */
+  /** Requests the stop from inside the process. */
   request(): void {
     this.#resolve('internal');
   }
 
-  /** Calls `callback` for each signal that comes after a moment: the person is impatient. */
+  /** Calls `callback` for each repeated signal, and at once if one has already come. */
   onAgain(callback: () => void): void {
     this.#onAgain = callback;
     if (this.#impatient) callback();

@@ -1,7 +1,4 @@
-/**
- * Rows as aligned columns, the first row as their names; what is wider than its column makes it wider. Scripts split them at
- * blanks: a cell in front of others has none.
- */
+/** Aligns rows in columns. Scripts split the lines at blanks, so only the last cell should contain any. */
 export function textTable(rows: readonly (readonly string[])[]): string {
   const widths: number[] = [];
   for (const row of rows) {
@@ -16,7 +13,7 @@ export function textTable(rows: readonly (readonly string[])[]): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** Bytes for people, written as in the configuration: three digits and a unit. */
+/** A size with three digits and a unit, written as in the configuration: `12.3MiB`. */
 export function roundBytes(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   let value = bytes;
@@ -33,7 +30,7 @@ export function showBytes(bytes: number): string {
   return roundBytes(bytes).replace(/[A-Z]/, ' $&').replace(/ B$/, ' bytes');
 }
 
-/** Text as one word of a shell command that a person may copy. */
+/** Quotes text as one word of a shell command that the user may copy. */
 export function shellWord(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

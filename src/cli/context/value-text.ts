@@ -23,7 +23,7 @@ export function bytesField(name: string, bytes: Uint8Array | undefined): { reado
   return text === undefined ? { [`${name}Base64`]: Buffer.from(bytes).toString('base64') } : { [name]: text };
 }
 
-/** One line for a table: text with control characters escaped, or the size of what is not text; cut at `lengthMax`. */
+/** A value on one line: quoted, escaped and cut at `lengthMax`, or just its size if it is not UTF-8. */
 export function showValue(bytes: Uint8Array, lengthMax = 120): string {
   const text = asText(bytes);
   if (text === undefined) return `(${bytes.length} bytes, not UTF-8)`;

@@ -10,8 +10,8 @@ import type { DevNodePlan } from './dev-plan.js';
 import { waitingText, withoutRedisText } from './dev-text.js';
 
 /**
- * Runs one node of a development cluster below this terminal, until Ctrl-C here, or until the cluster stops. `onServing`
- * notes it in `cluster.json`: the node ends when its process is taken out of there.
+ * Runs one node of a development cluster in this terminal, until Ctrl-C or until the cluster stops. `onServing` must
+ * enter its process id in `cluster.json`, because the node is stopped when the file no longer names it.
  */
 export async function runAttachedNode(
   plan: DevNodePlan,

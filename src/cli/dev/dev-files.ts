@@ -24,10 +24,10 @@ import {
 } from './dev-plan.js';
 
 const keysName = 'keys.toml';
-/** `memdb dev`, `memdb dev start` and `memdb dev add` take this turn before they change `cluster.json`. */
+/** The lock that `memdb dev`, `memdb dev start` and `memdb dev add` take to change `cluster.json`. */
 const turnName = 'cluster.turn';
 const nodeName = /^node([1-9]\d*)$/;
-/** What a development cluster leaves in its directory: only this may `--fresh` remove. */
+/** The files that a development cluster creates. `--fresh` removes nothing else. */
 const ownName =
   /^(node[1-9]\d*|keys\.toml|cluster\.(json|turn)|manager\.(toml|token|log)|data\.token|LOCK(\..*)?|.*\.tmp)$/;
 
@@ -51,7 +51,7 @@ export class DevFiles {
     this.#disk.unlock();
   }
 
-  /** How many nodes the cluster here has, by the highest number: one whose directory was removed still counts. */
+  /** The highest node number in the directory, so a node whose folder was removed still counts. */
   countNodes(): number {
     return Math.max(0, ...namesIn(this.directory).map((name) => Number(nodeName.exec(name)?.[1] ?? 0)));
   }
@@ -93,7 +93,7 @@ export class DevFiles {
     this.#disk.replace(`${plan.name}/memdb.toml`, Buffer.from(nodeConfigText(plan, all, this.directory)));
   }
 
-  /** Writes what the manager reads. The tokens are good for this run alone. */
+  /** Writes the manager's configuration and tokens. The tokens are valid for this run only. */
   writeManagerConfig(plan: DevManagerPlan, nodes: readonly DevNodePlan[], token: string, dataToken: string): void {
     this.#disk.replace(managerTokenName, Buffer.from(`${token}\n`));
     this.#disk.replace(dataTokenName, Buffer.from(`${dataToken}\n`));
@@ -113,7 +113,7 @@ export class DevFiles {
     this.#changeCluster(() => cluster);
   }
 
-  /** Notes that a node has another process now, or none. Does nothing while no cluster runs. */
+  /** Records the process id of a node, or null for none. Does nothing while no cluster runs. */
   updateCluster(index: number, change: { readonly pid: number | null }): void {
     this.#changeRunning((cluster) => {
       const nodes = cluster.nodes.map((node, offset) => (offset === index - 1 ? { ...node, ...change } : node));
@@ -121,12 +121,11 @@ export class DevFiles {
     });
   }
 
-  /** Notes that there is one more node. Does nothing while no cluster runs. */
+  /** Does nothing while no cluster runs. */
   addToCluster(node: ClusterFileNode): void {
     this.#changeRunning((cluster) => ({ ...cluster, nodes: [...cluster.nodes, node] }));
   }
 
-  /** Notes that the manager has ended. */
   noteManagerEnd(): void {
     this.#changeRunning((cluster) => {
       return cluster.manager === null ? cluster : { ...cluster, manager: { ...cluster.manager, pid: null } };
@@ -137,7 +136,7 @@ export class DevFiles {
     this.#changeRunning(() => undefined);
   }
 
-  /** Leaves the directory alone while no cluster runs: it may have been removed. */
+  /** Does not touch the directory while no cluster runs, because it may have been removed. */
   #changeRunning(change: (cluster: ClusterFile) => ClusterFile | undefined): void {
     if (!this.#disk.exists(clusterFileName)) return;
     this.#changeCluster((cluster) => cluster && change(cluster));

@@ -6,17 +6,17 @@ import { redisUrl } from '../cluster/redis-url.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
 const loopback = '127.0.0.1';
-/** Between a node's data port and its http port. It also bounds the nodes: ports of the two kinds must not meet. */
+/** A node's http port is this far above its data port. That also limits the number of nodes. */
 const httpPortDistance = 100;
 export const devNodesMax: number = httpPortDistance;
-/** Between a node's data port and the one for clients of Redis. */
+/** A node's Redis port is this far above its data port. */
 const redisPortDistance = 200;
 export const portMax = 65_535;
 
-/** What the person chose. */
+/** The options of `memdb dev` that decide the layout. */
 export interface DevChoice {
   readonly nodes: number;
-  /** Of node 1. */
+  /** The data port of node 1. */
   readonly port: number;
   /** Absolute. */
   readonly directory: string;
@@ -29,7 +29,7 @@ export interface DevNodePlan {
   readonly name: string;
   readonly address: Address;
   readonly http: Address;
-  /** For clients of Redis; undefined: they cannot connect, since no such port is free. */
+  /** For Redis clients; undefined if the port is not available. */
   readonly redis: Address | undefined;
   readonly dataDir: string;
   readonly logFile: string;
@@ -41,7 +41,7 @@ function keysFileOf(directory: string): string {
 }
 
 export const managerConfigName = 'manager.toml';
-/** A token for everything, and one for data alone. */
+/** The manager's token allows everything; the data token allows only access to data. */
 export const managerTokenName = 'manager.token';
 export const dataTokenName = 'data.token';
 
@@ -49,7 +49,7 @@ export const dataTokenName = 'data.token';
 export interface DevManagerPlan {
   /** Port 0: any that is free. */
   readonly port: number;
-  /** For clients of gRPC; undefined: they cannot connect, since that port is not free. */
+  /** For gRPC clients; undefined if the port is not available. */
   readonly grpc: Address | undefined;
   readonly configFile: string;
   readonly logFile: string;
@@ -61,7 +61,6 @@ export function planManager(port: number, directory: string): DevManagerPlan {
   return { port, grpc, configFile: join(directory, managerConfigName), logFile: join(directory, 'manager.log') };
 }
 
-/** The configuration file of the manager. */
 export function managerConfigText(plan: DevManagerPlan, nodes: readonly DevNodePlan[], directory: string): string {
   const seeds = nodes.map((node) => JSON.stringify(formatAddress(node.address))).join(', ');
   return `# Written by \`memdb dev\` at each start; edits do not last. MEMDB_LOG_... does.
@@ -80,10 +79,7 @@ data_token_file = ${JSON.stringify(join(directory, dataTokenName))}
 `;
 }
 
-/**
- * Node i listens on port + i − 1, its http on port + 100 + i − 1, for clients of Redis on port + 200 + i − 1, and keeps
- * everything in `DIR/node<i>`.
- */
+/** Node i listens on port + i − 1, for http 100 above that and for Redis 200 above. Its files are in `DIR/node<i>`. */
 export function planNodes(choice: DevChoice): DevNodePlan[] {
   const lastPort = choice.port + httpPortDistance + choice.nodes - 1;
   if (lastPort > portMax) {
@@ -116,7 +112,7 @@ export function planOfRunning(index: number, entry: ClusterFileNode): DevNodePla
   return { ...planFiles(`node${index}`, entry.dataDir), index, address, http, redis: redisAddressOf(address) };
 }
 
-/** Beyond `portMax` there is no such port. */
+/** May exceed `portMax`. */
 export function redisPortOf(address: Address): number {
   return address.port + redisPortDistance;
 }
@@ -131,8 +127,8 @@ function planFiles(name: string, dataDir: string): Pick<DevNodePlan, 'name' | 'd
 }
 
 /**
- * The configuration file of one node. Each node is a failure domain of its own, although all share this machine:
- * otherwise no two replicas could be spread.
+ * The configuration file of one node. Each node gets its own host name although all share this machine, so that
+ * replicas are spread over them as over separate hosts.
  */
 export function nodeConfigText(plan: DevNodePlan, all: readonly DevNodePlan[], directory: string): string {
   const seeds = all.map((node) => JSON.stringify(formatAddress(node.address))).join(', ');
@@ -156,10 +152,10 @@ listen = ${JSON.stringify(plan.redis === undefined ? 'off' : formatAddress(plan.
 `;
 }
 
-/** What `bin/memdb.js` asks of the C library unless the environment says otherwise (docs/decisions/huge-pages.md). */
+/** The default that `bin/memdb.js` sets too: huge pages from the C library (docs/decisions/huge-pages.md). */
 const hugePages = { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' } as const;
 
-/** The environment for a node: what the plan decides cannot be overridden by accident. */
+/** The environment of a child process, without the variables that would override its plan. */
 export function nodeEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
 ): Readonly<Record<string, string | undefined>> {
@@ -175,7 +171,7 @@ export function urlFor(role: 'client' | 'admin', keys: KeyRing, nodes: readonly 
   return `memdb://${key.id}:${formatSecret(key.secret)}@${hosts}`;
 }
 
-/** The URL for clients of Redis, which know one node: the first that they can connect to. Null where there is none. */
+/** The URL for Redis clients. It names the first node with a Redis port; null if no node has one. */
 export function redisUrlFor(keys: KeyRing, nodes: readonly DevNodePlan[]): string | null {
   const address = nodes.find(({ redis }) => redis !== undefined)?.redis;
   return address === undefined ? null : redisUrl(firstKey('client', keys), address, false);

@@ -2,9 +2,9 @@ import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.
 import { shellWord } from '../context/text-table.js';
 import { type DevNodePlan, portMax, redisPortOf } from './dev-plan.js';
 
-/** What a person sees once the development cluster serves: what runs, and what to type next. */
+/** Printed once the development cluster serves: what runs, and what to type next. */
 export function servingText(cluster: ClusterFile, directory: string): string {
-  // Those that have left keep their place in the file, and were named when they ended.
+  // Departed nodes stay in the file without an id. They were reported when they ended.
   const members = cluster.nodes.map((node, offset) => ({ ...node, place: offset + 1 })).filter(({ id }) => id !== '');
   const rows = members.map(
     ({ place, address, http, pid }) => `  node${place}  ${address}  http://${http}/metrics  process ${pid}`,
@@ -52,7 +52,7 @@ function portProblem(port: number): string {
   return port > portMax ? `there is no port ${port}` : `port ${port} is in use`;
 }
 
-/** Why a node does not serve yet, with the others that it may wait for: those that do not run either. */
+/** Says why a node does not serve yet, and names the other stopped nodes that it may be waiting for. */
 export function waitingText(plan: DevNodePlan, reason: string, cluster: ClusterFile | undefined): string {
   const places = (cluster?.nodes ?? []).flatMap(({ id, pid }, offset) =>
     id === '' || pid !== null ? [] : [offset + 1],
@@ -71,7 +71,7 @@ export function deathText(plan: DevNodePlan, how: string, directory: string, isL
   return `memdb: ${plan.name} died (${how}); it is not restarted. Its log: ${directory}/${plan.name}/memdb.log. ${advice}`;
 }
 
-/** A node has ended itself: its disk failed, its memory was damaged, or something broke that must not. */
+/** For a node that exited with `ExitCode.fatal`. */
 export function restartText(plan: DevNodePlan, afterMs: number, directory: string): string {
   return `memdb: ${plan.name} ended itself, and is started again in ${afterMs / 1000} s. Why: ${directory}/${plan.name}/memdb.log`;
 }

@@ -2,14 +2,14 @@ import { TcpTransport } from '../../platform/network/tcp-transport.js';
 import type { Address } from '../../ports/transport.js';
 import type { DevManagerPlan, DevNodePlan } from './dev-plan.js';
 
-/** The plan of a node, without its endpoint for clients of Redis where it cannot have the port. `managerPort` is taken. */
+/** Drops the Redis endpoint from a node's plan if its port is in use or is `managerPort`. */
 export async function withFreeRedisPort(plan: DevNodePlan, managerPort?: number): Promise<DevNodePlan> {
   const { redis } = plan;
   const isFree = redis !== undefined && redis.port !== managerPort && (await canListen(redis));
   return isFree ? plan : { ...plan, redis: undefined };
 }
 
-/** The plan of the manager, without its endpoint for clients of gRPC where that cannot have the port. */
+/** Drops the gRPC endpoint from the manager's plan if its port is in use or is planned for a node. */
 export async function withFreeGrpcPort(plan: DevManagerPlan, nodes: readonly DevNodePlan[]): Promise<DevManagerPlan> {
   const { grpc } = plan;
   const taken = nodes.flatMap(({ address, http, redis }) => [address.port, http.port, redis?.port]);

@@ -1,9 +1,9 @@
 import { MemDbError } from '@memdb/client';
 
-/** Times that a request is tried: the client itself has tried for its whole time limit each time. */
+/** How often a request is tried. Within each attempt, the client itself retries until its timeout. */
 export const ATTEMPTS = 5;
 
-/** Repeats what had no effect. */
+/** Retries `work` after retryable errors that had no effect. */
 export async function attempt<Result>(work: () => Promise<Result>): Promise<Result> {
   for (let left = ATTEMPTS; ; left--) {
     try {

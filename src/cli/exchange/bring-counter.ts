@@ -1,14 +1,14 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { ATTEMPTS, attempt } from './attempt.js';
 
-/** What a majority of the replicas say. */
+/** Reads a counter at quorum. */
 export function counterValue(client: Client, name: Uint8Array, timeoutMs: number): Promise<bigint> {
   return attempt(() => client.counter(name).get({ consistency: 'quorum', timeoutMs }));
 }
 
 /**
- * Brings a counter to `value`. It is `kept` as it is where it has another value than 0 and `keepsExisting`, and `same` where it
- * has that value already. No other program counts with it meanwhile.
+ * Sets a counter to `value` by adding the difference. Returns `kept` if `keepsExisting` and the counter is not 0, and
+ * `same` if it has the value already. Assumes that no other program changes the counter meanwhile.
  */
 export async function bringCounter(
   client: Client,
@@ -21,15 +21,15 @@ export async function bringCounter(
     const held = await counterValue(client, name, timeoutMs);
     if (held !== 0n && keepsExisting) return 'kept';
     if (held === value) return 'same';
-    // An add of an earlier run that was cut may still be under way. An add of nothing has that decided first.
+    // An add of an interrupted run may still be undecided. The first pass adds 0, which decides it.
     await raise(client, name, isSettled ? value - held : 0n, timeoutMs);
   }
   return 'written';
 }
 
 /**
- * Adds `amount` exactly once, however often the request has to be sent: where the outcome is unknown, the cluster is asked
- * for it, and only an add that did not count is made again.
+ * Adds `amount` exactly once. After an unknown outcome, it has the cluster resolve the operation, and repeats the add
+ * only if it was not applied.
  */
 async function raise(client: Client, name: Uint8Array, amount: bigint, timeoutMs: number): Promise<void> {
   for (let left = ATTEMPTS; ; left--) {

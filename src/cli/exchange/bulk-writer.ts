@@ -19,28 +19,28 @@ export interface BulkWriterOptions {
   readonly keepsExisting: boolean;
   /** Milliseconds for each request. */
   readonly timeoutMs: number;
-  /** The cluster refuses one item and would take others. Without it the whole run fails with that error. */
+  /** Called for an item that the cluster refuses, such as an oversized one. Without it, that error ends the run. */
   readonly onRefused?: (place: string, reason: string) => void;
 }
 
-/** What one batch may hold, and batches under way: at most 8 MiB of values, one oversized value excepted. */
+/** The size of a batch, and how many are in flight: about 8 MiB in all, unless a single value is larger. */
 const BATCH_ITEMS = 256;
 const BATCH_BYTES: number = 1024 * 1024;
 const BATCHES_UNDER_WAY = 8;
-/** These speak of one item, not of the cluster. */
+/** Errors that concern one item, not the cluster. */
 const ITEM_ERRORS: ReadonlySet<string> = new Set(['bad-request', 'key-empty', 'key-too-large', 'value-too-large']);
 
 /**
- * Writes many keys, a few batches at once. A write of unknown outcome is repeated: it writes the same value again, which is
- * safe as long as no other program writes these keys meanwhile. Of several values for one key the last one given stays;
- * where existing keys stay, the first one.
+ * Writes many keys, a few batches at a time. A write with an unknown outcome is repeated, which is safe as long as no
+ * other program writes these keys meanwhile. If a key is given several times, the last value wins; with
+ * `keepsExisting`, the first.
  */
 export class BulkWriter {
   readonly #options: BulkWriterOptions;
   #batch: Item[] = [];
   #batchBytes = 0;
   readonly #underWay: Set<Promise<void>> = new Set();
-  /** The latest batch under way that has each key: a later batch with that key waits for it. */
+  /** The latest batch in flight for each key. A later batch with the same key waits for it. */
   readonly #batchOfKey: Map<string, Promise<void>> = new Map();
   #failure: unknown;
   written = 0;
@@ -50,7 +50,7 @@ export class BulkWriter {
     this.#options = options;
   }
 
-  /** Takes copies. Waits while too much is under way; rejects when a write has failed for good. */
+  /** Copies key and value. Waits while too many batches are in flight; rejects once a write has failed for good. */
   async add(key: Uint8Array, value: Uint8Array, ttlMs: number | undefined, place = ''): Promise<void> {
     this.#batch.push({ key: Uint8Array.from(key), name: latin1(key), value: Uint8Array.from(value), ttlMs, place });
     this.#batchBytes += key.length + value.length;
@@ -60,7 +60,7 @@ export class BulkWriter {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Waits for everything. */
+  /** Sends the last batch and waits for all writes. */
   async finish(): Promise<void> {
     this.#send();
     await Promise.all(this.#underWay);
@@ -86,7 +86,7 @@ export class BulkWriter {
     for (const { name } of batch) this.#batchOfKey.set(name, work);
   }
 
-  /** Sends only the value that stays for each key. Where the cluster refuses it, the next one in line takes its place. */
+  /** Sends only the winning value of each key. If the cluster refuses it, sends the next in line. */
   async #write(batch: readonly Item[]): Promise<void> {
     const { keepsExisting } = this.#options;
     let left = keepsExisting ? [...batch].reverse() : batch;
@@ -124,7 +124,7 @@ export class BulkWriter {
   async #missing(batch: readonly Item[]): Promise<readonly Item[]> {
     const { client, timeoutMs } = this.#options;
     const exists = await Promise.all(
-      // A key that cannot be is refused by the write, which tells it apart from a failure of the cluster.
+      // An invalid key counts as missing, so that the write reports it as a refused item.
       batch.map(({ key }) =>
         client.contains(key, { timeoutMs, consistency: 'quorum' }).catch((error: MemDbError) => {
           if (ITEM_ERRORS.has(error.code)) return false;

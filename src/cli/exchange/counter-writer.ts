@@ -3,12 +3,12 @@ import { latin1 } from '../context/value-text.js';
 import { bringCounter } from './bring-counter.js';
 import type { BulkWriterOptions } from './bulk-writer.js';
 
-/** Counters that are brought to their values at once. */
+/** How many counters are set concurrently. */
 const UNDER_WAY = 64;
-/** These speak of one counter, not of the cluster. */
+/** Errors that concern one counter, not the cluster. */
 const COUNTER_ERRORS: readonly string[] = ['bad-request', 'key-too-large', 'counter-overflow'];
 
-/** Brings many counters to their values, a few at once. Of several values for one counter the last one given stays. */
+/** Sets many counters, several at a time. If a counter is given several times, the last value wins. */
 export class CounterWriter {
   readonly #options: BulkWriterOptions;
   readonly #underWay: Map<string, Promise<void>> = new Map();
@@ -20,7 +20,7 @@ export class CounterWriter {
     this.#options = options;
   }
 
-  /** Waits while too much is under way; rejects when a counter has failed for good. */
+  /** Waits while too many counters are in flight; rejects once one has failed for good. */
   async add(name: Uint8Array, value: bigint, place: string): Promise<void> {
     const id = latin1(name);
     await this.#underWay.get(id);
@@ -34,7 +34,6 @@ export class CounterWriter {
     this.#underWay.set(id, work);
   }
 
-  /** Waits for everything. */
   async finish(): Promise<void> {
     await Promise.all(this.#underWay.values());
     if (this.#failure !== undefined) throw this.#failure;

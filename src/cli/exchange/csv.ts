@@ -4,7 +4,7 @@ import { CliError, ExitCode } from '../context/cli-error.js';
 import { entryOf, FIELDS_ADVICE, fieldName, type Imported, isFieldName } from './entry.js';
 import { peek } from './read-text.js';
 
-/** The header stands within so many characters: titles above it are short. */
+/** The header must be within this many characters of the start; a short title may precede it. */
 const HEADER_WITHIN = 16 * 1024;
 /** The longest value, 64 MiB, as base64. */
 const ROW_LENGTH_MAX: number = 100 * 1024 * 1024;
@@ -14,15 +14,15 @@ const QUOTES_ADVICE = 'a cell that begins with a quote ends with one, and a quot
 
 interface Header {
   readonly separator: string;
-  /** Lines above it. */
+  /** The number of lines above the header. */
   readonly above: number;
-  /** Where its line begins. */
+  /** The offset of the header in the text. */
   readonly start: number;
-  /** Its line ends in CR alone, as older spreadsheets of the Mac save it. */
+  /** The header ends in CR alone, as older spreadsheets on the Mac write it. */
   readonly endsInCr: boolean;
 }
 
-/** What the parser makes of a row: its cells, and its text as the file has it. */
+/** A row from the parser: its cells, and its raw text. */
 interface ParsedRow {
   readonly record: readonly string[];
   readonly raw: string;
@@ -30,9 +30,9 @@ interface ParsedRow {
 
 interface Row {
   readonly cells: readonly string[];
-  /** Where it begins. */
+  /** The line on which the row begins. */
   readonly line: number;
-  /** Its quotes are in order. */
+  /** The row is quoted correctly. */
   readonly isSound: boolean;
 }
 
@@ -52,19 +52,19 @@ export async function* readCsv(
   let nextLine = header.above + 1;
   const options: Options<Row, ParsedRow> = {
     delimiter: header.separator,
-    // A table that was put together of two has both CRLF and LF.
+    // A file concatenated from two may have both CRLF and LF.
     record_delimiter: header.endsInCr ? ['\r\n', '\n', '\r'] : ['\r\n', '\n'],
     raw: true,
     relax_column_count: true,
-    // A quote within a cell that has none around it stands for itself.
+    // A quote inside an unquoted cell is an ordinary character.
     relax_quotes: true,
     max_record_size: ROW_LENGTH_MAX,
-    // Lines are counted here, since an error of the parser drops the rows that were not taken yet.
+    // Lines are counted here, because a parser error drops the rows that the loop below has not read yet.
     on_record: ({ record, raw }) => {
       const line = nextLine;
       const lineEnds = record.reduce((sum, cell) => sum + (cell.match(LINE_END)?.length ?? 0), 0);
       const isSound = hasSoundQuotes(record, raw);
-      // Nobody can tell where such a row ends and the next one begins.
+      // With broken quotes across lines, it is unclear where the next row begins.
       if (!isSound && lineEnds > 0) throw openQuote(file, line);
       nextLine += lineEnds + 1;
       return { cells: record, line, isSound };
@@ -91,13 +91,13 @@ export async function* readCsv(
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
     if (error.code === 'CSV_QUOTE_NOT_CLOSED') throw openQuote(file, nextLine);
-    const message = `${file} is not sound CSV in the row of line ${nextLine}: ${error.message}. Is a quote missing there?`;
+    const message = `${file} is not valid CSV in the row of line ${nextLine}: ${error.message}. Is a quote missing there?`;
     throw new CliError('bad-csv', ExitCode.failed, message, error);
   }
 }
 
 function openQuote(file: string, line: number): CliError {
-  const message = `${file} is not sound CSV: the row in line ${line} opens a quote and does not close it at the end of a cell. Mend it and import again: ${QUOTES_ADVICE}`;
+  const message = `${file} is not valid CSV: the row in line ${line} opens a quote and does not close it at the end of a cell. Mend it and import again: ${QUOTES_ADVICE}`;
   return new CliError('bad-csv', ExitCode.failed, message);
 }
 
@@ -112,7 +112,7 @@ function hasSoundQuotes(cells: readonly string[], raw: string): boolean {
   return true;
 }
 
-/** The first line that names a key and a value; a title and "sep=;" may stand above it. */
+/** Finds the first line that names a key and a value column. A title or "sep=;" may precede it. */
 function headerOf(text: string): Header | undefined {
   let start = 0;
   for (const [above, line] of text.split(/(?<=\n|\r(?!\n))/).entries()) {
@@ -152,7 +152,7 @@ function rowOf(
       return `it has more cells than the header: a value that contains ${shown} stands in double quotes`;
     }
   }
-  // A table may have columns for both keys and counters, text and bytes: an empty cell says nothing, except as a value.
+  // A table may have columns for keys and counters, text and bytes. So empty cells are ignored, except `value`.
   for (const [name, cell] of fields) if (cell === '' && name !== 'value') fields.delete(name);
   if (fields.has('valuebase64') && fields.get('value') === '') fields.delete('value');
   return entryOf(fields, nowMs);

@@ -1,7 +1,7 @@
 import { TTL_MS_MAX } from '@memdb/protocol';
 import { parseDurationMs } from '../../config/units.js';
 
-/** What one line of a file, or one key of another database, says. */
+/** One key or counter to import or export. */
 export type Entry =
   | {
       readonly kind: 'key';
@@ -12,10 +12,10 @@ export type Entry =
     }
   | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint };
 
-/** Where it stands, for a message, and what it says, or why it cannot be used. */
+/** An entry, or the reason why it is unusable, with its place in the source for messages. */
 export type Imported = { readonly place: string } & ({ readonly entry: Entry } | { readonly reason: string });
 
-/** The names that a line of JSON and the header of a table may have, in small letters. */
+/** The field names allowed in JSON Lines and in a CSV header, as `fieldName` normalizes them. */
 const NAMES: readonly string[] = [
   'key',
   'keybase64',
@@ -28,7 +28,7 @@ const NAMES: readonly string[] = [
   'ttlms',
 ];
 
-/** "Expires at" and "expires_at" are meant as `expiresAt`. */
+/** Normalizes a field name, so that "Expires at" and "expires_at" both mean `expiresAt`. */
 export function fieldName(text: string): string {
   return text.toLowerCase().replaceAll(/[\s_-]/g, '');
 }
@@ -37,11 +37,11 @@ export function isFieldName(name: string): boolean {
   return NAMES.includes(name);
 }
 
-/** What to do about a name that is none. */
+/** Advice for an unknown or missing field name. */
 export const FIELDS_ADVICE =
   'import takes key (or keyBase64, counter) and value (or valueBase64), and ttl (such as 10m) or expiresAt (such as 2027-01-31T12:00:00Z)';
 
-/** The entry that these fields make, by `fieldName`; a sentence where they make none. */
+/** Makes an entry from fields with normalized names. Returns an error message if they are invalid. */
 export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
   const broken = [...fields].find(([, text]) => /\p{Surrogate}/u.test(text))?.[0];
   if (broken !== undefined) return `its ${broken} has half a character, which is no text: write the bytes as base64`;
@@ -74,7 +74,7 @@ function bytesOf(fields: ReadonlyMap<string, string>, name: string): Uint8Array 
   return isWhole ? Buffer.from(base64, 'base64') : undefined;
 }
 
-/** Unix milliseconds, undefined for a value that does not expire, or why the fields are not understood. */
+/** Unix milliseconds, undefined for a value that does not expire, or an error message. */
 function expiryOf(fields: ReadonlyMap<string, string>, nowMs: number): number | string | undefined {
   const given = ['expiresat', 'ttl', 'ttlms'].filter((name) => (fields.get(name)?.trim() ?? '') !== '');
   if (given.length > 1) return `it has both ${given.join(' and ')}: keep one`;

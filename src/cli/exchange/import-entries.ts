@@ -19,8 +19,8 @@ export interface ImportResult {
 }
 
 /**
- * Stores all entries of a source. A run that was cut is repeated as a whole: keys are written again, and counters are brought
- * to the value of the source, never added to twice.
+ * Stores all entries of a source. An interrupted run can be repeated: keys are written again, and counters are set to
+ * the value of the source, never added to twice.
  */
 export async function importEntries(options: ImportOptions): Promise<ImportResult> {
   const { source, nowMs, onProgress, onRefused } = options;

@@ -48,7 +48,7 @@ async function* linesOf(text: AsyncIterable<string>): AsyncGenerator<string, voi
   yield open.join('');
 }
 
-/** The members of the object in a line, as text; a sentence where there is none. */
+/** The members of the JSON object in a line, as text. Returns an error message if the line is no object. */
 function fieldsOf(line: string): ReadonlyMap<string, string> | string {
   let parsed: unknown;
   try {
@@ -69,8 +69,8 @@ function fieldsOf(line: string): ReadonlyMap<string, string> | string {
 }
 
 /**
- * A member that is no string, as it is written: `{"id":12345678901234567890}` as a value stays that text, where a number of
- * JavaScript would round it. `line` is an object that has the member.
+ * The source text of a member that is not a string. Parsing would round a number such as 12345678901234567890. `line`
+ * must be a valid JSON object with that member.
  */
 function sourceOf(line: string, name: string): string {
   let depth = 0;

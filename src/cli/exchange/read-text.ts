@@ -1,7 +1,7 @@
 import { TextDecoder } from 'node:util';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
-/** By their byte order marks; spreadsheets and PowerShell save UTF-16. */
+/** Detects UTF-16 by its byte order mark; spreadsheets and PowerShell write it. */
 function encodingOf(start: Uint8Array): string {
   if (start[0] === 0xff && start[1] === 0xfe) return 'utf-16le';
   if (start[0] === 0xfe && start[1] === 0xff) return 'utf-16be';
@@ -9,8 +9,8 @@ function encodingOf(start: Uint8Array): string {
 }
 
 /**
- * The text of a file, piece by piece, without its byte order mark. `encoding` is what the user says of it; without that it is
- * UTF-8, or UTF-16 with its mark.
+ * Decodes a file piece by piece, dropping its byte order mark. Without an `encoding` from the user, it must be UTF-8,
+ * or UTF-16 with a byte order mark.
  *
  * @throws CliError when the bytes are not text in that encoding: a wrong guess would store wrong characters.
  */
@@ -55,7 +55,7 @@ function decoderOf(encoding: string): TextDecoder {
   }
 }
 
-/** Reads at least `length` characters, if there are so many. `textFrom` gives the whole text from an offset in `start`. */
+/** Reads at least `length` characters, if there are so many. `textFrom` gives the text from an offset in `start`. */
 export async function peek(
   text: AsyncIterable<string>,
   length: number,

@@ -10,7 +10,7 @@ export interface RedisSourceOptions {
   /** Used when the URL has no password. */
   readonly password: string | undefined;
   readonly nowMs: () => number;
-  /** A key that is no string, and its type: lists, hashes and the like have no counterpart. */
+  /** Called for each key that is not a string. MemDB has no lists, hashes and the like. */
   readonly onOtherType: (type: string) => void;
   readonly onNote: (text: string) => void;
 }
@@ -22,21 +22,21 @@ interface RedisAddress {
   readonly db: number;
   readonly username?: string;
   readonly password?: string;
-  /** With TLS when it is there. */
+  /** Present if TLS is used. */
   readonly tls?: object;
 }
 
-/** Keys that are asked for at once. */
+/** The COUNT of each SCAN. */
 const SCAN_KEYS = 1000;
-/** Values that are held at once, one oversized value excepted. */
+/** Bytes of values fetched at once, unless a single value is larger. */
 const VALUES_BYTES: number = 4 * 1024 * 1024;
 /** No cluster takes a value beyond this. */
 const VALUE_BYTES_MAX: number = 64 * 1024 * 1024;
-/** Of a Redis Cluster, and where a line of CLUSTER NODES begins to name them. */
+/** The number of slots in a Redis Cluster, and the first field of a CLUSTER NODES line that lists slots. */
 const SLOTS = 16_384;
 const SLOTS_FIELD = 8;
 
-/** The strings of a running Redis or Valkey with their expiry. Keys of database N are named as in database N of MemDB. */
+/** Reads the strings of a running Redis or Valkey with their expiry. Its database N becomes database N of MemDB. */
 export async function* readRedis(options: RedisSourceOptions): AsyncGenerator<Imported, void, undefined> {
   const { password } = options;
   const first = { ...(password === undefined ? {} : { password }), ...parseRedisUrl(options.url) };
@@ -58,8 +58,8 @@ function prefixOf(db: number): Uint8Array {
 }
 
 /**
- * Of a Redis Cluster all masters are read; one that has slots without a master, or that moves slots meanwhile, is refused, since
- * keys would be missing without a word.
+ * Reads one server, or all masters of a Redis Cluster. Fails if slots have no master or move meanwhile, because keys
+ * would silently be missed.
  */
 async function* readServers(
   first: RedisAddress,
@@ -140,7 +140,7 @@ async function* readValues(
   for (const [index, key] of keys.entries()) {
     const value = values[index];
     const leftMs = Number(times[index]);
-    // It changed meanwhile: to another type, or it is gone.
+    // The key may have changed its type or been deleted meanwhile.
     if (value instanceof Error) onOtherType(await redis.type(key));
     else if (value !== null && leftMs !== -2) {
       const expiresAtMs = leftMs < 0 ? undefined : nowMs() + leftMs;
@@ -169,7 +169,7 @@ function placeOf(key: Buffer): string {
   return `key ${JSON.stringify(key.toString())}`;
 }
 
-/** The first and last slot, and its master first of all. */
+/** An entry of CLUSTER SLOTS. */
 type SlotRange = [from: number, to: number, master: [host: string | null, port: number], ...replicas: unknown[]];
 
 async function mastersOf(redis: Redis, asked: RedisAddress): Promise<readonly RedisAddress[]> {
@@ -184,8 +184,8 @@ async function mastersOf(redis: Redis, asked: RedisAddress): Promise<readonly Re
 }
 
 /**
- * The slots that each master says it has: others may not have heard yet. Throws when some slot has no master, or is moving, since
- * keys would then go from a master that is not read yet to one that was.
+ * Asks each master for its own slots, since other nodes may be out of date. Throws if a slot has no master or is
+ * moving, because keys could move from an unread master to one that was already read.
  */
 async function slotsOf(masters: readonly RedisAddress[]): Promise<string> {
   const owned: string[][] = [];
@@ -221,7 +221,7 @@ function parseRedisUrl(text: string): RedisAddress {
   const url = URL.parse(text);
   const parsed = url !== null && /^(rediss?|valkeys?):$/.test(url.protocol) ? url : URL.parse(`redis://${text}`);
   if (parsed === null || parsed.hostname === '' || !/^\/?\d*$/.test(parsed.pathname) || parsed.hash !== '') {
-    // Without the text, which may hold a password.
+    // The message omits the URL, which may hold a password.
     const message =
       '--from takes the address of a running Redis or Valkey, such as redis://localhost:6379/0. A password with characters like / or # is best put into the variable REDISCLI_AUTH';
     throw new CliError('usage', ExitCode.usage, message);
@@ -237,14 +237,14 @@ function parseRedisUrl(text: string): RedisAddress {
   };
 }
 
-/** A percent sign that begins no code stands for itself. */
+/** Decodes percent escapes. A `%` that begins no escape is kept. */
 function decoded(text: string): string {
   return decodeURIComponent(text.replaceAll(/%(?![0-9a-f]{2})/gi, '%25'));
 }
 
 async function connectRedis(options: RedisAddress): Promise<Redis> {
   const { db, ...address } = options;
-  // A run that is cut is repeated as a whole: going on after a lost connection would only hide it.
+  // No reconnects: an interrupted run is repeated as a whole, and reconnecting would only hide the failure.
   const redis = new Redis({ ...address, lazyConnect: true, retryStrategy: () => null, maxRetriesPerRequest: 0 });
   let cause: unknown;
   redis.on('error', (error: unknown) => {
@@ -252,7 +252,7 @@ async function connectRedis(options: RedisAddress): Promise<Redis> {
   });
   try {
     await redis.connect();
-    // Where ioredis is left to choose the database, it goes on with the first one when there is no such database.
+    // With its `db` option, ioredis would silently use database 0 if the database does not exist.
     if (db !== 0) await redis.select(db);
     return redis;
   } catch (error) {
@@ -261,7 +261,7 @@ async function connectRedis(options: RedisAddress): Promise<Redis> {
   }
 }
 
-/** An error of the source, with what to do about it. */
+/** Wraps an error of the source with advice. */
 function describe(error: unknown, { host, port }: RedisAddress): Error {
   if (error instanceof CliError) return error;
   const text = messageOf(error);

@@ -8,17 +8,17 @@ import { prefixOfDatabase } from '../../redis/endpoint/node-database.js';
 
 /** A cursor is a partition and a position in it, in one number below 2^53. */
 const POSITIONS: number = 2 ** 32;
-/** What the keys of all databases but the first begin with. */
+/** The prefix shared by the keys of Redis databases 1 to 15. */
 const OTHER_DATABASES: Uint8Array = prefixOfDatabase(1n).slice(0, -1);
 
 export interface ClientDatabaseOptions {
   /** Unix milliseconds. */
   readonly nowMs: () => number;
-  /** Whether it has the keys of all databases that Redis has, or those of the first. */
+  /** Whether scans list the keys of all Redis databases, or only those of database 0. */
   readonly hasAll: boolean;
 }
 
-/** The keys of a cluster as commands of Redis see them, through a client. */
+/** Gives Redis commands access to the keys of a cluster through a client. */
 export class ClientDatabase implements Database {
   readonly #client: Client;
   readonly #options: ClientDatabaseOptions;
@@ -63,7 +63,7 @@ export class ClientDatabase implements Database {
       const page = await this.#client.keysPage(place, { prefix });
       keys.push(...page.keys.filter((key) => this.#isOwn(key)));
       if (page.next === undefined) return { keys, next: 0 };
-      // A cursor has no room for a key, so the keys of one position come together.
+      // A cursor cannot hold a key, so a page must not end in the middle of a position.
       if (page.next.after.length === 0) return { keys, next: page.next.partition * POSITIONS + page.next.position };
       place = page.next;
     }
@@ -73,7 +73,7 @@ export class ClientDatabase implements Database {
     return this.#options.hasAll || OTHER_DATABASES.some((byte, at) => key[at] !== byte);
   }
 
-  /** Deadlines go to the nodes as what is left until then, so that their clocks count. */
+  /** Deadlines are sent as remaining time, so that the clocks of the nodes decide when a value expires. */
   #leftMs(deadlineMs: number): number {
     return Math.max(1, Math.ceil(deadlineMs - this.#options.nowMs()));
   }

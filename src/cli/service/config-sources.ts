@@ -16,7 +16,7 @@ export interface NamedFlag {
   readonly value: string | undefined;
 }
 
-/** Where the configuration comes from: file, environment, `--set`, and flags with a name of their own, which win. */
+/** Gathers the sources of the configuration. Later ones win: file, environment, `--set`, named flags. */
 export function configSources(
   configFile: string | undefined,
   assignments: readonly string[],

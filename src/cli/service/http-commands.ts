@@ -18,11 +18,11 @@ export interface HttpCommandsOptions {
   /** Unix milliseconds. */
   readonly nowMs: () => number;
   readonly scripts: Scripts;
-  /** About how many keys there are. */
+  /** The approximate number of keys. */
   readonly keyCount: () => number;
 }
 
-/** Runs the commands that the manager takes over HTTP, which are those that the nodes run for clients of Redis. */
+/** Runs the Redis commands that the manager receives over HTTP, with the same code that the nodes use. */
 export class HttpCommands implements CommandRunner {
   readonly #options: HttpCommandsOptions;
   readonly #database: ClientDatabase;
@@ -66,7 +66,7 @@ export class HttpCommands implements CommandRunner {
   }
 }
 
-/** Has commands on the same key run one after the other, and those about all keys alone. */
+/** Runs commands on the same key one after another. A command on all keys runs alone. */
 class KeyOrder {
   readonly #last: Map<string, Promise<unknown>> = new Map();
   #lastOnAll: Promise<unknown> | undefined;
@@ -105,7 +105,7 @@ function run(words: CommandWords, context: ServerContext, order: KeyOrder, bound
       return order.after(keys, async () => {
         const parts = plans.map((plan) => execute(context.database, plan));
         if (parts.length <= 1) return admit(await join(await Promise.all(parts)));
-        // The values of many keys are counted as they come.
+        // Each value counts against the size limit of the reply as soon as it arrives.
         return join(await inParts(allDone(parts.map((part) => part.then(admit))), mayWrite(command)));
       });
     }
@@ -122,7 +122,7 @@ function mayWrite({ kind, flags }: Command): boolean {
   return kind === 'script' || flags.includes('write');
 }
 
-/** Where several keys are written, the failure of one says nothing of the others. */
+/** If a write of several keys fails, some may have been written, so its outcome becomes unknown. */
 async function inParts<Result>(work: Result | Promise<Result>, writesSeveral: boolean): Promise<Result> {
   try {
     return await work;
@@ -133,21 +133,21 @@ async function inParts<Result>(work: Result | Promise<Result>, writesSeveral: bo
   }
 }
 
-/** Throws MemDbError for a reply that the bound does not admit. */
+/** Counts a reply against the size limit. Throws MemDbError if it exceeds the limit. */
 function admitted(reply: Reply, command: Command, bound: ReplyBound): Reply {
   if (mayWrite(command)) bound.admitWrite(bytesIn(reply));
   else bound.admitRead(bytesIn(reply));
   return reply;
 }
 
-/** About how long the values in a reply are. */
+/** The approximate size of the values in a reply. */
 function bytesIn(reply: Reply): number {
   if (typeof reply === 'string' || reply instanceof Uint8Array) return reply.length;
   if (!Array.isArray(reply) && !(reply instanceof Map)) return 0;
   return [...reply.values()].reduce((sum: number, item: Reply) => sum + bytesIn(item), 0);
 }
 
-/** What a command answers; a refusal is an answer. */
+/** The reply of a command, with Redis and MemDB errors turned into error replies. */
 async function settled(answer: () => Reply | Promise<Reply>): Promise<Reply> {
   try {
     return await answer();
@@ -158,7 +158,7 @@ async function settled(answer: () => Reply | Promise<Reply>): Promise<Reply> {
   }
 }
 
-/** A reply as version 2 of the protocol has it. */
+/** Converts a reply to the types of RESP2. */
 function plainReply(reply: Reply): CommandReply {
   if (reply === NO_LIST) return null;
   if (reply instanceof Status) return { status: reply.text };

@@ -18,10 +18,7 @@ const uses = {
   client: 'which programs connect with',
 } as const;
 
-/**
- * Reads the keys file, which must hold a key of role `needed`. Throws `ConfigError` that says what to do when it is absent
- * or invalid.
- */
+/** Reads the keys file, which must hold a key of role `needed`. Throws `ConfigError` with advice. */
 export function loadKeys(path: string, io: CliIo, needed: KeyRole = 'node'): LoadedKeys {
   const ring = parseKeys(path, readText(path, io, needed));
   if (ring.preferred(needed) === undefined) {
@@ -46,7 +43,7 @@ function readText(path: string, io: CliIo, needed: KeyRole): string {
   return text;
 }
 
-/** Only a file that is not there may be made, and nothing that is said here overwrites one. */
+/** Suggests creating the file only if it is missing. No advice here may overwrite keys. */
 function keysAdvice(path: string, code: string, needed: KeyRole): string {
   const file = shellWord(path);
   if (code === 'EACCES' && needed === 'client') return 'run this as root, or as the user that runs the node';

@@ -15,7 +15,7 @@ export interface NodeTls {
   readonly warnings: readonly string[];
 }
 
-/** What `[tls]` names, read and checked; undefined when it names nothing. Throws `ConfigError`. */
+/** Reads and checks the files of `[tls]`; undefined if none are configured. Throws `ConfigError`. */
 export function loadNodeTls({ tls }: MemDbConfig, io: CliIo): NodeTls | undefined {
   const { certFile, keyFile, caFile } = tls;
   if (certFile === undefined || keyFile === undefined) {
@@ -53,7 +53,7 @@ export function registerTlsMetrics(
   };
 }
 
-/** A sentence about addresses that other machines reach without encryption; undefined where there are none. */
+/** A warning about addresses that other machines can reach without encryption, if there are any. */
 export function warningAboutOpen(
   { node, redis }: Pick<MemDbConfig, 'node' | 'redis'>,
   tls: { readonly acceptsPlain: boolean } | undefined,

@@ -12,11 +12,11 @@ const REDIS_TLS_WANTED = '-ERR this node speaks TLS: connect with rediss:// in p
 /** How a node is reached, and reaches others. */
 export interface NodeTransports {
   readonly nodes: Transport;
-  /** Refuses in the protocol of Redis. */
+  /** Like `nodes`, but refuses connections without TLS in the Redis protocol. */
   readonly redis: Transport;
 }
 
-/** Both speak TLS where the node has a certificate. `listenRedis`: where clients of Redis come from, unless it listens itself. */
+/** Both transports use TLS if the node has a certificate. `listenRedis` replaces listening on the Redis port. */
 export function makeTransports(
   tls: NodeTls | undefined,
   telemetry: Telemetry,

@@ -27,10 +27,10 @@ export interface RunManagerOptions {
   readonly context: CliContext;
 }
 
-/** A guessed token would be an open door. */
+/** Long enough that a token cannot be guessed. */
 const TOKEN_CHARACTERS_MIN = 32;
 
-/** Runs the manager until it is asked to end. Throws what kept it from starting, as a sentence for a person. */
+/** Runs the manager until it is asked to stop. Throws if it cannot start. */
 export async function runManager({ load, withParent, context }: RunManagerOptions): Promise<ExitCode> {
   const parent = withParent ? openParentChannel() : undefined;
   try {
@@ -103,7 +103,7 @@ async function start(
   }
 }
 
-/** Whether all nodes speak TLS: the configuration names a certificate or an authority, and no node may do without. */
+/** True if the configuration names a certificate or a CA, and plain connections are refused. */
 function nodesSpeakTls({ tls }: MemDbConfig): boolean {
   return (tls.certFile !== undefined || tls.caFile !== undefined) && tls.plain === 'refused';
 }

@@ -13,12 +13,12 @@ export interface RunServerOptions {
   readonly load: () => LoadedConfig;
   /** Started by `memdb dev`: report to it, and end when it ends. */
   readonly withParent: boolean;
-  /** Started by the supervisor of a server, which says what the node is to be. */
+  /** Started by the supervisor of a server, which supplies the configuration. */
   readonly isSupervised: boolean;
   readonly context: CliContext;
 }
 
-/** Runs a server until it is asked to end. Throws what kept it from starting, as a sentence for a person. */
+/** Runs a server until it is asked to stop. Throws if it cannot start. */
 export async function runServer(options: RunServerOptions): Promise<ExitCode> {
   if (options.isSupervised) return await runProcess(options.context);
   const parent = options.withParent ? openParentChannel() : undefined;

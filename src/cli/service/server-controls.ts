@@ -13,7 +13,7 @@ export function onStopSignals(stop: (cause: StopCause) => void, stopNow: () => v
   return request;
 }
 
-/** Serves `/livez`, `/readyz` and `/metrics`, over HTTPS if the node refuses plain connections. `flag` sets the address. */
+/** Serves `/livez`, `/readyz` and `/metrics`, over HTTPS if TLS is required. `flag` is named if listening fails. */
 export async function serveHealth(
   address: Address,
   health: HealthCallbacks,

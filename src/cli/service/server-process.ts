@@ -35,10 +35,10 @@ import { followTls } from './tls-files.js';
 
 /** How often a starting node is asked whether it serves yet. */
 const readyPollMs = 10;
-/** A node that joins counts partitions: what it waits for is logged again this often while only numbers in it change. */
+/** A waiting reason in which only numbers change, such as a count of partitions, is logged at most this often. */
 const waitingLogMs = 2000;
 const reserveDelayMs = 5000;
-/** Beyond the request timeout that a drain waits for: closing connections and the last sync. */
+/** Time that a drain gets on top of the request timeout, to close connections and sync. */
 const drainGraceMs = 10_000;
 
 export interface ServerProcessOptions {
@@ -47,19 +47,19 @@ export interface ServerProcessOptions {
   readonly load: () => Pick<LoadedConfig, 'config'>;
   readonly io: CliIo;
   readonly parent: ParentChannel | undefined;
-  /** Of the program. */
+  /** The version of memdb. */
   readonly version: string;
-  /** For one of several processes of a server, whose supervisor has the http and Redis ports. */
+  /** Set if this is one of several processes of a server. The supervisor then owns the http and Redis ports. */
   readonly supervised?: {
     readonly part: ServerPart;
     readonly listenRedis: ListenTcp;
     readonly shareScript: (source: Uint8Array) => Promise<void>;
-    /** Has the whole server drained. */
+    /** Drains the whole server. */
     readonly drain: () => void;
   };
 }
 
-/** One node as a process: the real ports, signals, reload, and the ways it ends. */
+/** Runs one node in this process: supplies the real ports, and handles signals, reloads and the exit. */
 export class ServerProcess {
   /** Resolves with the exit code once the node has ended in order. */
   readonly ended: Promise<ExitCode>;
@@ -75,20 +75,21 @@ export class ServerProcess {
   #http: HttpHealth | undefined;
   #resolveEnded: (code: ExitCode) => void = () => {};
   #unwatchKeys: () => void = () => {};
-  /** When the log last said of each thing that the node waits for it. */
+  /** When each waiting reason was last logged, by its text without numbers. */
   readonly #waitingLoggedMs: Map<string, number> = new Map();
   #started = false;
   /** A reload was asked for while the node started. */
   #reloadWaits = false;
   #stopping = false;
-  /** What the cluster agreed on, if it did. */
+  /** The log level of the cluster-wide settings, which overrides the configured one. */
   #agreedLevel: ConfiguredLogLevel | undefined;
 
   /** Reads the keys and assembles the node. Throws `ConfigError`. */
   constructor(options: ServerProcessOptions) {
     this.#options = options;
     onSignals(['SIGHUP'], () => this.reload('SIGHUP'));
-    // Any other process is ended by the system until the node has something to finish, even while it reads its log.
+    // Until the node has started, the default action of a signal ends it, even while it reads its log. Process 1 of a
+    // container has no default action, so it needs the handlers now.
     if (isFirstProcess()) this.#listenToStops();
     this.ended = new Promise((resolve) => {
       this.#resolveEnded = resolve;
@@ -150,13 +151,13 @@ export class ServerProcess {
     const { topology, uuid, membership } = this.#node;
     const server = siblingsOf(topology?.nodes ?? [], uuid);
     const standing = server.find((node) => node.uuid === uuid)?.standing ?? 'joining';
-    // A process that has lost its data is another node, and the one that it was is missed.
+    // A process that lost its data comes back as a new node, and its old node shows as unreachable.
     const away = server.find((node) => node.standing === 'member' && membership?.reachable(node.number) === false);
     const missed = away && `node ${away.number} (${away.address}) of this server cannot be reached`;
     return { reason: this.#node.ready() ?? missed, isJoining: standing === 'joining' };
   }
 
-  /** Resolves when all clients of Redis are answered and gone. */
+  /** Resolves when all Redis connections are answered and closed. */
   finishRedis(): Promise<void> {
     const { redis } = this.#node;
     return new Promise((resolve) => (redis === undefined ? resolve() : redis.finish(resolve)));
@@ -170,7 +171,7 @@ export class ServerProcess {
     this.#node.redis?.addScript(source);
   }
 
-  /** Resolves once connections are accepted; the cluster may form later. Rejects with what a person can do. */
+  /** Resolves once connections are accepted; the cluster may form later. Rejects with advice for the operator. */
   async start(): Promise<void> {
     process.on('uncaughtException', (error) => this.#fatal(error));
     this.#options.parent?.onGone(() => this.stop('the parent process ended'));
@@ -194,13 +195,13 @@ export class ServerProcess {
     if (!isFirstProcess()) this.#listenToStops();
     this.#watchKeys();
     if (this.#tls !== undefined) followTls(this.#tls.credentials, this.#tls.files, this.#options.io, this.#telemetry);
-    // The files of the log come first.
+    // Disk space is reserved late, so that the files of the log get theirs first.
     this.#timers.start(reserveDelayMs, () => this.#disk?.keepReserve());
     if (this.#reloadWaits) this.reload('SIGHUP');
     this.#announceServing();
   }
 
-  /** Drains, syncs and ends: with 0 unless something else is said. */
+  /** Drains, syncs, and exits with `code`. */
   stop(cause: string, code: ExitCode = ExitCode.done): void {
     if (this.#stopping) return;
     this.#stopping = true;
@@ -224,7 +225,7 @@ export class ServerProcess {
     });
   }
 
-  /** Reads configuration and keys again and applies what can change while running; a mistake in them changes nothing. */
+  /** Rereads configuration and keys, and applies what can change at run time. If they are invalid, nothing changes. */
   reload(cause: string): void {
     if (!this.#started) {
       this.#reloadWaits = true;
@@ -245,7 +246,7 @@ export class ServerProcess {
     });
   }
 
-  /** About the configuration, which all processes of a server share: the first one says it. */
+  /** Logs a warning about the configuration. All processes of a server share it, so only the first one logs. */
   #warn(event: string, message: string): void {
     if ((this.#options.supervised?.part.process ?? 1) === 1) this.#telemetry.log('warn', event, { message });
   }
@@ -264,7 +265,7 @@ export class ServerProcess {
     this.#http = await serveHealth(http, health, this.#tls, this.#flag('--http'));
   }
 
-  /** What a person would use to choose another address: `memdb dev` chooses for its nodes. */
+  /** The flag to suggest for choosing another address. Under `memdb dev`, that is its `--port`. */
   #flag(own: string): string {
     const { parent, supervised } = this.#options;
     return parent === undefined || supervised !== undefined ? own : 'memdb dev --port';
@@ -275,7 +276,7 @@ export class ServerProcess {
     this.#unwatchKeys = watchForChange(this.#config.auth.keysFile, () => this.reload('keys-file'));
   }
 
-  /** Says once when the node serves, and until then what it waits for. */
+  /** Polls until the node serves and reports that once. Meanwhile reports what the node waits for. */
   #announceServing(reasonBefore?: string): void {
     if (this.#stopping) return;
     const reason = this.#node.ready();
@@ -304,7 +305,7 @@ export class ServerProcess {
     this.#telemetry.log('info', 'waiting', { message });
   }
 
-  /** A node that left ends as it should; one that was removed is told so, and does not come back by itself. */
+  /** A node that left in order exits with 0, and one that was removed with 1. */
   #depart({ isOrderly, isEmpty, message }: Departure): void {
     const { topology, uuid } = this.#node;
     const serverStays = siblingsOf(topology?.nodes ?? [], uuid).some(({ standing }) => standing === 'member');
@@ -312,9 +313,9 @@ export class ServerProcess {
     this.stop(message, isOrderly ? ExitCode.done : ExitCode.failed);
   }
 
-  /** Nothing more may be acknowledged: the process ends without another word to anybody. */
+  /** Exits at once, without a drain, because nothing more may be acknowledged. */
   #fatal(error: Error): void {
-    // Not a bug: the other nodes know a reason, and the sentence says what to do.
+    // A MemDbError is no bug: the other nodes refused this one, and the message says what to do.
     if (error instanceof MemDbError) this.#exit(ExitCode.failed, 'error', 'refused', error.message);
     this.#telemetry.log('error', 'fatal', { message: error.message, stack: sourceStack(error.stack ?? '') });
     this.#telemetry.flush();
@@ -331,7 +332,7 @@ export class ServerProcess {
   }
 }
 
-/** Of what the configuration allows, what the system lets the processes have. */
+/** Lowers `limits.max_connections` to what the file descriptor limits of the processes allow. */
 function withinDescriptors(config: MemDbConfig): MemDbConfig {
   const connectionsMax = Math.min(config.limits.connectionsMax, clientsPossible * config.node.processes);
   return { ...config, limits: { ...config.limits, connectionsMax } };

@@ -4,17 +4,17 @@ import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import type { StorageError } from '../../storage/log/storage-error.js';
 import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
 
-/** Why an address cannot be listened on, with what to do; `flag` is how to choose another one. */
+/** Explains why listening on an address failed. `flag` is the option that chooses another address. */
 export function listenError(address: Address, flag: string, error: unknown): CliError {
   return new CliError('cannot-listen', ExitCode.failed, listenMessage(address, flag, error), error);
 }
 
-/** Whether listening failed, and not the disk or the log: those carry codes of system calls, too. */
+/** Tells a failure to listen from failures of the disk or the log, which carry system error codes too. */
 export function isListenFailure(error: unknown): boolean {
   return listenCodeOf(error) !== '';
 }
 
-/** The code of the call that was to listen, also when other errors are wrapped around it. */
+/** The error code of a failed `listen` or `bind` anywhere in the chain of causes; '' if there is none. */
 function listenCodeOf(error: unknown): string {
   for (let current: unknown = error; current instanceof Error; current = current.cause) {
     if ('syscall' in current && /^(listen|bind)$/.test(String(current.syscall))) return systemErrorCode(current);
@@ -36,7 +36,7 @@ function listenMessage(address: Address, flag: string, error: unknown): string {
   }
 }
 
-/** A damaged log: what else there is of its data decides what a person can do. */
+/** Explains a damaged log. The advice depends on whether other nodes hold copies of the data. */
 export function damageError(error: StorageError, { cluster, node }: MemDbConfig): CliError {
   const own = formatAddress(node.advertise);
   const isAlone = !cluster.seeds.some((seed) => formatAddress(seed) !== own);

@@ -7,10 +7,10 @@ import type { Timer } from '../../ports/timers.js';
 import { CliError } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
 
-/** Certificate and key are renewed one after the other: they are read once neither has changed for so long. */
+/** Certificate and key are renewed one after the other, so they are read only after this long without a change. */
 const SETTLE_MS = 1500;
 
-/** Where the texts come from; `section` is that of the configuration which names them. */
+/** The paths of the PEM files, and the section of the configuration that names them. */
 export interface TlsFiles {
   readonly section: 'tls' | 'manager';
   readonly certFile: string;
@@ -66,7 +66,7 @@ function readTexts({ certFile, keyFile, caFile }: TlsFiles, io: CliIo): TlsTexts
   };
 }
 
-/** What is wrong with a text, as what is wrong with its file and setting. */
+/** Runs `work`, and turns a `TlsTextError` into a `ConfigError` that names the file and the setting. */
 function named<T>({ section, certFile, keyFile, caFile = '' }: TlsFiles, work: () => T): T {
   try {
     return work();

@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import type { CliContext } from '../context/cli-context.js';
 
-/** Clients that outlive the commands that use them: the next one for the same URL and role finds it connected. */
+/** Keeps clients connected from one shell command to the next, one for each URL and role. */
 export class SharedClients {
   readonly #connect: CliContext['connect'];
   readonly #clients: Map<string, Promise<Client>> = new Map();
@@ -10,7 +10,7 @@ export class SharedClients {
     this.#connect = connect;
   }
 
-  /** As `connect` of the client; closing what it gives closes nothing. */
+  /** Like the client's `connect`, but `close` on the result does nothing. */
   readonly connect = (async (url, options) => {
     const name = JSON.stringify([url, options?.role]);
     let client = this.#clients.get(name);
@@ -33,7 +33,7 @@ function unclosable(client: Client): Client {
   return new Proxy(client, {
     get: (target, name) => {
       if (name === 'close') return async () => {};
-      // Of the client itself: its private fields are not those of the proxy.
+      // Binds to the real client, because the proxy does not have its private fields.
       const value: unknown = Reflect.get(target, name, target);
       return typeof value === 'function' ? value.bind(target) : value;
     },

@@ -3,11 +3,11 @@ import { CliError, ExitCode } from '../context/cli-error.js';
 const JSON_BARE = `JSON goes into single quotes, as in: set KEY '{"a":1}'`;
 
 /**
- * The words of a line as a shell has them: apart by blanks, together in single or double quotes. Behind a backslash the next
- * character stands as it is; in double quotes that is so for `"`, `\`, `$` and `` ` `` alone, and in single quotes for none.
- * Nothing is expanded; what follows a `#` in front of a word is a comment.
+ * Splits a line into words like a POSIX shell: at blanks, except inside single or double quotes. A backslash escapes
+ * the next character; inside double quotes only `"`, `\`, `$` and `` ` ``, and inside single quotes none. Nothing is
+ * expanded. A `#` at the start of a word begins a comment.
  *
- * @throws CliError (usage) when a quote is not closed, and for JSON without quotes around it, which would lose its own.
+ * @throws CliError (usage) for an unclosed quote, and for unquoted JSON, which would lose its own quotes.
  *
  * @example splitWords('set greeting "hello world"');   // ['set', 'greeting', 'hello world']
  */

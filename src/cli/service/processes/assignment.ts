@@ -5,13 +5,13 @@ import { addressOfProcess } from '../../../config/processes.js';
 import type { NodeReport } from '../../../platform/process/parent-channel.js';
 import type { HandedSocket } from '../../../platform/process/remote-calls.js';
 
-/** What a supervisor and its processes tell each other. Only the supervisor reads the configuration. */
+/** The messages between a supervisor and its processes. Only the supervisor reads the configuration. */
 
-/** What one process is to be. */
+/** The configuration and role that the supervisor gives to one process. */
 export interface Assignment {
   readonly config: MemDbConfig;
   readonly part: ServerPart;
-  /** About the configuration. */
+  /** Warnings about the configuration. */
   readonly warnings: readonly string[];
 }
 
@@ -22,31 +22,32 @@ export interface ProcessHealth {
   readonly isJoining: boolean;
 }
 
-/** What a process calls in its supervisor. */
+/** The calls that a process makes to its supervisor. */
 export interface SupervisorCalls {
   assignment(nothing: undefined): Assignment;
   report(report: NodeReport): void;
-  /** An administrator asked this node to drain, which is meant for the server. */
+  /** An administrator asked this node to drain, which drains the whole server. */
   drain(nothing: undefined): void;
   /** Resolves when the other processes know the script. */
   shareScript(source: Uint8Array): Promise<void>;
 }
 
-/** What a supervisor calls in a process. */
+/** The calls that a supervisor makes to a process. */
 export interface ProcessCalls {
   reload(assignment: Assignment): void;
   health(nothing: undefined): ProcessHealth;
   metrics(nothing: undefined): Promise<string>;
   addScript(source: Uint8Array): void;
-  /** Resolves when its clients of Redis are answered and gone. */
+  /** Resolves when the process has answered and closed all its Redis connections. */
   finishRedis(nothing: undefined): Promise<void>;
-  /** A client of Redis has connected. */
+  /** Hands over the connection of a Redis client. */
   accept(nothing: undefined, socket: HandedSocket): void;
 }
 
 /**
- * The configuration of one process of a server, from 1. Further ones find the cluster through the first too. `known`: the processes
- * that have data. A first one that has lost its own asks them, and founds no second cluster beside theirs.
+ * The configuration of process number `process`, from 1. Later processes also get the first as a seed. `known` lists
+ * the processes that have data. If the first has lost its data, they become its seeds, so that it does not found a
+ * second cluster.
  */
 export function configOfProcess(config: MemDbConfig, process: number, known: readonly number[]): MemDbConfig {
   const { node, cluster } = config;

@@ -8,7 +8,7 @@ import { describeFailure } from '../../context/failure.js';
 import { ServerProcess } from '../server-process.js';
 import type { Assignment, ProcessCalls, SupervisorCalls } from './assignment.js';
 
-/** Runs one node for the supervisor that started this process, until that asks it to end or is gone. */
+/** Runs one node for the supervisor that started this process, until the supervisor stops it or dies. */
 export async function runProcess(context: CliContext): Promise<ExitCode> {
   let server: ServerProcess | undefined;
   let assignment: Assignment;
@@ -49,7 +49,7 @@ export async function runProcess(context: CliContext): Promise<ExitCode> {
     });
     await server.start();
   } catch (error) {
-    // The supervisor says it.
+    // The supervisor prints the failure.
     const { code, message, exitCode } = describeFailure(error, context);
     await supervisor.call('report', { kind: 'failed', code, message });
     return exitCode;

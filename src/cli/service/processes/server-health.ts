@@ -3,7 +3,7 @@ import { SystemTimers } from '../../../platform/process/system-time.js';
 import { joinMetrics } from '../../../platform/telemetry/join-metrics.js';
 import type { SupervisedProcess } from './supervised-process.js';
 
-/** A process that has not answered by then stands still, or reads its log. */
+/** A process that has not answered by then is stuck, or is reading its log. */
 const ANSWER_MS = 2000;
 const NOT_RUNNING: Partial<Record<SupervisedProcess['phase'], string>> = {
   starting: 'it reads its log',
@@ -11,11 +11,11 @@ const NOT_RUNNING: Partial<Record<SupervisedProcess['phase'], string>> = {
 };
 
 export interface WatchedServer {
-  /** The last start of each process that is part of the cluster, or is to be. */
+  /** The current run of each process that is a member of the cluster or is joining. */
   readonly processes: () => readonly SupervisedProcess[];
   /** Why the server as a whole does not serve, whatever its processes say. */
   readonly reason: () => string | undefined;
-  /** The server began without data. It serves when all its processes do, so that no client is kept by the first. */
+  /** The server began without data. It is ready only once all processes serve, or the first would get all clients. */
   readonly isFresh: boolean;
 }
 
@@ -29,7 +29,7 @@ export function serverHealth({ processes, reason, isFresh }: WatchedServer): Hea
   };
   const healthOf = (each: SupervisedProcess) => inTime(each.calls.call('health', undefined));
   return {
-    // One that starts, or waits to be started again, is taken care of.
+    // A process that is starting or waits for its restart counts as live.
     live: () =>
       firstReason(async (each) => {
         const runs = (): boolean => each.phase === 'started' || each.phase === 'serving';
@@ -53,7 +53,7 @@ export function serverHealth({ processes, reason, isFresh }: WatchedServer): Hea
   };
 }
 
-/** Undefined when it takes too long. */
+/** Resolves with undefined if the answer takes longer than `ANSWER_MS`. */
 export function inTime<Result>(answer: Promise<Result>): Promise<Result | undefined> {
   const timers = new SystemTimers();
   return new Promise((resolve) => {

@@ -7,26 +7,26 @@ export interface SupervisedProcessOptions extends Omit<SupervisorCalls, 'report'
   /** From 1. */
   readonly number: number;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** A line of its log, without the end. */
+  /** Gets each line of the process's log output, without the newline. */
   readonly onLine: (line: string) => void;
   readonly onServing: () => void;
 }
 
-/** One start of one process of a server, as its supervisor sees it. */
+/** One run of one process of a server, as its supervisor sees it. */
 export class SupervisedProcess {
   readonly number: number;
   readonly calls: RemoteCalls<ProcessCalls>;
   readonly signal: (name: 'SIGTERM' | 'SIGKILL') => void;
   /** Resolves when it accepts connections, or has ended. */
   readonly started: Promise<void>;
-  /** Resolves when it is gone and all that it said is heard: with how it ended, for people. */
+  /** Resolves with "exit code N" or the signal, once the process has exited and all its output is read. */
   readonly ended: Promise<string>;
   phase: 'starting' | 'started' | 'serving' | 'ended' = 'starting';
   /** Why it could not start. */
   failure: { readonly code: string; readonly message: string } | undefined;
-  /** The cluster goes on without its node. */
+  /** Set when the node is no longer part of the cluster. */
   departure: (NodeReport & { readonly kind: 'departed' }) | undefined;
-  /** It ended as a node does that is asked to, or before it had anything to finish. */
+  /** The process exited with 0, or SIGTERM ended it while it was still starting. */
   hasEndedWell = false;
 
   constructor(options: SupervisedProcessOptions) {

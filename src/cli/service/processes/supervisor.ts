@@ -23,14 +23,14 @@ import { type Assignment, configOfProcess } from './assignment.js';
 import { inTime, serverHealth } from './server-health.js';
 import { SupervisedProcess } from './supervised-process.js';
 
-/** Whether `memdb server` has to run several processes: they are configured, or some have data to hand over. */
+/** True if several processes are configured, or if further ones from an earlier run have data to hand over. */
 export function needsSupervisor({ node, storage }: MemDbConfig): boolean {
   return node.processes > 1 || (storage.durability !== 'none' && furtherParts(node.dataDir).length > 0);
 }
 
 /**
- * Runs the processes of one server as one (docs/design/owners.md#servers): it starts them, starts again those that die, and
- * has the ports that they share. It holds no data, and no request passes it.
+ * Runs the processes of one server (docs/design/owners.md#servers). It starts them, restarts those that die, and owns
+ * the ports that they share. It holds no data, and no request passes through it.
  */
 export class Supervisor {
   readonly #load: () => LoadedConfig;
@@ -38,13 +38,13 @@ export class Supervisor {
   readonly #telemetry: JsonTelemetry;
   readonly #stop: StopRequest;
   readonly #warnings: readonly string[];
-  /** The processes that had a node before this start. */
+  /** The numbers of the processes whose data directory had a node identity before this start. */
   readonly #known: readonly number[];
-  /** The UUID of one of those nodes, or a new one: new nodes take from it what says which server they belong to. */
+  /** The UUID of one of those nodes, or a new one. New nodes copy the part of it that identifies the server. */
   readonly #sibling: string;
-  /** The last start of each, by its number. */
+  /** The current run of each process, by its number. */
   readonly #processes: Map<number, SupervisedProcess> = new Map();
-  /** Each resolves when some processes have ended for good. */
+  /** One promise for each group of processes; it resolves when the group has ended for good. */
   readonly #kept: Promise<void>[] = [];
   #config: MemDbConfig;
   #phase: 'starting' | 'running' | 'stopping' = 'starting';
@@ -70,7 +70,7 @@ export class Supervisor {
     );
   }
 
-  /** Resolves when all processes have ended for good. Throws what kept one of them from starting. */
+  /** Resolves when all processes have ended for good. Throws if one of them cannot start. */
   async run(): Promise<ExitCode> {
     try {
       await this.#start();
@@ -82,7 +82,7 @@ export class Supervisor {
       this.#telemetry.flush();
     }
     const ends = [...this.#processes.values()];
-    // What became of a single process was logged when it happened.
+    // Processes that departed before a stop were logged then, and do not affect the exit code.
     const counted = this.#phase === 'stopping' ? ends.filter(({ departure }) => departure === undefined) : ends;
     const isWell = counted.every(({ hasEndedWell }) => hasEndedWell);
     this.#telemetry.log(isWell ? 'info' : 'error', 'stopped', { message: 'all processes have ended' });
@@ -94,10 +94,12 @@ export class Supervisor {
     const { node, storage, redis } = this.#config;
     await this.#listenHttp();
     const configured = Array.from({ length: node.processes }, (_, index) => index + 1);
-    // Without a log a process comes back as another node. The others could neither fill it nor, without the first, admit it.
+    // Without a log, a process restarts as a new node. The others could not refill it, nor admit it without the first
+    // process, so all restart together.
     if (storage.durability === 'none') await this.#keep([configured]);
     else {
-      // No node is made before it is known that this directory is free, and that its server is still part of the cluster.
+      // New nodes are created only after the existing ones have shown that the directory is not locked and that the
+      // server is still part of the cluster.
       await this.#keep([...new Set([1, ...this.#known])].map((number) => [number]));
       const added = configured.filter((number) => !this.#processes.has(number));
       if (this.#processes.get(1)?.departure === undefined) await this.#keep(added.map((number) => [number]));
@@ -119,7 +121,7 @@ export class Supervisor {
       await each.started;
       const { failure, number } = each;
       if (failure === undefined || this.#isStopping()) return;
-      // It has not asked to join. Its part would have it started again after a return to fewer processes.
+      // The process has not asked to join. If its folder stayed, it would be started even with fewer configured.
       if (failure.code === 'cannot-listen' && !this.#known.includes(number)) this.#removePart(number);
       const where = failure.code === 'log-damaged' ? ` (${partOf(this.#config.node.dataDir, number)})` : '';
       throw new CliError(failure.code, ExitCode.failed, `process ${number}${where}: ${failure.message}`);
@@ -144,7 +146,7 @@ export class Supervisor {
     }
   }
 
-  /** Waits until all have ended. The first that dies takes the others along, and is the result. */
+  /** Waits until a whole group has ended. If a process dies, stops the others and returns that process. */
   async #endOf(group: readonly SupervisedProcess[]): Promise<SupervisedProcess | undefined> {
     let dead: SupervisedProcess | undefined;
     const ends = group.map(async (each) => {
@@ -186,15 +188,15 @@ export class Supervisor {
   }
 
   /**
-   * Clears away after a process that is no longer part of the cluster. True when a new one is to take its place: it was still
-   * leaving when the server was configured with it again.
+   * Removes the folder of a process that has left the cluster. Returns true if a new process must replace it, which
+   * happens when `node.processes` was raised again while it was leaving.
    */
   #makesWay({ number, departure }: SupervisedProcess): boolean {
     if (departure?.isEmpty !== true || !this.#removePart(number)) return false;
     return departure.isOrderly && departure.serverStays && number <= this.#config.node.processes;
   }
 
-  /** False when it stays. That of the first process always does: it keeps a server that has left from joining again. */
+  /** Returns false if the folder stays. That of process 1 always stays, so that a server that left cannot rejoin. */
   #removePart(process: number): boolean {
     const { node, storage } = this.#config;
     if (process === 1 || storage.durability === 'none') return false;
@@ -233,7 +235,7 @@ export class Supervisor {
     this.#phase = 'stopping';
     if (cause !== 'internal') this.#telemetry.log('info', 'stopping', { message: `${cause}: ending all processes` });
     this.#redis?.close();
-    // Processes pass commands of Redis on to each other, so none may end while another still waits for an answer.
+    // Processes forward Redis commands to each other, so none may end while another still waits for an answer.
     const finished = this.#running().map(({ calls }) => inTime(calls.call('finishRedis', undefined)));
     void Promise.all(finished).then(() => this.#signalAll('SIGTERM'));
   }
@@ -265,7 +267,7 @@ export class Supervisor {
     });
   }
 
-  /** Each process in its turn. One that does not serve yet, or is on its way out, gets none while another can. */
+  /** Round robin. A process that is not serving yet, or is leaving, gets connections only if no other can. */
   #handOver(socket: HandedSocket): void {
     const running = this.#running();
     const serving = running.filter(({ number, phase }) => phase === 'serving' && number <= this.#config.node.processes);
@@ -274,7 +276,7 @@ export class Supervisor {
     else void takers[this.#connections++ % takers.length].calls.call('accept', undefined, socket);
   }
 
-  /** The processes that are part of the cluster, or are to be. */
+  /** The processes that are members of the cluster or are joining. */
   #members(): SupervisedProcess[] {
     const members = [...this.#processes.values()].filter(({ departure }) => departure === undefined);
     return members.sort((a, b) => a.number - b.number);
