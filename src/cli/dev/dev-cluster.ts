@@ -4,7 +4,7 @@ import { SystemRandom } from '../../platform/process/system-random.js';
 import type { ClusterFile } from '../cluster/cluster-file.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
-import { RestartPause } from '../service/restart-pause.js';
+import { RestartPause } from '../context/restart-pause.js';
 import type { DevFiles } from './dev-files.js';
 import { DevManager } from './dev-manager.js';
 import { DevNode } from './dev-node.js';
