@@ -38,7 +38,7 @@ const schema = {
   logLevel: setting<ConfiguredLogLevel>(
     'log.level',
     kind.oneOf('debug', 'info', 'warn', 'error'),
-    'least that is logged',
+    'lowest level that is logged',
   ),
   followedEvery: setting('log.sample', kind.integer(1, 1_000_000), 'one operation in so many is followed'),
   slowOperationMs: setting('log.slow', kind.durationMs(1, 60_000), 'what takes longer, of those followed, is logged'),

@@ -64,14 +64,14 @@ const nodeSettings = {
     'data_dir',
     kind.text('the path of a directory', /^[^\0]+$/),
     '/var/lib/memdb',
-    'everything the node keeps',
+    'holds the log and the identity of the node',
   ),
   listen: node('listen', kind.address, { host: '127.0.0.1', port: 10_000 }, 'where clients and nodes connect'),
   advertise: node<Address | null>(
     'advertise',
     kind.addressOr('listen'),
     null,
-    'what others dial, when it is not `listen`',
+    'the address that nodes and clients dial, if it differs from `listen`',
   ),
   http: node<Address | null>(
     'http',
@@ -83,39 +83,54 @@ const nodeSettings = {
     'zone',
     kind.text(`empty, or ${PLACE_NAME_RULE}`, nameOrEmpty),
     '',
-    'replicas spread over zones first; once it has joined, `memdb move`',
+    'replicas are spread over zones first; after the node has joined, use `memdb move`',
   ),
   host: node(
     'host',
     kind.text(`empty, or ${PLACE_NAME_RULE}`, nameOrEmpty),
     '',
-    'failure domain; empty: the host name; once it has joined, `memdb move`',
+    'replicas are spread over hosts; empty means the host name; after the node has joined, use `memdb move`',
   ),
   weight: node(
     'weight',
     kind.decimal(0.1, 100),
     1,
-    'share of the data relative to others when it joins; then `memdb weigh`',
+    'share of the data, relative to other nodes; after the node has joined, use `memdb weigh`',
   ),
   processes: node<number | 'auto'>(
     'processes',
     kind.integerOrAuto(1, PROCESSES_MAX),
     1,
-    'nodes that `memdb server` runs as one, on ports from `listen` up; auto: one for each core',
+    'how many nodes `memdb server` runs, on ports from `listen` up; auto runs one for each core',
   ),
 };
 
 const clusterSettings = {
-  name: cluster('name', kind.text(PLACE_NAME_RULE, PLACE_NAME), 'memdb', 'for people; the cluster UUID is what counts'),
+  name: cluster(
+    'name',
+    kind.text(PLACE_NAME_RULE, PLACE_NAME),
+    'memdb',
+    'a label; nodes recognize their cluster by its UUID',
+  ),
   seeds: cluster<readonly Address[]>('seeds', kind.addressList(64), [], 'some nodes of the cluster, to find the rest'),
-  founders: cluster('founders', kind.integer(1, 64), 1, 'the first so many seeds form a new cluster together'),
+  founders: cluster(
+    'founders',
+    kind.integer(1, 64),
+    1,
+    'how many seeds, from the first on, found a new cluster together',
+  ),
   replicationFactor: cluster(
     'replication_factor',
     kind.integer(1, REPLICAS_MAX),
     3,
-    'copies of each key when the cluster is founded; then `memdb replicate`',
+    'copies of each key; after founding, use `memdb replicate`',
   ),
-  partitions: cluster('partitions', kind.powerOfTwo(1, 4096), 256, 'arcs of the ring; fixed at founding'),
+  partitions: cluster(
+    'partitions',
+    kind.powerOfTwo(1, 4096),
+    256,
+    'how many ranges the keys are divided into; fixed at founding',
+  ),
 };
 
 const authSettings = {
@@ -132,27 +147,32 @@ const storageSettings = {
     'durability',
     kind.oneOf('sync', 'interval', 'none'),
     'sync',
-    'sync: an answer means on disk; interval: every sync_interval; none: memory only',
+    'sync answers after the disk has the write; interval syncs every sync_interval; none keeps no files',
   ),
   syncIntervalMs: storage('sync_interval', kind.durationMs(1, 60_000), 100, 'for durability = "interval"'),
   segmentBytes: storage(
     'segment_size',
     kind.powerOfTwoBytes(256 * KiB, GiB),
     16 * MiB,
-    'most bytes of one log file and its memory; smaller ones while there is little data',
+    'largest size of a log segment; segments are smaller while there is little data',
   ),
   memoryBytesMax: storage(
     'max_memory',
     kind.bytes(MEMORY_BYTES_MIN, MEMORY_BYTES_MAX, 'no bound', 2048 * GiB),
     0,
-    'most memory for data: segments and index',
+    'limit on the memory for segments and index',
   ),
-  entriesMax: storage('max_entries', kind.integer(0, 1_000_000_000_000), 0, 'most keys with a value; 0: no bound'),
+  entriesMax: storage(
+    'max_entries',
+    kind.integer(0, 1_000_000_000_000),
+    0,
+    'limit on the keys with a value; 0 means no limit',
+  ),
   eviction: storage<EvictionMode>(
     'eviction',
     kind.oneOf('reject', 'lru'),
     'reject',
-    'at max_memory or max_entries, reject: new writes are refused; lru: the least recently used keys go',
+    'at max_memory or max_entries, reject refuses new writes, and lru evicts the least recently used keys',
   ),
   compression: storage<Compression>(
     'compression',
@@ -174,7 +194,7 @@ const limitsSettings = {
     'max_connections',
     kind.integer(1, 1_000_000),
     10_000,
-    'open connections of clients; nodes and administrators always come in',
+    'open connections of clients; nodes and administrators are always accepted',
   ),
   inflightMax: limits('max_inflight', kind.integer(1, 65_536), 8_192, 'unanswered requests of one connection'),
   requestTimeoutMs: limits('request_timeout', kind.durationMs(1, 600_000), 2_000, 'for requests without a deadline'),
@@ -187,13 +207,13 @@ const tlsSettings = {
     'ca',
     file,
     '',
-    'who signs the certificates of the other nodes, PEM; empty: the authorities that Node.js knows',
+    'authority that signs the certificates of the other nodes, in PEM; empty means those that Node.js trusts',
   ),
   plain: tls<PlainConnections>(
     'plain',
     kind.oneOf('refused', 'accepted'),
     'refused',
-    'accepted: also without TLS, while a running cluster changes over',
+    'whether connections without TLS are accepted, for changing a running cluster to TLS',
   ),
 };
 
@@ -202,19 +222,19 @@ const redisSettings = {
     'listen',
     kind.addressOr('off'),
     null,
-    'where clients of Redis connect; the usual port is 6379',
+    'where Redis clients connect; the usual port is 6379',
   ),
 };
 
 const managerSettings = {
   listen: manager('listen', kind.address, { host: '127.0.0.1', port: 8080 }, 'REST API and dashboard'),
-  grpcListen: manager<Address | null>('grpc_listen', kind.addressOr('off'), null, 'where clients of gRPC connect'),
+  grpcListen: manager<Address | null>('grpc_listen', kind.addressOr('off'), null, 'where gRPC clients connect'),
   tokenFile: manager('token_file', file, '', 'holds a bearer token that is always accepted; empty: none'),
   dataTokenFile: manager(
     'data_token_file',
     file,
     '',
-    'the same for a token that opens data alone, for programs that use it over HTTP',
+    'holds a bearer token that gives access to data only; empty: none',
   ),
   sessionMs: manager('session', kind.durationMs(60_000, 30 * 86_400_000), 12 * 3_600_000, 'how long a login lasts'),
   corsOrigins: manager<readonly string[]>(
@@ -228,8 +248,18 @@ const managerSettings = {
 };
 
 const logSettings = {
-  level: log<ConfiguredLogLevel>('level', kind.oneOf('debug', 'info', 'warn', 'error'), 'info', 'least that is logged'),
-  format: log<LogFormat>('format', kind.oneOf('json', 'pretty'), 'json', 'pretty is for eyes'),
+  level: log<ConfiguredLogLevel>(
+    'level',
+    kind.oneOf('debug', 'info', 'warn', 'error'),
+    'info',
+    'lowest level that is logged',
+  ),
+  format: log<LogFormat>(
+    'format',
+    kind.oneOf('json', 'pretty'),
+    'json',
+    'json for programs, pretty for reading in a terminal',
+  ),
 };
 
 /** Every setting under the section and field name that its value has in `MemDbConfig`. */
