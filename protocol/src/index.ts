@@ -5,7 +5,7 @@ export * from './batch-reply.js';
 export * from './batch-request.js';
 export { BodyReader } from './body-reader.js';
 export { BodyWriter } from './body-writer.js';
-export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes } from './bytes.js';
+export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes, viewOf } from './bytes.js';
 export * from './change-request.js';
 export * from './counter-entries.js';
 export * from './counter-messages.js';
@@ -54,6 +54,7 @@ export {
   type QuorumGetResponse,
   writeQuorumGetReply,
 } from './quorum-get-reply.js';
+export * from './released.js';
 export * from './reply.js';
 export * from './scan.js';
 export * from './serial-add.js';

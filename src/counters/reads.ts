@@ -7,12 +7,12 @@ import {
   Opcode,
   partitionOfHash,
   readCounterEntries,
+  viewOf,
   writeCounterList,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { COUNTER_READS_MAX } from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
-import { viewOf } from '../model/view-of.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import type { HeldReplies } from '../replies/held-replies.js';

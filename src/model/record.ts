@@ -1,5 +1,4 @@
-import { counterHash, isRegisterShape, isSerialState, keyHash, Namespace } from '@memdb/protocol';
-import { viewOf } from './view-of.js';
+import { counterHash, isRegisterShape, isSerialState, keyHash, Namespace, viewOf } from '@memdb/protocol';
 
 /**
  * The record: the unit of the log in memory, on disk and on the wire (docs/log-format.md). Little-endian, 4-byte

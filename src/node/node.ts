@@ -2,7 +2,7 @@ import type { WireTopology } from '@memdb/protocol';
 import type { Changes } from '../cluster/changes/changes.js';
 import type { Epochs } from '../cluster/epochs/epochs.js';
 import { Founding } from '../cluster/epochs/founding.js';
-import type { NodeRecord } from '../cluster/epochs/founding-vote.js';
+import type { NodeRecord } from '../cluster/epochs/founding-messages.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { PeerLink, PeerLinkContext } from '../cluster/links/peer-link.js';

@@ -1,7 +1,6 @@
-import { readCounter, writeCounter } from '@memdb/protocol';
+import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import { LamportClock } from '../model/lamport-clock.js';
 import { LOG_FILE_SHARE } from '../model/limits.js';
-import { viewOf } from '../model/view-of.js';
 import type { Disk } from '../ports/disk.js';
 import type { Turn } from '../ports/turn.js';
 import { FailureCounts } from '../replies/failure-counts.js';

@@ -1,11 +1,9 @@
-import { BodyReader, readCounter, type WireTopology, writeCounter } from '@memdb/protocol';
+import { BodyReader, BodyWriter, readCounter, viewOf, type WireTopology } from '@memdb/protocol';
 import { rowOf } from '../cluster/epochs/epoch-roles.js';
-import { viewOf } from '../model/view-of.js';
 import type { Store } from '../storage/store.js';
 
+/** The record is a list of u32 partition, u16 node, u64 LSN. */
 const META = 'owned-since';
-/** u32 partition, u16 node, u64 LSN. */
-const ENTRY_BYTES = 14;
 
 interface Entry {
   readonly partition: number;
@@ -75,17 +73,9 @@ export class OwnedSince {
   }
 
   #save(): void {
-    const entries = [...this.#lsns].flatMap(([node, lsns]) =>
-      [...lsns].map(([partition, lsn]) => ({ partition, node, lsn })),
-    );
-    const bytes = new Uint8Array(entries.length * ENTRY_BYTES);
-    const view = viewOf(bytes);
-    for (const [index, { partition, node, lsn }] of entries.entries()) {
-      view.setUint32(index * ENTRY_BYTES, partition, true);
-      view.setUint16(index * ENTRY_BYTES + 4, node, true);
-      writeCounter(view, index * ENTRY_BYTES + 6, lsn);
-    }
-    this.#store.putMeta(META, bytes);
+    const body = new BodyWriter();
+    for (const [node, lsns] of this.#lsns) for (const [partition, lsn] of lsns) body.u32(partition).u16(node).u64(lsn);
+    this.#store.putMeta(META, body.finish());
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Quorum } from '../cluster/epochs/quorum.js';
+import { bitCount } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
-import { bitCount } from '../model/bit-count.js';
 import { type ReplyError, refusal } from './replies.js';
 
 /** Errors of writes: refusals, and failures with an unknown outcome. */

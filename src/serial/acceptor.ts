@@ -18,10 +18,10 @@ import {
   type SerialAnswer,
   SerialContent,
   type SerialState,
+  viewOf,
 } from '@memdb/protocol';
 import { accept, acceptAgain, hasAccepted, promise, toldAt } from '../model/acceptor-rules.js';
 import { nameHash, RecordKind } from '../model/record.js';
-import { viewOf } from '../model/view-of.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { NO_ROOM } from '../replies/write-errors.js';

@@ -17,6 +17,7 @@ import {
   ProtocolError,
   type SerialState,
   TraceAbout,
+  viewOf,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { OUT_OF_RANGE, OVERFLOW } from '../counters/errors.js';
@@ -32,7 +33,6 @@ import {
   SERIAL_WAITING_MAX,
 } from '../model/limits.js';
 import { RecordKind, recordBytes } from '../model/record.js';
-import { viewOf } from '../model/view-of.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { Questions, type QuestionsOptions } from '../replicas/questions.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
@@ -289,8 +289,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   send(driver: RoundDriver, member: number, opcode: number, body: Uint8Array): boolean {
     const link = this.options.links[member];
     if (link?.isUp !== true) return false;
-    const at = link.begin(opcode, 0, driver.id, 0, body.length);
-    link.out.bytes.set(body, at);
+    link.send(opcode, body, driver.id);
     return true;
   }
 

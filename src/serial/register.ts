@@ -1,5 +1,4 @@
-import { countOperations, REGISTER_NUMBER_BYTES, SerialContent, type SerialState } from '@memdb/protocol';
-import { viewOf } from '../model/view-of.js';
+import { countOperations, REGISTER_NUMBER_BYTES, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
 
 /**
  * The register of a counter is stored like a serial key (PROTOCOL.md, "Serial state"). Its value is an i64, followed by

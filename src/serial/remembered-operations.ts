@@ -15,9 +15,9 @@ import {
   REGISTER_NUMBER_BYTES,
   SERIAL_OPERATIONS_MIN,
   type SerialState,
+  viewOf,
   writeAppliedOperation,
 } from '@memdb/protocol';
-import { viewOf } from '../model/view-of.js';
 import { resultsOf } from './register.js';
 
 /** A round forgets at most this many operations for each of its own. So 1023 shrink to 63 within 320 operations. */

@@ -21,11 +21,11 @@ import {
   stampCounter,
   stampNode,
   textBytes,
+  viewOf,
   type WatchedVersion,
 } from '@memdb/protocol';
 import { WATCH_STEP_BYTES_MAX } from '../model/limits.js';
 import { EXPIRY_BYTES, nameHash } from '../model/record.js';
-import { viewOf } from '../model/view-of.js';
 import type { Timers } from '../ports/timers.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../replies/replies.js';
 import { Request } from '../replies/request.js';

@@ -17,6 +17,7 @@ import {
   pressureNode,
   scannedNamespace,
   TraceAbout,
+  viewOf,
   type WireTrace,
   writeCounter,
 } from '@memdb/protocol';
@@ -30,7 +31,6 @@ import type { Replica } from '../keys/replica.js';
 import type { ScanPages } from '../keys/scan-pages.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
-import { viewOf } from '../model/view-of.js';
 import type { Clock } from '../ports/clock.js';
 import type { ComparisonReplica } from '../replicas/comparison/replica.js';
 import { IncomingStream } from '../replicas/incoming-stream.js';

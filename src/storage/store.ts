@@ -1,4 +1,4 @@
-import { copyBytes, Namespace, type SerialState } from '@memdb/protocol';
+import { copyBytes, Namespace, type SerialState, viewOf } from '@memdb/protocol';
 import { contentHash, copyHashed } from '../model/content-hash.js';
 import { EVICTION_CEILING_START_PART, entriesSlack } from '../model/limits.js';
 import {
@@ -12,7 +12,6 @@ import {
   writeDeadline,
   writeRecordHeader,
 } from '../model/record.js';
-import { viewOf } from '../model/view-of.js';
 import { Compactor } from './compaction/compactor.js';
 import { CounterEntries } from './index/counter-entries.js';
 import { EvictionCandidates } from './index/eviction-candidates.js';

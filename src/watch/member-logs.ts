@@ -10,11 +10,11 @@ import {
   type LogNames,
   type LogNamesRequest,
   Opcode,
+  viewOf,
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { LOG_PATIENCE_MS } from '../model/limits.js';
-import { viewOf } from '../model/view-of.js';
 import type { Timers } from '../ports/timers.js';
 import type { LogPages } from './log-pages.js';
 
@@ -138,8 +138,7 @@ export class MemberLogs {
     this.#correlation = (this.#correlation + 1) >>> 0;
     this.#asked.set(this.#correlation, { member, waits, done });
     const body = encodeLogNamesRequest(request);
-    const at = link.begin(Opcode.logNames, 0, this.#correlation, 0, body.length);
-    link.out.bytes.set(body, at);
+    link.send(Opcode.logNames, body, this.#correlation);
     return true;
   }
 }

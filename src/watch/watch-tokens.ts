@@ -1,5 +1,4 @@
-import { keyHash, readCounter, type WatchRequest, type WireTopology, writeCounter } from '@memdb/protocol';
-import { viewOf } from '../model/view-of.js';
+import { keyHash, readCounter, viewOf, type WatchRequest, type WireTopology, writeCounter } from '@memdb/protocol';
 
 /**
  * How far a watcher has been told: one LSN for each log that is followed, and last how far the listing has come.

@@ -31,7 +31,12 @@ import {
 } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
-import { decodeFounder, decodePledge, encodeFounder, encodePledge } from '../../src/cluster/epochs/founding-vote.js';
+import {
+  decodeFounder,
+  decodePledge,
+  encodeFounder,
+  encodePledge,
+} from '../../src/cluster/epochs/founding-messages.js';
 import { placed } from '../support/protocol-frames.js';
 
 const text = fc.stringMatching(/^[a-z0-9.:-]{0,40}$/);

@@ -14,7 +14,7 @@ import {
 } from '../../src/cluster/changes/epoch-change.js';
 import { rowOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
-import type { NodeRecord } from '../../src/cluster/epochs/founding-vote.js';
+import type { NodeRecord } from '../../src/cluster/epochs/founding-messages.js';
 import { viewOf } from '../support/protocol-frames.js';
 
 const PARTITIONS = 32;

@@ -6,7 +6,7 @@ import { type NextEpochFacts, nextEpoch } from '../../src/cluster/changes/next-e
 import { previewChange } from '../../src/cluster/changes/preview.js';
 import { QUEUED_REQUESTS_MAX, RequestQueue } from '../../src/cluster/changes/request-queue.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
-import type { NodeRecord } from '../../src/cluster/epochs/founding-vote.js';
+import type { NodeRecord } from '../../src/cluster/epochs/founding-messages.js';
 import { viewOf } from '../support/protocol-frames.js';
 
 const PARTITIONS = 32;

@@ -6,7 +6,7 @@ import { beginChange, type ChangeRequest, commitChange, refusalOf } from '../../
 import { withSiblings } from '../../src/cluster/changes/whole-servers.js';
 import { rowOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
-import type { NodeRecord } from '../../src/cluster/epochs/founding-vote.js';
+import type { NodeRecord } from '../../src/cluster/epochs/founding-messages.js';
 import { testUuid } from '../support/test-keys.js';
 
 const PARTITIONS = 256;

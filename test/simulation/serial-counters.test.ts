@@ -6,9 +6,9 @@ import {
   Opcode,
   Resolution,
   type SerialAdd,
+  viewOf,
 } from '@memdb/protocol';
 import test from 'ava';
-import { viewOf } from '../../src/model/view-of.js';
 import { serialOperation } from '../../src/serial/operation.js';
 import { type BareReply, LEVEL } from '../simulator/actors/bare-client.js';
 import { SimCluster, type SimClusterOptions } from '../simulator/world/sim-cluster.js';

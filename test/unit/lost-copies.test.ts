@@ -2,7 +2,7 @@ import { copiesLost, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
 import { beginChange, type ChangeRequest, commitChange } from '../../src/cluster/changes/epoch-change.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
-import type { NodeRecord } from '../../src/cluster/epochs/founding-vote.js';
+import type { NodeRecord } from '../../src/cluster/epochs/founding-messages.js';
 
 function record(name: number): NodeRecord {
   const uuid = `00000000-0000-4000-8000-${String(name).padStart(12, '0')}`;

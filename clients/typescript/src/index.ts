@@ -1,6 +1,7 @@
 export { MemDbError, type Outcome } from '@memdb/protocol';
 export type {
   Admin,
+  ChangeOptions,
   ClusterChange,
   ClusterTopology,
   Conflict,
@@ -33,6 +34,8 @@ export type {
   OperationOptions,
   QuorumGetOptions,
   ReadOptions,
+  SerialAddOptions,
+  SetOptions,
   TlsOptions,
   Value,
   WatchOptions,

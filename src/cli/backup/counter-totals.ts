@@ -1,6 +1,5 @@
-import { compareStamps, keyHash } from '@memdb/protocol';
+import { compareStamps, keyHash, viewOf } from '@memdb/protocol';
 import { ENTRY_ID_BYTES } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 import { latin1 } from '../context/value-text.js';
 import { HASHES_END } from './newest-index.js';

@@ -1,5 +1,4 @@
-import { keyHash, partitionOfHash } from '@memdb/protocol';
-import { viewOf } from '../../model/view-of.js';
+import { keyHash, partitionOfHash, viewOf } from '@memdb/protocol';
 import { decodeDrop, partitionOfDropMeta } from '../../storage/index/partition-drop.js';
 import { decodePlacement, PLACEMENT_META, type Placement } from '../../storage/index/placement.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';

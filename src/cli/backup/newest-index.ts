@@ -1,6 +1,5 @@
-import { compareStamps, keyHash } from '@memdb/protocol';
+import { compareStamps, keyHash, viewOf } from '@memdb/protocol';
 import { sameBytes } from '../../model/same-bytes.js';
-import { viewOf } from '../../model/view-of.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 
 /** Where the newest version of a key lies. */

@@ -1,6 +1,5 @@
-import { decodeTopology, formatUuid, type WireTopology } from '@memdb/protocol';
+import { decodeTopology, formatUuid, viewOf, type WireTopology } from '@memdb/protocol';
 import { EPOCH_META } from '../../cluster/epochs/epoch-roles.js';
-import { viewOf } from '../../model/view-of.js';
 import { type Disk, DiskError } from '../../ports/disk.js';
 import {
   EMPTY_MANIFEST,

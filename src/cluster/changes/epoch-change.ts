@@ -1,7 +1,7 @@
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import { NODES_MAX, REPLICAS_MAX, serverOf, serversOf, siblingsOf, withCopiesNoted } from '@memdb/protocol';
 import { isSameSet, nodeOf, rowOf, votersOf } from '../epochs/epoch-roles.js';
-import type { NodeRecord } from '../epochs/founding-vote.js';
+import type { NodeRecord } from '../epochs/founding-messages.js';
 import { placeNodes } from '../epochs/place-nodes.js';
 
 /** A request that changes partition ownership. It comes from an operator, or from a node about itself. */

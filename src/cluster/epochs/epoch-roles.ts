@@ -1,5 +1,4 @@
-import { decodeTopology, serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
-import { viewOf } from '../../model/view-of.js';
+import { decodeTopology, serversOf, viewOf, type WireNode, type WireTopology } from '@memdb/protocol';
 
 /** Name of the meta record that holds the epoch in force. */
 export const EPOCH_META = 'epoch';

@@ -1,15 +1,15 @@
 import {
   BodyReader,
+  BodyWriter,
   compareBallots,
   type EpochAccepted,
   type EpochAnswer,
   type EpochProposal,
   NO_BALLOT,
+  viewOf,
   type WireTopology,
-  writeBallot,
 } from '@memdb/protocol';
 import { RecordKind, recordBytes } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { Store } from '../../storage/store.js';
 import { readEpoch } from './epoch-roles.js';
 import { type AcceptorState, accept, FRESH_ACCEPTOR, prepare } from './paxos.js';
@@ -84,13 +84,11 @@ export class EpochVote {
     const value = state.accepted?.value ?? new Uint8Array(0);
     if (this.#store.room(recordBytes(META.length, HEADER_BYTES + value.length), RecordKind.tombstone) !== 'ok') return;
     this.#state = state;
-    const bytes = new Uint8Array(HEADER_BYTES + value.length);
-    const view = new DataView(bytes.buffer);
-    view.setUint32(0, this.#epoch, true);
-    writeBallot(view, 4, state.promised);
-    writeBallot(view, 20, state.accepted?.ballot ?? NO_BALLOT);
-    bytes.set(value, HEADER_BYTES);
-    this.#store.putMeta(META, bytes);
+    const body = new BodyWriter()
+      .u32(this.#epoch)
+      .ballot(state.promised)
+      .ballot(state.accepted?.ballot ?? NO_BALLOT);
+    this.#store.putMeta(META, body.finish(value));
     this.#store.syncNow(done);
   }
 

@@ -1,5 +1,5 @@
 import type { WireNode, WireTopology } from '@memdb/protocol';
-import type { NodeRecord } from './founding-vote.js';
+import type { NodeRecord } from './founding-messages.js';
 import { type Placing, placeNodes } from './place-nodes.js';
 
 /** Epoch 1: the founders in the order of the seeds, numbered from 1. */

@@ -28,7 +28,7 @@ import {
   type NodeRecord,
   type Pledge,
   samePledge,
-} from './founding-vote.js';
+} from './founding-messages.js';
 import type { Placing } from './place-nodes.js';
 
 export interface FoundingOptions {

@@ -1,5 +1,4 @@
 import { Consistency } from '@memdb/protocol';
-import { bitCount } from '../../model/bit-count.js';
 import type { ReplicaSet } from './replica-sets.js';
 
 /** How many of the current owners an operation waits for and, while a change is pending, how many of the next. */
@@ -38,3 +37,10 @@ export function isEnough(set: ReplicaSet, members: number, quorum: Quorum): bool
 
 const REPLIES_ALL = 255;
 const ONE: Quorum = { owners: 1, next: 0 };
+
+/** How many bits are set. Sets of replicas are kept as bits. */
+export function bitCount(bits: number): number {
+  let count = 0;
+  for (let rest = bits; rest !== 0; rest &= rest - 1) count++;
+  return count;
+}

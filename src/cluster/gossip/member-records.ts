@@ -1,6 +1,5 @@
-import { decodeMembers, encodeMembers } from '@memdb/protocol';
+import { decodeMembers, encodeMembers, viewOf } from '@memdb/protocol';
 import { RecordKind, recordBytes } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { Store } from '../../storage/store.js';
 import type { Member } from '../links/member.js';
 

@@ -4,7 +4,7 @@ import { TICK_MS } from './timing.js';
 /** A link is pinged after this long without incoming bytes. */
 const QUIET_MS = 300;
 /**
- * A peer counts as unreachable, and is asked last, when a ping is unanswered for this long. That is about 1.2 s after
+ * A peer counts as unreachable, and is asked last, when a ping is unanswered for this long. That is 1.1 to 1.5 s after
  * its last bytes. SWIM takes several rounds, during which requests would wait for a dead peer.
  */
 const SILENT_MS = 800;

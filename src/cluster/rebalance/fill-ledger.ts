@@ -1,5 +1,4 @@
-import { BodyReader } from '@memdb/protocol';
-import { viewOf } from '../../model/view-of.js';
+import { BodyReader, viewOf } from '@memdb/protocol';
 import type { Store } from '../../storage/store.js';
 
 const META = 'filled-partitions';

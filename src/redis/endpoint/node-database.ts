@@ -21,13 +21,13 @@ import {
   stampCounter,
   stampNode,
   TTL_MS_MAX,
+  viewOf,
   type WatchReply,
   type WatchRequest,
 } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import { readDeadline } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { ReplyError, ReplyTarget } from '../../replies/replies.js';

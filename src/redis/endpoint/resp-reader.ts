@@ -1,4 +1,4 @@
-import { viewOf } from '../../model/view-of.js';
+import { viewOf } from '@memdb/protocol';
 import { inlineWords } from './inline-command.js';
 
 /** What arrived is no request. Its text is the error that clients of Redis know; the connection cannot go on. */

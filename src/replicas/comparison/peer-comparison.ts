@@ -276,8 +276,7 @@ export class PeerComparison {
 
   #send(link: PeerLink, opcode: number, body: Uint8Array): number {
     const correlation = link.nextCorrelation();
-    const at = link.begin(opcode, 0, correlation, 0, body.length);
-    link.out.bytes.set(body, at);
+    link.send(opcode, body, correlation);
     return correlation;
   }
 }

@@ -5,6 +5,7 @@ import {
   SerialContent,
   serialContent,
   serialValueOffset,
+  viewOf,
   writeCounter,
 } from '@memdb/protocol';
 import { entryGeneration, writeEntryId } from '../../model/counter-entry.js';
@@ -25,7 +26,6 @@ import {
 } from '../../model/record.js';
 import { sameBytes } from '../../model/same-bytes.js';
 import { serialBodyAt } from '../../model/serial-record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { AppendVersion } from './append-version.js';

@@ -1,4 +1,4 @@
-import { compareStamps, readCounter, stampCounter, stampNode, writeCounter, writeStamp } from '@memdb/protocol';
+import { compareStamps, readCounter, stampCounter, stampNode, viewOf, writeCounter, writeStamp } from '@memdb/protocol';
 import {
   isConsensus,
   kindOf,
@@ -8,7 +8,6 @@ import {
   recordKindLength,
   recordNode,
 } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 
 /**
  * The purge watermark of a partition (docs/design/copies.md#purging-deletions). Tombstones with a stamp at or below it

@@ -1,6 +1,6 @@
+import { viewOf } from '@memdb/protocol';
 import { type Holding, isNewer } from '../../model/acceptor-rules.js';
 import { SERIAL_LAGGING_KEYS_MAX } from '../../model/limits.js';
-import { viewOf } from '../../model/view-of.js';
 import type { SerialStates } from './serial-states.js';
 
 /** A serial key or counter register whose newer copy was refused because of this node's promise. */

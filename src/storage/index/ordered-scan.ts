@@ -1,4 +1,4 @@
-import { Namespace, scanPosition } from '@memdb/protocol';
+import { Namespace, scanPosition, viewOf } from '@memdb/protocol';
 import {
   ENTRY_ID_BYTES,
   kindOf,
@@ -10,7 +10,6 @@ import {
 } from '../../model/record.js';
 import { sameBytes } from '../../model/same-bytes.js';
 import { recordHasValue } from '../../model/serial-record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { Floor } from './floors.js';

@@ -1,5 +1,4 @@
-import { readCounter, writeCounter } from '@memdb/protocol';
-import { viewOf } from '../../model/view-of.js';
+import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { hashOfMixed, PARTITION_END } from './hash-table.js';
 import type { KeyDirectory } from './key-directory.js';

@@ -1,4 +1,4 @@
-import { viewOf } from '../../model/view-of.js';
+import { viewOf } from '@memdb/protocol';
 
 /** How keys are divided into partitions. It is chosen once, when the cluster is founded. */
 export interface Placement {

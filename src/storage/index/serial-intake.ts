@@ -1,4 +1,4 @@
-import { compareStamps, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
+import { compareStamps, Namespace, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
 import { isNewer, relay, takeTransferred, takeTransferredPlain } from '../../model/acceptor-rules.js';
 import {
   isConsensus,
@@ -9,7 +9,6 @@ import {
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { KeyDirectory } from './key-directory.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { type SerialStates, stateAt } from './serial-states.js';

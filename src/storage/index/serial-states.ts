@@ -11,6 +11,7 @@ import {
   SerialContent,
   type SerialState,
   serialStateBytes,
+  viewOf,
   viewSerialState,
   writeSerialState,
 } from '@memdb/protocol';
@@ -29,7 +30,6 @@ import {
   recordKindLength,
   recordNode,
 } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { AppendVersion } from './append-version.js';

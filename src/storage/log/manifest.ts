@@ -1,6 +1,5 @@
-import { readCounter, writeCounter } from '@memdb/protocol';
+import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
-import { viewOf } from '../../model/view-of.js';
 import type { Disk } from '../../ports/disk.js';
 import { LOG_DIRECTORY } from './segment-header.js';
 import { StorageError } from './storage-error.js';

@@ -1,5 +1,5 @@
+import { viewOf } from '@memdb/protocol';
 import { kindOf, lengthOf, paddedRecordBytes, recordKindLength, recordLsnLow } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { DiskFile } from '../../ports/disk.js';
 import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 

@@ -1,3 +1,4 @@
+import { viewOf } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 import {
   isData,
@@ -11,7 +12,6 @@ import {
   recordSalt,
   writeRecordHeader,
 } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import { SEGMENT_HEADER_BYTES, type SegmentHeader } from '../log/segment-header.js';
 import { isSoundAt } from '../log/verify-record.js';
 

@@ -1,4 +1,4 @@
-import { viewOf } from '../../model/view-of.js';
+import { viewOf } from '@memdb/protocol';
 import { type Disk, DiskError, type DiskFile } from '../../ports/disk.js';
 import type { BufferPool } from '../log/buffer-pool.js';
 import { CORRUPTION_VERDICT, type Manifest, type ManifestSegment } from '../log/manifest.js';

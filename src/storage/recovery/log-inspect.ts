@@ -6,6 +6,7 @@ import {
   serialPromised,
   serialStamp,
   serialValueOffset,
+  viewOf,
   type WireStamp,
 } from '@memdb/protocol';
 import {
@@ -24,7 +25,6 @@ import {
   recordLsnLow,
   recordNode,
 } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import { BATCH_HEADER_BYTES, provenOffsetOf, provenSegmentOf } from '../log/batch-header.js';
 import { COPY_ID_FIRST, readSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from '../log/segment-header.js';
 import { isSoundAt } from '../log/verify-record.js';

@@ -1,6 +1,5 @@
-import { readCounter } from '@memdb/protocol';
+import { readCounter, viewOf } from '@memdb/protocol';
 import { isConsensus, kindOf, recordCounter, recordKindLength } from '../../model/record.js';
-import { viewOf } from '../../model/view-of.js';
 import type { KeyDirectory } from '../index/key-directory.js';
 import { LOG_DIRECTORY } from '../log/segment-header.js';
 import { StorageError } from '../log/storage-error.js';

@@ -1,5 +1,4 @@
-import { decodeTopology, encodeTopology, type WirePending, type WireTopology } from '@memdb/protocol';
-import { viewOf } from '../../../src/model/view-of.js';
+import { decodeTopology, encodeTopology, viewOf, type WirePending, type WireTopology } from '@memdb/protocol';
 import type { Node } from '../../../src/node/node.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { BrokenPromises } from './broken-promise.js';

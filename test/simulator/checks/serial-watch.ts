@@ -12,12 +12,12 @@ import {
   SerialContent,
   type SerialState,
   SerialVerdict,
+  viewOf,
 } from '@memdb/protocol';
 import { isEnough, quorumOf } from '../../../src/cluster/epochs/quorum.js';
 import type { ReplicaSets } from '../../../src/cluster/epochs/replica-sets.js';
 import { hasAccepted } from '../../../src/model/acceptor-rules.js';
 import { RecordKind } from '../../../src/model/record.js';
-import { viewOf } from '../../../src/model/view-of.js';
 import type { Node } from '../../../src/node/node.js';
 import type { ReplyError } from '../../../src/replies/replies.js';
 import { isReplyError, type OnAnswer } from '../../../src/serial/acceptor.js';

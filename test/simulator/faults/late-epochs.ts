@@ -1,5 +1,4 @@
-import { decodeTopology } from '@memdb/protocol';
-import { viewOf } from '../../../src/model/view-of.js';
+import { decodeTopology, viewOf } from '@memdb/protocol';
 import type { Node } from '../../../src/node/node.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';

@@ -1,5 +1,4 @@
-import { BodyReader, type WireNodeRecord } from '@memdb/protocol';
-import { viewOf } from '../../model/view-of.js';
+import { BodyReader, BodyWriter, viewOf, type WireNodeRecord } from '@memdb/protocol';
 
 /** A founder's promise to one set of founders under one leader; made once, durably (docs/design/owners.md#founding). */
 export interface Pledge {
@@ -32,8 +31,7 @@ export function decodePledge(bytes: Uint8Array): Pledge {
 
 /** Layout: u32 weight in hundredths, then texts as above: uuid, address, http, zone, host. */
 export function encodeFounder(founder: NodeRecord): Uint8Array {
-  const prefix = new Uint8Array(4);
-  new DataView(prefix.buffer).setUint32(0, Math.round(founder.weight * 100), true);
+  const prefix = new BodyWriter().u32(Math.round(founder.weight * 100)).finish();
   return encodeTexts(prefix, [founder.uuid, founder.address, founder.http, founder.zone, founder.host]);
 }
 
@@ -54,18 +52,9 @@ export function samePledge(a: Pledge, b: Pledge): boolean {
 }
 
 function encodeTexts(prefix: Uint8Array, texts: readonly string[]): Uint8Array {
-  const encoded = texts.map((text) => new TextEncoder().encode(text));
-  const bytes = new Uint8Array(prefix.length + 2 + encoded.reduce((sum, text) => sum + 2 + text.length, 0));
-  const view = new DataView(bytes.buffer);
-  bytes.set(prefix);
-  view.setUint16(prefix.length, texts.length, true);
-  let at = prefix.length + 2;
-  for (const text of encoded) {
-    view.setUint16(at, text.length, true);
-    bytes.set(text, at + 2);
-    at += 2 + text.length;
-  }
-  return bytes;
+  const body = new BodyWriter().bytes(prefix).u16(texts.length);
+  for (const text of texts) body.string(text);
+  return body.finish();
 }
 
 function decodeTexts(what: string, bytes: Uint8Array, prefixBytes: number): { prefix: Uint8Array; texts: string[] } {

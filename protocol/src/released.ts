@@ -1,0 +1,26 @@
+/** Exports of the released package that MemDB itself no longer uses. Other programs may import them. */
+import type { WireFloor } from './audit-messages.js';
+import { FRAME_HEADER_BYTES, readCounter, writeCounter } from './frame.js';
+import { TOPOLOGY_BYTES_MAX } from './limits.js';
+import type { OperationId } from './operation-ids.js';
+import { STAMP_BYTES, stampCounter, stampNode, writeStamp } from './stamp.js';
+
+export const AUDIT_FLOOR_BYTES: number = STAMP_BYTES + 8;
+export const AUDIT_VERSION_BYTES = 16;
+export const EPOCH_FRAME_BYTES_MAX: number = FRAME_HEADER_BYTES + 2 * 16 + 4 + TOPOLOGY_BYTES_MAX;
+export const KEY_BYTES_DEFAULT_MAX = 4096;
+export const REPLICA_PAGE_FIXED_BYTES = 24;
+export const VALUE_BYTES_DEFAULT_MAX: number = 8 * 1024 * 1024;
+
+export function isSameOperation(a: OperationId, b: OperationId): boolean {
+  return a.sequence === b.sequence && a.sessionLow === b.sessionLow && a.sessionHigh === b.sessionHigh;
+}
+
+export function writeFloor(view: DataView, at: number, floor: WireFloor): void {
+  writeStamp(view, at, floor.counter, floor.node);
+  writeCounter(view, at + STAMP_BYTES, floor.cutoffMs);
+}
+
+export function readFloor(view: DataView, at: number): WireFloor {
+  return { counter: stampCounter(view, at), node: stampNode(view, at), cutoffMs: readCounter(view, at + STAMP_BYTES) };
+}
