@@ -1,4 +1,4 @@
-/** As `Promise.all`, but a failure waits for the others: later commands must not overtake what a failed one has begun. */
+/** Like `Promise.all`, but rejects only when all have settled, so that later commands cannot overtake a failed one. */
 export async function allDone<Result>(running: readonly Promise<Result>[]): Promise<Result[]> {
   try {
     return await Promise.all(running);

@@ -16,21 +16,20 @@ export function textOf(argument: Uint8Array): string {
   return Buffer.from(argument.buffer, argument.byteOffset, argument.length).toString('latin1');
 }
 
-/** An option in capitals: people write them in any case. */
+/** An option in upper case: options are case-insensitive. */
 export function optionOf(argument: Uint8Array): string {
   return textOf(argument).toUpperCase();
 }
 
-/** At most so much of what somebody sent stands in an error, which has one line. */
 const SHOWN_BYTES = 128;
 
-/** What somebody sent, as an error shows it. */
+/** An argument as an error message quotes it: shortened, and on one line. */
 export function shownOf(argument: Uint8Array): string {
   const text = Buffer.from(argument.subarray(0, SHOWN_BYTES)).toString('utf8');
   return text.replaceAll(/\p{Cc}/gu, ' ');
 }
 
-/** A whole number of 64 bits. Throws RedisError. */
+/** Parses a signed 64-bit integer. Throws RedisError with the text `problem`. */
 export function integerOf(argument: Uint8Array | undefined, problem: string = NOT_AN_INTEGER): bigint {
   const text = argument === undefined ? '' : textOf(argument);
   const number = INTEGER.test(text) ? BigInt(text) : undefined;
@@ -56,7 +55,7 @@ export class OptionReader {
     return this.left === 0;
   }
 
-  /** How many arguments were not read. */
+  /** The number of unread arguments. */
   get left(): number {
     return this.#arguments.length - this.#at;
   }
@@ -65,7 +64,7 @@ export class OptionReader {
     return optionOf(this.value());
   }
 
-  /** What belongs to the option that was read last. Throws RedisError when it is missing. */
+  /** The next argument, usually the value of the last option. Throws RedisError if it is missing. */
   value(): Uint8Array {
     return this.#arguments[this.#at++] ?? syntaxError();
   }

@@ -5,9 +5,9 @@ import { RedisError, type Reply } from './reply.js';
 import type { Scripts } from './scripts.js';
 import type { ScriptStep, Step } from './transaction.js';
 
-/** What a command needs to know of the moment and the node; nothing that it does to keys depends on more. */
+/** All that a command on keys may know besides its arguments and its keys. */
 export interface CommandContext {
-  /** Unix milliseconds, by the clock that deadlines are judged by. */
+  /** Unix milliseconds, by the clock that decides when values expire. */
   readonly nowMs: number;
 }
 
@@ -15,12 +15,11 @@ export interface ScriptContext extends CommandContext {
   readonly scripts: Scripts;
 }
 
-/** What commands about the server need. */
 export interface ServerContext extends ScriptContext {
   readonly database: Database;
-  /** The keys of all databases, by the names that they have in the cluster. */
+  /** The keys of all databases, with their database prefixes. */
   readonly allDatabases: () => Database;
-  /** About how many keys there are. */
+  /** An estimate of the number of keys in the cluster. */
   readonly keyCount: () => number;
   /** The sections of INFO, each with its fields. */
   readonly facts: () => ReadonlyMap<string, Readonly<Record<string, string | number>>>;
@@ -28,15 +27,15 @@ export interface ServerContext extends ScriptContext {
 
 interface CommandHead {
   readonly name: string;
-  /** How many arguments there are, the name included; a negative number says how many at least. */
+  /** The number of arguments, the name included. A negative number is a minimum: -2 means two or more. */
   readonly arity: number;
   /** Flags of Redis's own `COMMAND`. */
   readonly flags: readonly string[];
-  /** Where keys stand: the first, the last, -1 being the last argument, and every how many. All 0: nowhere. */
+  /** Positions of the keys, as `COMMAND` reports them. -1 is the last argument; all 0 means no keys. */
   readonly keys: readonly [first: number, last: number, step: number];
 }
 
-/** A command on keys: whatever runs it, it is made of plans. */
+/** A command on keys. It only makes plans, which a connection, a transaction or a script then runs. */
 export interface KeyCommand extends CommandHead {
   readonly kind: 'keys';
   readonly step: (given: Arguments, context: CommandContext) => Step;
@@ -51,12 +50,12 @@ export interface ScriptCommand extends CommandHead {
 /** A command about the server. */
 export interface ServerCommand extends CommandHead {
   readonly kind: 'server';
-  /** It waits until all earlier commands of its connection are done, and later ones wait for it. */
+  /** If true, it waits for all earlier commands of its connection, and later ones wait for it. */
   readonly isAboutAllKeys: boolean;
   readonly run: (given: Arguments, context: ServerContext) => Reply | Promise<Reply>;
 }
 
-/** A command about the connection that it comes by, which does it itself. */
+/** A command about the connection itself, such as AUTH or MULTI. `CommandRunner` implements these. */
 export interface SessionCommand extends CommandHead {
   readonly kind: 'session';
 }
@@ -66,7 +65,7 @@ export type Command = KeyCommand | ScriptCommand | ServerCommand | SessionComman
 const READS = ['readonly', 'fast'];
 const WRITES = ['write', 'denyoom', 'fast'];
 
-/** A command on its first argument. */
+/** A command whose first argument is its only key. */
 export function onKey(
   name: string,
   arity: number,
@@ -91,7 +90,7 @@ export function onKeys(
   return { kind: 'keys', name, arity: -2, flags: writes ? WRITES : READS, keys: [1, -1, 1], step };
 }
 
-/** A command that knows its answer without any key. */
+/** A command that needs no key, such as PING. It is allowed in transactions and scripts. */
 export function onNoKey(
   name: string,
   arity: number,
@@ -108,8 +107,8 @@ export function checkArity({ name, arity }: Pick<CommandHead, 'name' | 'arity'>,
 }
 
 /**
- * The subcommand that stands first, in capitals. `arities` has all that there are, each with its arity, which counts the names of
- * both. Throws RedisError.
+ * Returns the subcommand (the first argument) in upper case. `arities` lists the known subcommands; each arity counts
+ * the names of command and subcommand. Throws RedisError.
  */
 export function subcommandOf(command: string, arities: Readonly<Record<string, number>>, given: Arguments): string {
   const name = optionOf(given[0]);

@@ -1,14 +1,14 @@
-/** A number with a fraction, exactly: `digits` / 10 ** `places`. */
+/** An exact decimal number: `digits` / 10 ** `places`. */
 export interface Decimal {
   readonly digits: bigint;
   readonly places: number;
 }
 
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,4}))?$/;
-/** Digits before the point, and behind it. Nobody counts so far, and computing with more would take long. */
+/** Most digits on either side of the point. Computing with more would block the node. */
 const DIGITS_MAX = 400;
 
-/** The number that a text is; undefined where it is none, or has too many digits. */
+/** Parses a number; undefined if the text is not a number or has too many digits. */
 export function decimalOf(text: string): Decimal | undefined {
   const [, sign, whole = '', fraction = '', exponent = '0'] = DECIMAL.exec(text) ?? [];
   if (sign === undefined || whole.length + fraction.length === 0) return undefined;
@@ -36,7 +36,7 @@ function scaled({ digits, places }: Decimal, to: number): bigint {
   return digits * 10n ** BigInt(to - places);
 }
 
-/** In decimal digits, without an exponent or zeros that say nothing. */
+/** Formats a number without an exponent or trailing zeros. */
 export function decimalText({ digits, places }: Decimal): string {
   const text = `${digits < 0n ? -digits : digits}`.padStart(places + 1, '0');
   const whole = text.slice(0, text.length - places);

@@ -2,7 +2,7 @@ import type { Database } from './database.js';
 import type { KeyPlan, NextContent, Plan, ScriptPlan } from './plan.js';
 import type { Reply } from './reply.js';
 
-/** Does what a plan says to a key of a database. */
+/** Runs one plan against a database. */
 export async function execute(database: Database, { key, plan }: KeyPlan<Plan | ScriptPlan>): Promise<Reply> {
   switch (plan.kind) {
     case 'write':
@@ -24,7 +24,7 @@ export async function execute(database: Database, { key, plan }: KeyPlan<Plan | 
   }
 }
 
-/** Stores what a key is to hold, whatever it holds. */
+/** Sets or deletes a key unconditionally. */
 export async function write(database: Database, key: Uint8Array, next: NextContent): Promise<void> {
   if (next.value === undefined) await database.delete(key);
   else await database.set(key, next.value, next.expiresAtMs);

@@ -11,7 +11,7 @@ import {
 import type { Looked, Plan } from './plan.js';
 import { RedisError, type Reply } from './reply.js';
 
-/** How an option, or a command, names a deadline: in seconds or milliseconds, from now or from 1970 on. */
+/** How an argument gives a deadline: in seconds or milliseconds, from now or as Unix time. */
 export interface DeadlineForm {
   readonly unitMs: bigint;
   readonly isAbsolute: boolean;
@@ -30,23 +30,23 @@ const FORMS: ReadonlyMap<string, DeadlineForm> = new Map([
 ]);
 const TIME_MAX: bigint = 2n ** 63n - 1n;
 const TIME_MIN: bigint = -(2n ** 63n);
-/** The end of the calendar. No value lives longer. */
+/** The latest time that a `Date` can hold. Later deadlines are reduced to it. */
 const DEADLINE_MS_MAX = 8.64e15;
 
-/** The option of a command that says how long its value lives. It may be repeated; the last one counts. */
+/** The expiry option of a command: EX, PX, EXAT or PXAT. It may be repeated; the last one counts. */
 export class ExpiryOption {
   readonly #command: string;
   readonly #other: string;
   #option: string | undefined;
   #argument: Uint8Array | undefined;
 
-  /** `other`: the option that the command has beside those that name a deadline. */
+  /** `other` is the expiry option without a value that this command also accepts. */
   constructor(command: string, other: 'KEEPTTL' | 'PERSIST') {
     this.#command = command;
     this.#other = other;
   }
 
-  /** Takes an option of this kind; false for any other. Throws RedisError where two contradict each other. */
+  /** Consumes an expiry option; false for any other option. Throws RedisError if two contradict each other. */
   take(option: string, options: OptionReader): boolean {
     const form = FORMS.get(option);
     if (form === undefined && option !== this.#other) return false;
@@ -56,7 +56,7 @@ export class ExpiryOption {
     return true;
   }
 
-  /** Undefined where the command has no such option. Throws RedisError for a deadline that is none. */
+  /** Undefined if no expiry option was given. Throws RedisError for an invalid time. */
   expiry(nowMs: number): ChangeExpiry | undefined {
     if (this.#option === undefined) return undefined;
     const form = FORMS.get(this.#option);
@@ -79,7 +79,7 @@ function deadlineOf(
   return Math.min(Number(ms + base), DEADLINE_MS_MAX);
 }
 
-/** As `deadlineOf`, for values that are stored: they have to live for a time. */
+/** Like `deadlineOf`, but the argument must be positive, as SET and SETEX demand. */
 export function lifetimeOf(
   argument: Uint8Array | undefined,
   form: DeadlineForm,
@@ -94,12 +94,11 @@ function invalidExpiry(command: string): RedisError {
   return new RedisError(`ERR invalid expire time in '${command}' command`);
 }
 
-/** `at` as the expiry of a change. */
 function expiryAt(atMs: number, unlessSet = false): ChangeExpiry {
   return { kind: 'at', ms: atMs, unlessSet };
 }
 
-/** EXPIRE and its like. */
+/** EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT. */
 export function planExpire(given: Arguments, form: DeadlineForm, nowMs: number, command: string): Plan {
   const conditions = conditionsOf(given);
   const atMs = deadlineOf(given[1], form, nowMs, command);
@@ -120,7 +119,7 @@ export function planExpire(given: Arguments, form: DeadlineForm, nowMs: number, 
     kind: 'look',
     look: ({ value, expiresAtMs }): Looked => {
       if (value === undefined) return { reply: 0 };
-      // A value that stays counts as one that ends last.
+      // No expiry counts as the latest possible one.
       const heldMs = expiresAtMs === 0 ? Number.POSITIVE_INFINITY : expiresAtMs;
       const isRefused =
         (conditions.has('NX') && expiresAtMs !== 0) ||
@@ -151,7 +150,7 @@ function conditionsOf(given: Arguments): ReadonlySet<string> {
   return conditions;
 }
 
-/** PERSIST, and GETEX with it: takes the deadline off. A value without one stays untouched, as those who watch it expect. */
+/** PERSIST and GETEX PERSIST. A value without a deadline is not rewritten, since that would abort a WATCH on it. */
 export function planPersist(replyOf: (value: Uint8Array | undefined, isTakenOff: boolean) => Reply): Plan {
   return {
     kind: 'look',
@@ -163,7 +162,7 @@ export function planPersist(replyOf: (value: Uint8Array | undefined, isTakenOff:
   };
 }
 
-/** TTL and its like: -2 without a value, -1 for one that stays. */
+/** TTL, PTTL, EXPIRETIME and PEXPIRETIME: -2 for an absent key, -1 for a value that never expires. */
 export function planTimeLeft({ unitMs, isAbsolute }: DeadlineForm, nowMs: number): Plan {
   return {
     kind: 'read',

@@ -1,16 +1,16 @@
 const [STAR, QUESTION, OPEN, CLOSE, CARET, DASH, BACKSLASH] = Buffer.from('*?[]^-\\');
 
-/** The bytes with which every key begins that a pattern matches. */
+/** The part of a pattern before its first special character. Every matching key begins with it. */
 export function literalPrefix(pattern: Uint8Array): Uint8Array {
   const end = pattern.findIndex((byte) => byte === STAR || byte === QUESTION || byte === OPEN || byte === BACKSLASH);
   return end === -1 ? pattern : pattern.subarray(0, end);
 }
 
-/** Whether a pattern of Redis matches a whole key: `*`, `?`, `[ab]`, `[^a]`, `[a-z]`, and `\` before what is meant as it is. */
+/** Whether a Redis pattern matches a whole key: `*`, `?`, `[ab]`, `[^a]`, `[a-z]`, and `\` as the escape. */
 export function matchesGlob(pattern: Uint8Array, key: Uint8Array): boolean {
   let at = 0;
   let from = 0;
-  /** Where the last star stands, and what it has swallowed up to: the match begins anew behind it when the rest fails. */
+  /** For backtracking: the position of the last star in the pattern, and where in the key its match ends so far. */
   let star = -1;
   let starAt = 0;
   while (at < key.length) {
@@ -30,7 +30,7 @@ export function matchesGlob(pattern: Uint8Array, key: Uint8Array): boolean {
   return from >= pattern.length;
 }
 
-/** Where the pattern goes on if its part at `from` matches `byte`; -1 if it does not. */
+/** The position behind the pattern element at `from` if that element matches `byte`; otherwise -1. */
 function endOfMatch(pattern: Uint8Array, from: number, byte: number): number {
   switch (pattern[from]) {
     case QUESTION:

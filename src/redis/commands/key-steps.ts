@@ -13,24 +13,24 @@ interface Waiting {
 }
 
 const TRIES_MAX = 100;
-/** Steps that are done again together where one has to be. */
+/** Most steps that share one write. If the write fails its comparison, all of them run again. */
 const GROUP_MAX = 64;
 const TOO_BUSY = 'TRYAGAIN others change this key all the time; nothing was done, try again';
 
 /**
- * Steps on one key from all connections of a node. Those that come while others are under way wait, and then change the key
- * together, so that many clients of one key do not keep each other from it.
+ * Runs the read-modify-write steps of all connections of a node. Steps that arrive while their key is busy wait, and
+ * then run as a group with one compare-and-set, so that clients of one key do not keep invalidating each other.
  */
 export class KeySteps {
   readonly #database: Pick<Database, 'get' | 'change'>;
-  /** For each key with steps under way, those that wait. */
+  /** The waiting steps of each key that has steps under way. */
   readonly #waiting: Map<string, Waiting[]> = new Map();
 
   constructor(database: Pick<Database, 'get' | 'change'>) {
     this.#database = database;
   }
 
-  /** `content`: what the key has held since the step was asked for. */
+  /** `content` must have been read after the step's command arrived. */
   run<Result>(key: Uint8Array, content: KeyContent, step: KeyStep<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const one = { step, resolve, reject };
@@ -48,7 +48,7 @@ export class KeySteps {
     this.#waiting.delete(nameOf(key));
   }
 
-  /** Does the steps one after the other, stores what they lead to, and answers them. */
+  /** Runs the steps in order, stores their combined result, and answers them. `known` saves the first read. */
   async #settle(key: Uint8Array, group: readonly Waiting[], known: KeyContent | undefined): Promise<void> {
     try {
       let content = known;
@@ -69,7 +69,7 @@ export class KeySteps {
     }
   }
 
-  /** Stores what a key is to hold if it still holds `content`; false if it does not. */
+  /** Compare-and-set: false if the key no longer holds `content`. */
   async #replace(key: Uint8Array, content: KeyContent, { value, expiresAtMs }: NextContent): Promise<boolean> {
     const change: KeyChange = {
       condition: content.value === undefined ? { kind: 'absent' } : { kind: 'stamp', stamp: content.stamp },
@@ -81,7 +81,7 @@ export class KeySteps {
   }
 }
 
-/** Does a step; what it returns, or throws, is told once the key has changed. */
+/** Runs a step. Returns a function that delivers its result or error, to be called once the write has succeeded. */
 async function answerOf({ step, resolve, reject }: Waiting, view: KeyView): Promise<() => void> {
   try {
     const result = await step(view);

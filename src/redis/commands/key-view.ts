@@ -7,23 +7,20 @@ import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
 export const CROSS_SLOT =
   'CROSSSLOT Commands that read or compare work on one key in a transaction; several keys may be written, deleted and looked for';
 
-/** Looks at a key, and may change it there. It is done again where others have changed the key meanwhile. */
+/** A read-modify-write on one key. It runs again if another client has changed the key meanwhile. */
 export type KeyStep<Result> = (view: KeyView) => Promise<Result>;
 
-/**
- * One key as a transaction, or a script, sees it while it runs. Nothing leaves it before the end: then `next` says what the
- * key is to hold.
- */
+/** A private copy of one key for a transaction or script. Writes change only the copy; the caller stores `next`. */
 export class KeyView {
   #content: KeyContent | undefined;
   #next: NextContent | undefined;
 
-  /** Undefined: what the key holds is not known, so it may only be written. */
+  /** `content` is undefined if the key was not read. Then plans can only write it. */
   constructor(content: KeyContent | undefined) {
     this.#content = content;
   }
 
-  /** Whether nothing has changed since `then`, neither here nor before. */
+  /** Whether the key is still the version `then`, and was not written through this view. */
   isAsAt(then: KeyContent): boolean {
     const now = this.#content;
     if (this.#next !== undefined || now === undefined) return false;
@@ -31,7 +28,7 @@ export class KeyView {
     return now.stamp.counter === then.stamp.counter && now.stamp.node === then.stamp.node;
   }
 
-  /** Undefined while nothing has changed. */
+  /** The content to store; undefined if nothing was written. */
   get next(): NextContent | undefined {
     return this.#next;
   }
@@ -72,7 +69,7 @@ export class KeyView {
     }
   }
 
-  /** The same for any plan: a script takes its time. Rejects with a RedisError. */
+  /** Like `run`, but also takes scripts, which are asynchronous. Rejects with a RedisError. */
   async runLater(plan: Plan | ScriptPlan): Promise<Reply> {
     if (plan.kind !== 'script') return this.run(plan);
     if (this.#content === undefined) throw new RedisError(CROSS_SLOT);

@@ -8,7 +8,7 @@ import { Fraction, RedisError, type Reply } from './reply.js';
 const LEAST: bigint = -(2n ** 63n);
 const MOST: bigint = 2n ** 63n - 1n;
 
-/** INCR and its like. */
+/** INCR, DECR and INCRBY. */
 export function planAdd(amount: bigint): Plan {
   const change: KeyChange = {
     condition: { kind: 'none' },
@@ -23,7 +23,7 @@ export function planAdd(amount: bigint): Plan {
   return { kind: 'change', change, reply };
 }
 
-/** DECRBY: the least number has no counterpart. */
+/** DECRBY. The smallest integer cannot be negated in 64 bits. */
 export function planSubtract(amount: bigint): Plan {
   if (amount === LEAST) throw new RedisError('ERR decrement would overflow');
   return planAdd(-amount);
@@ -45,7 +45,7 @@ export function planAddFraction([, amount]: Arguments): Plan {
   };
 }
 
-/** A number with a fraction. Throws RedisError. */
+/** Parses a decimal number. Throws RedisError. */
 function fractionOf(argument: Uint8Array, problem: string = NOT_A_FLOAT): Decimal {
   const number = decimalOf(textOf(argument));
   if (number === undefined) throw new RedisError(problem);
@@ -56,7 +56,7 @@ function fractionIn(value: Uint8Array | undefined): Decimal {
   return value === undefined ? { digits: 0n, places: 0 } : fractionOf(value);
 }
 
-/** What INCREX was asked for; the numbers are judged once all is read. */
+/** The options of INCREX. Numbers stay unparsed, since a later BYFLOAT decides their type. */
 interface BoundedAdd {
   readonly isFraction: boolean;
   readonly amount: Uint8Array | undefined;
@@ -69,7 +69,7 @@ interface BoundedAdd {
 
 const LEAST_ABOVE_MOST = "ERR LBOUND can't be greater than UBOUND";
 
-/** INCREX: adds within bounds and sets the deadline in one step, as rate limiters want it. */
+/** INCREX: adds within bounds and sets the deadline atomically, as rate limiters need. */
 export function planBoundedAdd(given: Arguments, nowMs: number): Plan {
   const asked = boundedAdd(given);
   return asked.isFraction ? planBoundedFraction(asked, nowMs) : planBoundedInteger(asked, nowMs);

@@ -1,4 +1,4 @@
-/** A short text of the server's own, such as OK: a simple string of the protocol. */
+/** A simple string of the protocol, such as OK. */
 export class Status {
   readonly text: string;
 
@@ -7,7 +7,7 @@ export class Status {
   }
 }
 
-/** Lines for a person, as `INFO` gives them. */
+/** Text for people, such as the reply to INFO: a verbatim string in RESP3, a bulk string in RESP2. */
 export class Report {
   readonly text: string;
 
@@ -16,7 +16,7 @@ export class Report {
   }
 }
 
-/** A number with a fraction: a type of its own from version 3 of the protocol on, and text before. */
+/** A decimal number: a double in RESP3, a bulk string in RESP2. */
 export class Fraction {
   readonly text: string;
 
@@ -25,7 +25,7 @@ export class Fraction {
   }
 }
 
-/** Messages of publish and subscribe, one after the other: a type of their own from version 3 of the protocol on, and lists before. */
+/** Pub/sub messages, sent one after the other: pushes in RESP3, arrays in RESP2. */
 export class Pushes {
   readonly messages: readonly (readonly Reply[])[];
 
@@ -39,10 +39,10 @@ export class RedisError extends Error {
   override readonly name: string = 'RedisError';
 }
 
-/** There is no list. Before version 3 of the protocol this is another nil than that of a missing text. */
+/** The null array. RESP2 encodes it differently from the null bulk string. */
 export const NO_LIST: unique symbol = Symbol('no list');
 
-/** What a command answers, whatever version of the protocol it leaves in. Text and bytes are bulk strings, null is nil. */
+/** The reply of a command, independent of the protocol version. Text and bytes are bulk strings, null is nil. */
 export type Reply =
   | null
   | typeof NO_LIST

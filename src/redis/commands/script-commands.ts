@@ -9,7 +9,7 @@ import type { ScriptStep } from './transaction.js';
 const SEVERAL_KEYS =
   'CROSSSLOT a script works on one key; this one names several, which are not changed in one step here';
 
-/** EVAL and its like. */
+/** EVAL, EVALSHA and their read-only forms. */
 function evaluation(
   name: string,
   isReadOnly: boolean,
@@ -47,7 +47,7 @@ async function manage(given: Arguments, { scripts }: ServerContext): Promise<Rep
   const [, first, ...more] = given;
   switch (subcommand) {
     case 'LOAD': {
-      // Kept at once: the next command of the connection may call it.
+      // Added before it is compiled, since the next command of the connection may already call it.
       const script = scripts.add(first);
       await scripts.compile(script);
       return script.sha;

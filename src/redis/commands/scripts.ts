@@ -8,9 +8,8 @@ export interface Script {
   readonly sha: string;
 }
 
-/** What a script is called with. */
 export interface ScriptCall {
-  /** Undefined: it may not touch any key. */
+  /** Undefined if the script may not touch any key. */
   readonly key: Uint8Array | undefined;
   readonly arguments: Arguments;
   readonly isReadOnly: boolean;
@@ -18,14 +17,14 @@ export interface ScriptCall {
   readonly nowMs: number;
 }
 
-/** The scripts that this node knows, and what runs them. */
+/** Keeps and runs the scripts of this node. */
 export interface Scripts {
   /** Keeps a script, so that it can be called by its SHA-1. */
   add(source: Uint8Array): Script;
   find(sha: string): Script | undefined;
   forgetAll(): void;
-  /** Rejects with a RedisError where it is no Lua. */
+  /** Rejects with a RedisError if the script is not valid Lua. */
   compile(script: Script): Promise<void>;
-  /** `content`: of its key. */
+  /** `content` is the current content of the script's key. */
   run(script: Script, call: ScriptCall, content: KeyContent | undefined): Promise<Looked>;
 }

@@ -8,9 +8,9 @@ import { OK, RedisError, type Reply, Report, Status } from './reply.js';
 const NO_BYTES = new Uint8Array(0);
 const CURSOR = /^\d{1,16}$/;
 const SCAN_COUNT = 10;
-/** Deletions under way at once while all keys are deleted. */
+/** Concurrent deletions during FLUSHDB and FLUSHALL. */
 const FLUSHED_AT_ONCE = 256;
-/** DBSIZE counts so many keys; of more it tells what the node estimates for all databases together. */
+/** DBSIZE counts exactly up to this size. Above it, the reply is the node's estimate for all databases together. */
 const COUNTED_KEYS_MAX = 10_000;
 
 function server(name: string, arity: number, run: ServerCommand['run'], flags: readonly string[] = ['fast']): Command {
@@ -42,7 +42,7 @@ export function serverCommands(commands: () => ReadonlyMap<string, Command>): re
       integerOf(copies);
       if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)
         throw new RedisError('ERR timeout is negative');
-      // An acknowledged write is at a majority already, and how many more have it is not counted.
+      // An acknowledged write is on a majority already; further copies are not counted.
       return 0;
     }),
     server('info', -1, (given, context) => new Report(infoText(given, context))),
@@ -127,7 +127,7 @@ function infoText(given: Arguments, { facts }: ServerContext): string {
   return lines.join('\r\n');
 }
 
-/** What tools ask for before they begin. None of it can be changed here. */
+/** Settings that tools read with CONFIG GET when they start. All are fixed. */
 const SETTINGS: readonly (readonly [string, string])[] = [
   ['save', ''],
   ['databases', '16'],
@@ -142,7 +142,7 @@ function config(given: Arguments, { facts }: ServerContext): Reply {
   const subcommand = subcommandOf('config', { GET: -3, SET: -4 }, given);
   const [, ...patterns] = given;
   if (subcommand === 'SET') {
-    // Programs ask for notifications before they subscribe, and those are on already.
+    // Programs enable notifications before they subscribe. Here notifications are always on.
     const [name, value] = patterns.map(textOf);
     const isOn = name.toLowerCase() === 'notify-keyspace-events' && /^[AKEg$xelshztd]+$/.test(value);
     if (isOn && patterns.length === 2) return OK;
@@ -158,7 +158,7 @@ function describeCommands(given: Arguments, commands: ReadonlyMap<string, Comman
   const all = [...commands.values()];
   if (given.length === 0) return all.map(describe);
   const [, ...names] = given;
-  // Without DOCS redis-cli explains commands with texts of its own.
+  // DOCS is left out, so that redis-cli falls back to its built-in help.
   switch (subcommandOf('command', { COUNT: 2, LIST: -2, INFO: -2 }, given)) {
     case 'COUNT':
       return all.length;

@@ -6,7 +6,7 @@ import type { Looked, NextContent, Plan } from './plan.js';
 import { OK, RedisError, Status } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
-/** No value is longer, whatever the cluster has set: nobody may make a node build one to refuse it. */
+/** The hard limit for any cluster. Checked early, so that a node never builds a huge value only to refuse it. */
 export const STRING_BYTES_MAX: number = VALUE_BYTES_HARD_MAX;
 export const STRING_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
@@ -14,13 +14,13 @@ export function planGet(): Plan {
   return { kind: 'read', reply: ({ value }) => value ?? null };
 }
 
-/** A value that is over already leaves nothing behind. */
+/** Writing a value that has already expired deletes the key. */
 function nextOf(value: Uint8Array, expiresAtMs: number, nowMs: number): NextContent {
   const isOver = expiresAtMs !== 0 && expiresAtMs <= nowMs;
   return isOver ? { value: undefined, expiresAtMs: 0 } : { value, expiresAtMs };
 }
 
-/** SET with all its options. Without a condition, GET and KEEPTTL it is a plain write. */
+/** SET with all its options. It is a plain write unless it has a condition, GET or KEEPTTL. */
 export function planSet(given: Arguments, nowMs: number): Plan {
   const [, value] = given;
   const { condition, expiry, tellsBefore } = setOptions(given, nowMs);
@@ -125,7 +125,7 @@ export function planGetAndExpire(given: Arguments, nowMs: number): Plan {
   return { kind: 'change', change, reply: ({ value }) => value ?? null };
 }
 
-/** APPEND: the length that it leads to. */
+/** APPEND replies with the new length. */
 export function planAppend([, tail]: Arguments): Plan {
   const change: KeyChange = {
     condition: { kind: 'none' },
@@ -140,7 +140,7 @@ export function planLength(): Plan {
   return { kind: 'read', reply: ({ value }) => value?.length ?? 0 };
 }
 
-/** GETRANGE: negative offsets count from the end, and `end` belongs to the range. */
+/** GETRANGE: negative offsets count from the end, and the last offset is inclusive. */
 export function planGetRange([, first, last]: Arguments): Plan {
   const [from, to] = [integerOf(first), integerOf(last)];
   return {
@@ -159,7 +159,7 @@ export function planGetRange([, first, last]: Arguments): Plan {
   };
 }
 
-/** SETRANGE: what lies between the end of the value and the offset becomes zero bytes. */
+/** SETRANGE: a gap between the end of the value and the offset is filled with zero bytes. */
 export function planSetRange([, offset, part]: Arguments): Plan {
   const at = integerOf(offset);
   if (at < 0n) throw new RedisError('ERR offset is out of range');
@@ -177,7 +177,7 @@ export function planSetRange([, offset, part]: Arguments): Plan {
   };
 }
 
-/** DELEX and DELIFEQ: deletes the key if it has a value, or has not. */
+/** DELEX: deletes the key, optionally only if its value equals (IFEQ) or differs from (IFNE) the given one. */
 export function planDeleteIf(given: Arguments): Plan {
   if (given.length === 1) return { kind: 'delete' };
   if (given.length !== 3) throw wrongArity('delex');
@@ -189,11 +189,11 @@ export function planDeleteIf(given: Arguments): Plan {
 
 export function deleteIf(condition: ChangeCondition): Plan {
   const change: KeyChange = { condition, effect: { kind: 'remove' }, expiry: { kind: 'keep' }, tells: 'before' };
-  // A key without a value differs from every value, and there is nothing to delete.
+  // An absent key satisfies IFNE, but does not count as deleted.
   return { kind: 'change', change, reply: ({ applied, value }) => (applied && value !== undefined ? 1 : 0) };
 }
 
-/** MEMORY USAGE: what the record of the key takes in the memory of each of its owners. */
+/** MEMORY USAGE: the bytes that the key's record takes on each owner. */
 export function planMemoryUsage(key: Uint8Array, given: Arguments): Plan {
   const options = new OptionReader(given, 0);
   while (!options.isOver) {
@@ -203,7 +203,7 @@ export function planMemoryUsage(key: Uint8Array, given: Arguments): Plan {
   return { kind: 'read', reply: ({ value }) => (value === undefined ? null : recordBytes(key.length, value.length)) };
 }
 
-/** What kind of value a key has: MemDB knows strings only. */
+/** TYPE: MemDB has strings only. */
 export function planType(): Plan {
   return { kind: 'read', reply: ({ value }) => new Status(value === undefined ? 'none' : 'string') };
 }

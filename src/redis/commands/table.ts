@@ -136,7 +136,7 @@ const SESSION_COMMANDS: readonly Command[] = [
   session('punsubscribe', -1),
 ];
 
-/** All commands, by their names in small letters. */
+/** All commands, by lower-case name. */
 export const COMMANDS: ReadonlyMap<string, Command> = new Map(
   [...KEY_COMMANDS, ...SCRIPT_COMMANDS, ...serverCommands(() => COMMANDS), ...SESSION_COMMANDS].map((command) => [
     command.name,

@@ -6,28 +6,28 @@ import { CROSS_SLOT, KeyView } from './key-view.js';
 import type { KeyPlan, Plan, ScriptPlan } from './plan.js';
 import { NO_LIST, RedisError, type Reply } from './reply.js';
 
-/** One command of a transaction: what it does to its keys, and what it answers then. */
+/** A parsed command: a plan for each of its keys, and how to `join` their replies into one. */
 export interface Step {
   readonly plans: readonly KeyPlan[];
   readonly join: (replies: readonly Reply[]) => Reply;
 }
 
-/** The same of a command that runs a script, which takes its time. */
+/** A `Step` that may include a script, and so may be asynchronous. */
 export interface ScriptStep {
   readonly plans: readonly KeyPlan<Plan | ScriptPlan>[];
   readonly join: (replies: readonly Reply[]) => Reply | Promise<Reply>;
 }
 
-/** A key that is watched, and what it held then. */
+/** A watched key, with its content at the time of WATCH. */
 export interface Watched {
   readonly key: Uint8Array;
   readonly content: KeyContent;
 }
 
 /**
- * Runs the commands between MULTI and EXEC, unless a watched key has changed. Commands that only write are folded into one
- * write for each key, and others may see some of the keys written before the rest. So are DEL and EXISTS: of several keys they
- * count what was there just before. Commands that read or compare have to be about one key, which changes in one step.
+ * Runs the commands between MULTI and EXEC, unless the watched key has changed. Commands that read or compare must all
+ * use one key, which changes atomically. Plain writes, DEL and EXISTS may use several keys: each key gets one write,
+ * other clients may see some keys written before the rest, and DEL and EXISTS count what was there just before.
  */
 export async function transact(
   database: Database,
@@ -48,7 +48,7 @@ export async function transact(
   });
 }
 
-/** Undefined where a command needs to know what its key holds; nothing was written then. */
+/** Runs the steps as plain writes. Returns undefined, with nothing written, if a command must read its key. */
 async function writeBlindly(
   database: Database,
   steps: readonly ScriptStep[],
@@ -68,7 +68,7 @@ async function writeBlindly(
   return replies;
 }
 
-/** Whether all that the commands need to know is which keys have a value, as DEL and EXISTS do. */
+/** Whether the steps read, but only to learn which keys exist, as DEL and EXISTS do. */
 function countsOnly(steps: readonly ScriptStep[]): boolean {
   const kinds = new Set(steps.flatMap(({ plans }) => plans.map(({ plan }) => plan.kind)));
   kinds.delete('write');
@@ -100,7 +100,7 @@ function distinct(keys: readonly Uint8Array[]): Uint8Array[] {
   return [...new Map(keys.map((key) => [nameOf(key), key])).values()];
 }
 
-/** Where a command names a key several times, what it says last. */
+/** Keeps only the last plan for each key. */
 export function lastOfEachKey(plans: readonly KeyPlan[]): readonly KeyPlan[] {
   return [...new Map(plans.map((plan) => [nameOf(plan.key), plan])).values()];
 }

@@ -1,7 +1,7 @@
 import type { Plan, ScriptPlan } from '../commands/plan.js';
 import { nameOf } from '../commands/transaction.js';
 
-/** A key, and what is done to it; undefined: a whole transaction. */
+/** A key and its plan. Without a plan, the key belongs to a whole transaction. */
 interface Use {
   readonly key: Uint8Array;
   readonly plan?: Plan | ScriptPlan;
@@ -10,14 +10,11 @@ interface Use {
 interface Held {
   /** Commands under way. */
   count: number;
-  /** They keep their order among themselves, so that one more of them need not wait. */
+  /** The commands use `Database.step`, which keeps their order, so another such command need not wait. */
   readonly areSteps: boolean;
 }
 
-/**
- * The keys that commands of one connection look at before they change them. Until those are done no later command on the keys
- * begins.
- */
+/** The keys on which one connection has a read-then-write command under way. Later commands on them must wait. */
 export class BusyKeys {
   readonly #held: Map<string, Held> = new Map();
 
@@ -34,7 +31,7 @@ export class BusyKeys {
     });
   }
 
-  /** Holds those keys that `uses` looks at first, until `replies` is settled. */
+  /** Marks the keys that are read before they are written as busy, until `replies` settles. */
   hold<Replies>(uses: readonly Use[], replies: Promise<Replies>): Promise<Replies> {
     const looking = uses.filter((use) => use.plan === undefined || use.plan.kind === 'delete' || isStep(use));
     if (looking.length === 0) return replies;
@@ -52,7 +49,7 @@ export class BusyKeys {
   }
 }
 
-/** Those go through `Database.step`. */
+/** Whether the plan runs through `Database.step`. */
 function isStep({ plan }: Use): boolean {
   return plan?.kind === 'look' || plan?.kind === 'script';
 }

@@ -37,16 +37,16 @@ export interface RunnerContext extends Pick<ServerContext, 'scripts' | 'keyCount
   readonly onAuthenticationFailed: () => void;
 }
 
-/** The command needs what earlier ones have not done yet. */
+/** The command has to wait for earlier ones. The caller offers it again later. */
 export const LATER: unique symbol = Symbol('later');
-/** It is the request of a web page, which would run whatever its body says. */
+/** The line is part of an HTTP request. The connection must close, or a web page could send commands in the body. */
 export const HTTP: unique symbol = Symbol('http');
 export type Running = typeof LATER | typeof HTTP | Reply | Promise<Reply>;
 
 const BEFORE_PASSWORD: ReadonlySet<string> = new Set(['auth', 'hello', 'quit']);
 const HTTP_WORDS: ReadonlySet<string> = new Set(['post', 'host:']);
 const IN_TRANSACTION: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
-/** In version 2 of the protocol a client could not tell other replies from messages. */
+/** The only commands allowed while subscribed in RESP2, where a client cannot tell other replies from messages. */
 const WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
   'subscribe',
   'psubscribe',
@@ -63,8 +63,8 @@ export interface RunnerOwner extends Omit<DatabaseOwner, 'prefix' | 'readLevel'>
 }
 
 /**
- * Runs the commands of one connection. A command that looks at a key and then changes it takes two steps. Until it is done
- * no later command on the key begins; all others run side by side.
+ * Runs the commands of one connection concurrently. The exception is a command that reads a key and then writes it:
+ * later commands on that key wait until it is done.
  */
 export class CommandRunner {
   readonly #context: RunnerContext;
@@ -126,13 +126,13 @@ export class CommandRunner {
     return this.#state.description;
   }
 
-  /** Whether a GET or SET may go the short way, past this object. Hot. */
+  /** Whether GET, SET, MGET and MSET may take the fast path of `RedisSession`, which bypasses this class. Hot. */
   get takesPlain(): boolean {
     const isIdle = this.#busy.isEmpty && !this.#letsWait() && !this.#queue.isOpen && !this.#onlyListens();
     return isIdle && this.#state.isAuthenticated && this.#state.prefix.length === 0;
   }
 
-  /** `pending`: earlier commands of the connection that are not answered. */
+  /** `pending` is the number of earlier commands of the connection that are unanswered. */
   run(name: Uint8Array, given: Arguments, pending: number): Running {
     if (this.#letsWait()) return LATER;
     const word = textOf(name).toLowerCase();
@@ -155,7 +155,7 @@ export class CommandRunner {
     }
   }
 
-  /** No command begins now. Hot. */
+  /** Hot. */
   #letsWait(): boolean {
     return this.#isAlone || this.#database.isHeldUp;
   }
@@ -165,7 +165,7 @@ export class CommandRunner {
     return this.#subscriptions.count !== 0 && this.#state.version === 2;
   }
 
-  /** No later command begins before it is done. */
+  /** Runs a command and blocks all later ones until it is done. */
   #alone(run: () => Reply | Promise<Reply>): Promise<Reply> {
     const running = Promise.resolve(run());
     this.#isAlone = true;
@@ -221,7 +221,7 @@ export class CommandRunner {
       case 'punsubscribe':
         return pending > 0 ? LATER : this.#subscriptions.unsubscribe(given, name === 'punsubscribe');
       default:
-        // Commands under way belong to the database, and their replies to the protocol, that were agreed on before.
+        // Wait for earlier commands: they must finish with the database and protocol version that they began with.
         if (pending > 0) return LATER;
         if (name === 'reset') {
           this.#queue.close();

@@ -21,7 +21,7 @@ export interface ConnectionContext {
   readonly onAuthenticationFailed: () => void;
 }
 
-/** Tools decide by this number what they may ask; it is that of the last version that all servers of the kind share. */
+/** Tools detect features by this number. It is the last version that Redis and its forks have in common. */
 const REDIS_VERSION = '7.2.4';
 const NAME = /^[!-~]*$/;
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
@@ -29,10 +29,10 @@ const LOGIN_FIRST =
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
 /** Each with its arity. */
 const CLIENT_SUBCOMMANDS = { ID: 2, GETNAME: 2, SETNAME: 3, SETINFO: 4, INFO: 2, LIST: -2 };
-/** The user of clients that send a password alone. */
+/** The user name that stands for a password sent without one. */
 const ANY_USER = 'default';
 
-/** What a connection has agreed on with its client, and the commands about it. */
+/** The settings of one connection, and the commands that change them. */
 export class ConnectionState {
   version = 2;
   isEnding = false;
@@ -181,7 +181,7 @@ function soundName(given: Uint8Array, what: string): string {
   return text;
 }
 
-/** What INFO says of the program itself. */
+/** The fixed fields in the Server section of INFO. */
 export const SERVER_FACTS: Readonly<Record<string, string>> = {
   redis_version: REDIS_VERSION,
   redis_mode: 'standalone',

@@ -2,7 +2,7 @@ import type { ErrorCodeName, MemDbError } from '@memdb/protocol';
 import { NOT_AN_INTEGER } from '../commands/arguments.js';
 import { STRING_TOO_LONG } from '../commands/strings.js';
 
-/** Clients repeat a command by themselves after some of these words, so only what had no effect may be called so. */
+/** Clients retry automatically after some of these prefixes, so they are only for errors that had no effect. */
 const WORDS: Partial<Record<ErrorCodeName, string>> = {
   'not-founded': 'LOADING',
   'memory-full': 'OOM',
@@ -10,7 +10,7 @@ const WORDS: Partial<Record<ErrorCodeName, string>> = {
   'not-permitted': 'NOPERM',
 };
 
-/** How an error of the cluster is said to a client of Redis. */
+/** Translates a MemDB error into the text of a Redis error. */
 export function errorText(error: MemDbError, isWrite: boolean): string {
   const { code, outcome, retryable, message } = error;
   if (outcome === 'unknown') return `INDOUBT ${message}`;

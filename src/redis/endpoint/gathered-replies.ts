@@ -1,10 +1,10 @@
 import { OK, RedisError, type Reply } from '../commands/reply.js';
 
-/** Set in the correlation of a part, and in no number of a `ReplyOrder`. */
+/** This bit marks the correlation of a part. The numbers of a `ReplyOrder` never have it. */
 const PART: number = 2 ** 30;
 
 interface Gathering {
-  /** Of the command, in its `ReplyOrder`. */
+  /** The command's number in its `ReplyOrder`. */
   readonly number: number;
   readonly first: number;
   readonly parts: Reply[];
@@ -25,7 +25,7 @@ export class GatheredReplies {
     return correlation >= PART;
   }
 
-  /** Returns the correlation of the first of `count` parts. Those of the others follow it. */
+  /** Returns the correlation of the first of `count` parts. The other parts use the following numbers. */
   begin(number: number, count: number): number {
     if (this.#next >= PART) this.#next = 0;
     const first = PART + this.#next;

@@ -3,7 +3,7 @@ import type { Turn } from '../../ports/turn.js';
 
 /** An operation that has not begun. */
 export interface HeldCall {
-  /** Whether the node would refuse it now, for what passes in a moment. */
+  /** Whether the node would refuse the operation now because it is briefly overloaded. */
   isHeldUp(): boolean;
   begin(): void;
 }
@@ -11,18 +11,18 @@ export interface HeldCall {
 const LOOK_AGAIN_MS = 2;
 
 /**
- * Operations that wait, in their order, until the node has room for the first. A client of MemDB sends again what a busy node
- * refuses. Most clients of Redis do not, and expect to be slowed down instead.
+ * A queue of operations that wait until the node has room. MemDB's own client retries what a busy node refuses. Most
+ * Redis clients do not, and expect to be slowed down instead.
  */
 export class HeldCalls {
   readonly #timers: Timers;
   readonly #turn: Turn;
   readonly #deadline: () => number;
   readonly #calls: HeldCall[] = [];
-  /** Where the node has had no room until then, all begin, and are refused. */
+  /** If the node still has no room at this time, the operations begin anyway, and it refuses them. */
   #untilMs = 0;
 
-  /** `deadline`: that of a request that comes now. */
+  /** `deadline` returns the deadline that a request would get if it arrived now. */
   constructor(timers: Timers, turn: Turn, deadline: () => number) {
     this.#deadline = deadline;
     this.#timers = timers;

@@ -1,12 +1,12 @@
 const SPACE = /[^!-\xff]*/y;
-/** A word may end in quotes, and nothing follows those but a space. */
+/** A word may end in a quoted part. Only a space or the end of the line may follow the closing quote. */
 const WORD = /([^\0- "']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?=[\0- ]|$)/sy;
 const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|(.))/gs;
 const CONTROLS: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 
 /**
- * The words of a command as a person types it, one character for each byte; undefined where quotes do not pair up. Between double
- * quotes a backslash escapes as in C, between single ones only a single quote.
+ * Splits an inline command (one character per byte) into words; undefined if its quotes are unbalanced. Inside double
+ * quotes a backslash escapes as in C; inside single quotes it escapes only a single quote.
  */
 export function inlineWords(line: string): string[] | undefined {
   const words: string[] = [];

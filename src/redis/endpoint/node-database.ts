@@ -45,7 +45,7 @@ export interface NodeDatabaseOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly timers: Timers;
-  /** Those of all connections of the node. */
+  /** Shared by all connections of the node. */
   readonly steps: () => KeySteps;
 }
 
@@ -53,7 +53,7 @@ export interface NodeDatabaseOptions {
 export interface DatabaseOwner {
   readonly closed: boolean;
   readonly saturation: ReplyError | undefined;
-  /** Stands before every key; empty for database 0. Undefined: the keys of all databases, as the cluster names them. */
+  /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   readonly prefix: Uint8Array | undefined;
   /** The `Consistency` of reads. */
   readonly readLevel: number;
@@ -67,7 +67,7 @@ interface Call {
 
 const NO_BYTES = new Uint8Array(0);
 const DEADLINE_BYTES = 8;
-/** Keys of one command that are worked on at a time. */
+/** Most operations that one `NodeDatabase`, or one MGET or MSET, has under way. */
 export const KEYS_AT_ONCE = 256;
 /** A cursor is a partition and a position in it, in one number below 2^53. */
 const POSITIONS: number = 2 ** 32;
@@ -83,7 +83,7 @@ export class NodeDatabase implements Database, ReplyTarget {
   readonly #options: NodeDatabaseOptions;
   readonly #request: Request = new Request();
   readonly #calls: Map<number, Call> = new Map();
-  /** Steps that have not begun, by their keys. */
+  /** By key: the read that precedes a step, while it is under way. */
   readonly #looking: Map<string, Promise<KeyContent>> = new Map();
   readonly #held: HeldCalls;
   #correlation = 0;
@@ -121,7 +121,7 @@ export class NodeDatabase implements Database, ReplyTarget {
     if (expiresAtMs - this.#options.turn.beginMs < TTL_MS_MAX) {
       return this.#onKey(Opcode.set, Consistency.quorum, key, value, expiresAtMs);
     }
-    // Programs write 2147483647 seconds for "never". No plain write carries such a time from node to node.
+    // Programs write 2147483647 seconds for "never". That exceeds the TTL that a plain write can carry between nodes.
     const expiry = { kind: 'at', ms: expiresAtMs, unlessSet: false } as const;
     await this.change(key, { condition: { kind: 'none' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' });
   }
@@ -148,7 +148,7 @@ export class NodeDatabase implements Database, ReplyTarget {
   async step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
     const stored = this.#nameOf(key);
     const name = nameOf(stored);
-    // This read comes behind what the connection has written before. A step that comes meanwhile comes behind this one.
+    // The read follows the connection's earlier writes. Steps that arrive meanwhile share it, and so keep their order.
     const looking = this.#looking.get(name) ?? this.get(key).finally(() => this.#looking.delete(name));
     this.#looking.set(name, looking);
     return this.#options.steps().run(stored, await looking, step);
@@ -163,13 +163,13 @@ export class NodeDatabase implements Database, ReplyTarget {
       for (const key of page.keys) if (this.#isOwn(key)) keys.push(key.subarray(own.length));
       if (page.next === undefined) return { keys, next: 0 };
       const { partition, position, after } = page.next;
-      // A cursor has no room for a key, so the keys of one position come together.
+      // A cursor has no room for a key, so a page may only end where a position ends.
       if (after.length === 0) return { keys, next: partition * POSITIONS + position };
       place = { partition, position, after: Uint8Array.from(after) };
     }
   }
 
-  /** What has changed, among the keys of all databases. */
+  /** Polls the change feed. Its keys have their database prefixes. */
   watch(asked: WatchRequest): Promise<WatchReply> {
     return this.#call(Opcode.watch, (request) => {
       request.deadlineMs += asked.waitMs;
@@ -220,7 +220,7 @@ export class NodeDatabase implements Database, ReplyTarget {
     });
   }
 
-  /** Calls once the node has room for what is `written`, and behind all that waits for room. */
+  /** Queues the call while the node has no room, or earlier calls wait. `written`: bytes, or undefined for a read. */
   #callInTurn<Result>(opcode: number, written: number | undefined, run: (request: Request) => void): Promise<Result> {
     const { operations } = this.#options;
     const isHeldUp = (): boolean =>
@@ -241,7 +241,7 @@ export class NodeDatabase implements Database, ReplyTarget {
       request.opcode = opcode;
       request.correlation = correlation;
       request.deadlineMs = this.#options.operations.deadlineOf(0);
-      // Whatever this node has seen, the client may have seen.
+      // Redis clients send no token, so assume that the client has seen every stamp that this node has.
       request.token = this.#options.lamport.current;
       request.isForwarded = false;
       request.epoch = 0;
@@ -251,7 +251,7 @@ export class NodeDatabase implements Database, ReplyTarget {
     });
   }
 
-  /** End of turn: settles what was answered. */
+  /** Called at the end of a turn: settles the calls whose reply frames have arrived. */
   flush(): void {
     const { out } = this;
     const { bytes, view, end } = out;
@@ -302,17 +302,17 @@ export class NodeDatabase implements Database, ReplyTarget {
   }
 }
 
-/** Begins the keys of every database but the first. No text in UTF-8 does, and hardly any other key. */
+/** Begins the keys of databases 1 to 15. No UTF-8 text begins with these bytes, and hardly any other key. */
 const DATABASE_MARK = Uint8Array.of(0xff, 0x64, 0x62);
 const DATABASES = 16;
 
-/** What stands before the keys of a database. Throws RedisError where there is no such database. */
+/** The key prefix of a database. Throws RedisError if there is no such database. */
 export function prefixOfDatabase(number: bigint): Uint8Array {
   if (number < 0n || number >= DATABASES) throw new RedisError('ERR DB index is out of range');
   return number === 0n ? NO_BYTES : Uint8Array.of(...DATABASE_MARK, Number(number));
 }
 
-/** The database of a key of the cluster, and what the key is called there. */
+/** Splits a stored key into its database number and the key within that database. */
 export function databaseOfKey(key: Uint8Array): { readonly database: number; readonly key: Uint8Array } {
   const isMarked = key.length > DATABASE_MARK.length && DATABASE_MARK.every((byte, at) => key[at] === byte);
   return isMarked

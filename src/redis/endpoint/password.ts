@@ -8,12 +8,12 @@ export interface ClientKey {
 
 const LABEL = 'memdb redis password';
 
-/** The password of a client key. The key itself never crosses the wire, and cannot be worked out from it. */
+/** The password of a client key. The key itself never crosses the wire, and cannot be derived from the password. */
 export function redisPassword(secret: Uint8Array): string {
   return createHmac('sha256', secret).update(LABEL).digest('base64url');
 }
 
-/** The key whose password this is; `id` undefined: any of them, for clients that know no user names. */
+/** Finds the key that has this password. Without `id` any key may match, for clients that send no user name. */
 export function keyOfPassword(
   keys: readonly ClientKey[],
   id: string | undefined,

@@ -1,14 +1,14 @@
 import type { RespRequest } from './resp-reader.js';
 
-/** What the functions here say of every other command. */
+/** Returned for a command that cannot take the fast path. */
 export const NOT_PLAIN = -1;
 
 const [M, G, E, T, S, P, X, ZERO] = Buffer.from('mgetspx0');
 const LOWER_CASE = 0x20;
-/** Three years in seconds. Longer times go the long way, where their bounds are known. */
+/** Allows three years in seconds. Longer times take the slow path, which checks their bounds. */
 const TTL_DIGITS_MAX = 8;
 
-/** Of a GET, and of a SET without options, 0. Of a SET with EX or PX alone, its time to live. Hot. */
+/** 0 for GET and for SET without options; the TTL for SET with only EX or PX; otherwise `NOT_PLAIN`. Hot. */
 export function plainTtlMs({ bytes, count, starts, lengths }: RespRequest): number {
   const at = starts[0];
   if (lengths[0] !== 3 || (bytes[at + 1] | LOWER_CASE) !== E || (bytes[at + 2] | LOWER_CASE) !== T) return NOT_PLAIN;
@@ -26,7 +26,7 @@ export function plainTtlMs({ bytes, count, starts, lengths }: RespRequest): numb
   return time === 0 ? NOT_PLAIN : time * (unit === E ? 1000 : 1);
 }
 
-/** How many arguments there are for each key: of an MGET 1, of an MSET 2. */
+/** 1 for MGET, 2 for MSET, otherwise `NOT_PLAIN`. */
 export function argumentsPerKey({ bytes, count, starts, lengths }: RespRequest): number {
   const letter = (index: number): number => bytes[starts[0] + index] | LOWER_CASE;
   if (lengths[0] !== 4 || count < 2 || letter(0) !== M || letter(2) !== E || letter(3) !== T) return NOT_PLAIN;

@@ -19,21 +19,21 @@ export interface RedisServerOptions
   readonly limits: () => { readonly connectionsMax: number; readonly inflightMax: number };
 }
 
-/** What the node asks for itself belongs to no connection, which could end before it is answered. */
+/** `KeySteps` serves all connections, so its operations must not belong to one that could close meanwhile. */
 const NODE: DatabaseOwner = {
   closed: false,
   saturation: undefined,
   prefix: new Uint8Array(0),
   readLevel: Consistency.quorum,
 };
-/** A client has so long to say its password. */
+/** The time that a client has to authenticate. */
 const PASSWORD_MS = 10_000;
 const SWEEP_MS = 1000;
 
 /** Accepts connections that speak the Redis protocol. */
 export class RedisServer {
   readonly #options: RedisServerOptions;
-  /** Each with the time from which on it has no password. */
+  /** Each with the time when it was accepted, or last seen authenticated. */
   readonly #sessions: Map<RedisSession, number> = new Map();
   readonly #context: RedisSessionContext;
   readonly #refused: Counter;
@@ -41,7 +41,7 @@ export class RedisServer {
   #listener: Listener | undefined;
   #onFinished: (() => void) | undefined;
   #nextId = 1;
-  /** Of connections that are gone. */
+  /** Commands received by connections that have closed. */
   #commandsBefore = 0;
 
   constructor(options: RedisServerOptions) {
@@ -70,12 +70,12 @@ export class RedisServer {
     return this.#sessions.size;
   }
 
-  /** Connections that ever came. */
+  /** Connections accepted since the start. */
   get connectionsEver(): number {
     return this.#nextId - 1;
   }
 
-  /** Commands that ever came. */
+  /** Commands received since the start. */
   get commandsEver(): number {
     return [...this.#sessions.keys()].reduce((sum, { commands }) => sum + commands, this.#commandsBefore);
   }
@@ -91,7 +91,7 @@ export class RedisServer {
     this.#sweep();
   }
 
-  /** Another process of the server was sent this script. */
+  /** Keeps a script that a client loaded into another process behind the same port. */
   addScript(source: Uint8Array): void {
     this.#context.scripts.add(source);
   }
@@ -101,7 +101,7 @@ export class RedisServer {
     this.#listener = undefined;
   }
 
-  /** Closes each connection once what it has begun is answered, and calls `done` when there is none left. */
+  /** Closes each connection once its commands under way are answered, and calls `done` after the last. */
   finish(done: () => void): void {
     this.stopAccepting();
     for (const session of this.#sessions.keys()) session.finish();
@@ -109,7 +109,7 @@ export class RedisServer {
     else this.#onFinished = done;
   }
 
-  /** Sends what was answered and closes every connection. */
+  /** Sends the replies that are ready and closes every connection. */
   stop(): void {
     this.stopAccepting();
     for (const session of this.#sessions.keys()) session.end('the node is stopping');
@@ -131,7 +131,7 @@ export class RedisServer {
   #sweep(): void {
     const { timers, turn } = this.#options;
     for (const [session, sinceMs] of this.#sessions) {
-      // A RESET takes the password back, and the client may send another one.
+      // RESET logs a client out, which then gets the full time to authenticate again.
       if (session.isAuthenticated) this.#sessions.set(session, turn.nowMs);
       else if (turn.nowMs - sinceMs > PASSWORD_MS) session.close('info', 'no password came');
     }

@@ -33,41 +33,42 @@ import { beginBulk, writeError, writeNil, writeReply } from './resp-writer.js';
 
 export interface RedisSessionContext extends RunnerContext {
   readonly telemetry: Telemetry;
-  /** Requests of one connection that may be unanswered. */
+  /** Most unanswered requests of one connection. */
   readonly inflightMax: () => number;
   readonly onClosed: (session: RedisSession) => void;
 }
 
 const MiB: number = 1024 * 1024;
 const LIMITS: RespLimits = { argumentsMax: MiB, argumentBytesMax: 64 * MiB, requestBytesMax: 128 * MiB };
-/** Before the password. */
+/** The limits before authentication. */
 const FIRST_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, requestBytesMax: 4096 };
 /**
- * The commands of a connection that are under way have about so many bytes, each counted as `COMMAND_BYTES_MIN` at least: less than
- * what makes any owner refuse writes (`WriteLoad`).
+ * Approximate limit for the bytes of a connection's unanswered commands, each counted as at least `COMMAND_BYTES_MIN`.
+ * It is below the load at which an owner refuses writes (`WriteLoad`).
  */
 const WINDOW_BYTES: number = 256 * 1024;
 const COMMAND_BYTES_MIN = 512;
 /**
- * While the node has so many serial operations under way, a connection has `OWN_COMMANDS` at most. With thousands, rounds would take
- * until their deadlines, and the owner of one key would refuse what all nodes send it (`SERIAL_WAITING_MAX`).
+ * While the node has this many serial operations under way, a connection may have only `OWN_COMMANDS`. With thousands,
+ * rounds would run into their deadlines, and the owner of a busy key would refuse requests (`SERIAL_WAITING_MAX`).
  */
 const SERIAL_MAX = 128;
 const OWN_COMMANDS = 2;
-/** Replies that wait for their client. Nobody knows their length when commands begin, so this is a full window of 1 MiB each. */
+/** Limit for unsent replies. Their size is unknown when commands begin, so it allows a full window of 1 MiB replies. */
 const OUTPUT_MAX_BYTES: number = 512 * MiB;
-/** While so much waits behind a command that cannot begin, no more is read. */
+/** Reading pauses while this many bytes wait behind a command that cannot begin. */
 const INPUT_PAUSE_BYTES: number = MiB;
-/** The same while the client takes no replies: redis-py writes a whole pipeline before it reads. */
+/** The same limit while the client reads no replies. It is high since redis-py writes a whole pipeline first. */
 const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
 
 const OK_LINE = '+OK\r\n';
 
 /**
- * One connection that speaks the Redis protocol. A plain GET or SET becomes an operation of this node at once, and the frame
- * that answers it is rewritten. MGET and MSET become several of these. All other commands go through a `CommandRunner`.
+ * One connection that speaks the Redis protocol. On the fast path, a plain GET or SET becomes an operation of this node
+ * at once, and its reply frame is translated to RESP; MGET and MSET become one such operation per key. All other
+ * commands go through a `CommandRunner`.
  *
- * Commands begin in their order. One that needs what an earlier one has not done yet waits, and so does all that follows it.
+ * Commands begin in order. A command that depends on an unfinished one waits, and so do all commands behind it.
  */
 export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly id: number;
@@ -85,16 +86,16 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly #runner: CommandRunner;
   readonly #request: Request = new Request();
   #isFlushDue = false;
-  /** The client does not take its replies. */
+  /** The client is not reading its replies. */
   #isPaused = false;
-  /** The next command is whole, and cannot begin yet. */
+  /** The next command has arrived completely, but cannot begin yet. */
   #isWaiting = false;
   #isReceiving = true;
   /** No more requests are taken, and the connection closes once all replies have left. */
   #isEnding = false;
-  /** Set once nothing more comes from the client. */
+  /** Why the client's side of the connection has ended; undefined while it is open. */
   #whyNoMore: string | undefined;
-  /** Subscriptions that wait until the client has taken their messages. */
+  /** Wakes the subscriptions that wait for the client to read their messages. */
   readonly #pushing: (() => void)[] = [];
 
   constructor(id: number, connection: Connection, context: RedisSessionContext) {
@@ -115,7 +116,6 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     return this;
   }
 
-  /** Who proved a key; undefined before. */
   get isAuthenticated(): boolean {
     return this.#runner.isAuthenticated;
   }
@@ -128,7 +128,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     return this.#order.pending;
   }
 
-  /** Commands that ever came. */
+  /** Commands received so far. */
   get commands(): number {
     return this.#order.begun;
   }
@@ -155,14 +155,14 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.onClose();
   }
 
-  /** The commands that have come are done all the same, as in Redis. */
+  /** Commands that have already arrived still run, as in Redis. */
   onClose(error?: Error): void {
     this.#whyNoMore ??= error?.message ?? 'closed by the client';
     this.#context.turn.wake();
     if (!this.closed) this.#flushSoon();
   }
 
-  /** Sends what was answered, and closes. */
+  /** Sends the replies that are ready, and closes. */
   end(reason: string): void {
     if (this.closed) return;
     this.#send();
@@ -185,7 +185,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#flushSoon();
   }
 
-  /** Says why it does not serve this client, and closes. */
+  /** Sends an error, and closes. */
   refuse(message: string): void {
     this.#endWith(new RedisError(message));
   }
@@ -197,7 +197,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#connection.destroy();
   }
 
-  /** End of turn: sends all that is due, and goes on with what waits. */
+  /** Called at the end of a turn: sends the replies that are ready, and resumes waiting commands. */
   flush(): void {
     this.#send();
     if (this.closed) return;
@@ -212,7 +212,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (this.#whyNoMore !== undefined && !this.#isWaiting && this.#order.pending === 0) this.end(this.#whyNoMore);
   }
 
-  /** Rewrites the frames that answer plain commands, and sends all that is due. */
+  /** Translates the reply frames of the fast path, and sends all replies that are next in order. */
   #send(): void {
     const { out } = this;
     const { bytes, view, end } = out;
@@ -248,14 +248,14 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#throttle();
   }
 
-  /** Answers one last time: what follows on this connection cannot be read. */
+  /** Sends a last reply and ignores all further input. */
   #endWith(reply: Reply): void {
     this.#reader.stop();
     this.#isEnding = true;
     this.#reply(this.#order.begin(), reply);
   }
 
-  /** Takes a request, or leaves it for later. */
+  /** Returns false if the request has to wait. */
   #onRequest(request: RespRequest): boolean {
     if (this.#isEnding) return true;
     const { pending } = this.#order;
@@ -270,7 +270,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     return this.#run(name, given);
   }
 
-  /** False for other commands, and for those that have to wait for room. Hot. */
+  /** False if the command is not a plain one, or has to wait for the node to have room. Hot. */
   #tookShortWay(request: RespRequest, bytes: number): boolean {
     const { operations } = this.#context;
     const ttlMs = plainTtlMs(request);
@@ -315,7 +315,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (error instanceof RedisError) return error;
     const isRead = COMMANDS.get(textOf(name).toLowerCase())?.flags.includes('readonly') === true;
     if (error instanceof MemDbError) return new RedisError(errorText(error, !isRead));
-    // A fault of this program: one client's command does not end the node.
+    // A bug in MemDB. It is logged rather than thrown, so that one command cannot end the node.
     const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#context.telemetry.log('error', 'redis-command-failed', { message });
     return new RedisError('ERR the node failed to run this command; its log says why');
@@ -337,7 +337,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     });
   }
 
-  /** The argument `at` is the key, and the next one the value of a SET. Hot. */
+  /** `at` is the index of the key among the arguments; the value of a SET follows it. Hot. */
   #runPlain(command: RespRequest, at: number, isSet: boolean, ttlMs: number, correlation: number): void {
     const { bytes, view, starts, lengths } = command;
     const { operations, lamport } = this.#context;
@@ -349,7 +349,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     request.consistency = isSet ? Consistency.quorum : this.#runner.readLevel;
     request.ttlMs = ttlMs;
     request.deadlineMs = operations.deadlineOf(0);
-    // Whatever this node has seen, the client may have seen.
+    // Redis clients send no token, so assume that the client has seen every stamp that this node has.
     request.token = lamport.current;
     const { keyValue } = request;
     keyValue.bytes = bytes;
@@ -361,7 +361,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     operations.run(request);
   }
 
-  /** Rewrites the frame that answers a plain command. Hot. */
+  /** Translates the reply frame of a plain command to RESP. Hot. */
   #answer(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const number = frameCorrelation(view, start);
     if (GatheredReplies.isPart(number)) {
@@ -394,7 +394,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 }
 
-/** What the frame that answers a plain command says. */
+/** Decodes the reply frame for one key of an MGET or MSET. */
 function replyOf(bytes: Uint8Array, view: DataView, start: number, end: number): Reply {
   const flags = frameFlags(view, start);
   const body = start + FRAME_HEADER_BYTES;

@@ -1,14 +1,14 @@
 import { OutgoingBuffer } from '@memdb/protocol';
 
-/** The number of a request travels in 32 bits, so numbers begin anew on a connection that lives long. */
+/** Request numbers must fit into the 32-bit correlation of a frame, so they wrap around. */
 const NUMBER_MASK: number = 2 ** 30 - 1;
 
 /**
- * Replies leave in the order of their requests, while quorums answer in any order. A reply that is due is written behind the
- * others at once; one that is early is kept.
+ * Puts replies into the order of their requests, since quorums answer in any order. The reply that is next goes
+ * straight into `out`; an early one is kept until its turn.
  */
 export class ReplyOrder {
-  /** What is due, to be sent. */
+  /** The replies that are ready to be sent. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   readonly #early: Map<number, Uint8Array> = new Map();
   readonly #scratch: OutgoingBuffer = new OutgoingBuffer();
@@ -17,13 +17,13 @@ export class ReplyOrder {
   #begun: number;
   #earlyBytes = 0;
 
-  /** `begun`: requests that count as answered already. */
+  /** `begun` requests count as answered already, which lets a test start near the wrap-around. */
   constructor(begun = 0) {
     this.#begun = begun;
     this.#due = begun & NUMBER_MASK;
   }
 
-  /** Requests that ever came. */
+  /** Requests received so far. */
   get begun(): number {
     return this.#begun;
   }
@@ -43,12 +43,12 @@ export class ReplyOrder {
     return this.#begun++ & NUMBER_MASK;
   }
 
-  /** Where its reply is to be written, at once, and as a whole; `done` follows. Hot. */
+  /** The buffer for this request's reply. Write the whole reply at once, then call `done`. Hot. */
   outOf(number: number): OutgoingBuffer {
     return number === this.#due ? this.out : this.#scratch;
   }
 
-  /** Its reply was written. Hot. */
+  /** Marks the reply as written, and releases the early replies that waited for it. Hot. */
   done(number: number): void {
     if (number !== this.#due) {
       const reply = this.#scratch.bytes.slice(0, this.#scratch.end);

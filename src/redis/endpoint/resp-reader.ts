@@ -1,10 +1,10 @@
 import { viewOf } from '@memdb/protocol';
 import { inlineWords } from './inline-command.js';
 
-/** What arrived is no request. Its text is the error that clients of Redis know; the connection cannot go on. */
+/** Malformed input, after which the connection must close. The message is the one that Redis uses. */
 export class RespError extends Error {}
 
-/** One request: its arguments stand in `bytes`, the name of the command first. Valid during a call only. */
+/** One request, as ranges of `bytes`; the first is the command's name. Reused, so valid only during `onRequest`. */
 export class RespRequest {
   bytes: Uint8Array = new Uint8Array(0);
   view: DataView = viewOf(this.bytes);
@@ -34,7 +34,7 @@ function grown(numbers: Int32Array): Int32Array {
   return larger;
 }
 
-/** What one request may have. */
+/** Limits for one request. */
 export interface RespLimits {
   readonly argumentsMax: number;
   readonly argumentBytesMax: number;
@@ -43,7 +43,7 @@ export interface RespLimits {
 
 export interface RespReaderOptions {
   readonly limits: () => RespLimits;
-  /** Takes a request. False: not now; it is handed over again by `resume`, and nothing behind it before. */
+  /** Returns false to put a request off. `resume` then offers it again, before any later request. */
   readonly onRequest: (request: RespRequest) => boolean;
 }
 
@@ -55,8 +55,8 @@ const KEPT_BYTES_MIN = 4096;
 const INCOMPLETE = -1;
 
 /**
- * Reads requests of the Redis protocol: arrays of bulk strings, or lines as a person types them. A request that has arrived
- * whole is read where it lies. Only the rest is kept, and is looked at again when as much has come as it needs.
+ * Parses requests of the Redis protocol: arrays of bulk strings, or inline commands. Complete requests are parsed in
+ * place. Only the remainder is copied, and parsed again once enough bytes have arrived.
  */
 export class RespReader {
   readonly #options: RespReaderOptions;
@@ -64,7 +64,7 @@ export class RespReader {
   #kept: Uint8Array = new Uint8Array(0);
   #keptStart = 0;
   #keptEnd = 0;
-  /** Bytes from the start of a request that it has at least. */
+  /** The incomplete request has at least this many bytes. */
   #needed = 0;
   #isStopped = false;
   #isReading = false;
@@ -73,7 +73,7 @@ export class RespReader {
     this.#options = options;
   }
 
-  /** Bytes that have come and belong to no request that was taken. */
+  /** Buffered bytes: an incomplete request, or requests that were put off. */
   get waiting(): number {
     return this.#keptEnd - this.#keptStart;
   }
@@ -90,14 +90,14 @@ export class RespReader {
     this.resume();
   }
 
-  /** Goes on with what is kept. Throws RespError. */
+  /** Parses the buffered bytes. Throws RespError. */
   resume(): void {
     if (this.#isReading || this.waiting === 0 || this.waiting < this.#needed) return;
     this.#keptStart = this.#read(this.#kept, viewOf(this.#kept), this.#keptStart, this.#keptEnd);
     if (this.waiting === 0) this.#forget();
   }
 
-  /** Nothing more is taken. */
+  /** Drops the buffered bytes and ignores all further input. */
   stop(): void {
     this.#isStopped = true;
     this.#forget();
@@ -124,7 +124,7 @@ export class RespReader {
     this.#keptEnd += length;
   }
 
-  /** Hands over the requests in `bytes[start, end)`; returns where the first one begins that is not taken. */
+  /** Delivers the requests in `bytes[start, end)`. Returns the offset of the first one that was not taken. */
   #read(bytes: Uint8Array, view: DataView, start: number, end: number): number {
     const request = this.#request;
     this.#isReading = true;
@@ -172,7 +172,7 @@ export class RespReader {
     return at;
   }
 
-  /** A line as a person types it: words, some of them in quotes. */
+  /** Reads an inline command: a line of words, as a person types it. */
   #readLine(bytes: Uint8Array, start: number, end: number): number {
     const line = bytes.indexOf(LF, start);
     const isWhole = line !== -1 && line < end;
@@ -192,7 +192,7 @@ export class RespReader {
   }
 }
 
-/** Behind the line end that ends a number at `at`. */
+/** The offset behind the CRLF that ends the number at `start`, or `INCOMPLETE`. */
 function endOfNumber(bytes: Uint8Array, start: number, end: number): number {
   const last = Math.min(end, start + DIGITS_MAX + 2);
   for (let at = start; at < last; at++) {

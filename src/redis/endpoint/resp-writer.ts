@@ -40,7 +40,7 @@ export function writeNil(out: OutgoingBuffer, version: number): void {
   out.appendText(version === 3 ? NIL_3 : NIL_2);
 }
 
-/** A bulk string of `length` bytes; returns where they are to be written at once. Hot. */
+/** Writes the frame of a bulk string. Returns the offset at which the caller must put `length` bytes at once. Hot. */
 export function beginBulk(out: OutgoingBuffer, length: number): number {
   let digits = 1;
   for (let rest = length; rest >= 10; rest = Math.floor(rest / 10)) digits++;

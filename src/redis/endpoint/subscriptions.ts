@@ -9,7 +9,7 @@ import { databaseOfKey, type NodeDatabase, prefixOfDatabase } from './node-datab
 /** The connection, as its subscriptions need it. */
 export interface Subscriber {
   readonly closed: boolean;
-  /** Sends messages. Resolves once the client has taken enough of what was sent, or is gone. */
+  /** Sends messages. Resolves once the client has read enough of its output, or is gone. */
   push(messages: Pushes): Promise<void>;
   /** Closes the connection. */
   end(reason: string): void;
@@ -24,19 +24,19 @@ interface Subscription {
 
 const KEYSPACE = '__keyspace@';
 const KEYEVENT = '__keyevent@';
-/** Of one connection. Each is a watch. */
+/** Per connection. Each subscription costs a watch. */
 const SUBSCRIPTIONS_MAX = 1024;
 const RETRY_MS = 200;
 
 /**
- * The keyspace notifications that one connection has subscribed to. Each subscription is a watch of the whole cluster, which asks
- * for more when the client has taken what there was.
+ * The keyspace notifications that one connection has subscribed to. Each subscription is a watch of the whole cluster,
+ * and polls for more changes only when the client has read the previous ones.
  */
 export class Subscriptions {
   readonly #database: NodeDatabase;
   readonly #subscriber: Subscriber;
   readonly #timers: Timers;
-  /** By `byteText`: channels, and patterns. */
+  /** Both are keyed by the `byteText` of the name. */
   readonly #channels: Map<string, Subscription> = new Map();
   readonly #patterns: Map<string, Subscription> = new Map();
 
@@ -77,7 +77,7 @@ export class Subscriptions {
     return new Pushes(confirmations);
   }
 
-  /** Without names: from all of that kind. */
+  /** Without names, ends all channel subscriptions, or all pattern subscriptions. */
   unsubscribe(names: Arguments, isPattern: boolean): Reply {
     const known = this.#known(isPattern);
     const kind = isPattern ? 'punsubscribe' : 'unsubscribe';
@@ -108,7 +108,7 @@ export class Subscriptions {
       try {
         const reply = await this.#database.watch(watch.request());
         if (!goesOn()) return;
-        // Clients of Redis know that messages were lost by the end of their connection, and subscribe again.
+        // A closed connection is how Redis clients learn that messages were lost. They then subscribe again.
         if (reply.isGap) this.#subscriber.end('keyspace notifications may have been missed');
         else
           await this.#subscriber.push(new Pushes(watch.take(reply).flatMap((news) => messagesOf(subscription, news))));
@@ -121,7 +121,7 @@ export class Subscriptions {
   }
 }
 
-/** What the keys begin with that a channel, or a pattern, may speak of. Throws RedisError for other channels than those of keys. */
+/** The key prefix to watch for a channel or pattern. Throws RedisError unless it is about keyspace notifications. */
 function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array {
   const literal = byteText(isPattern ? literalPrefix(name) : name);
   const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,2})__:(.*)$/s.exec(literal) ?? [];

@@ -11,9 +11,9 @@ interface Queued {
   readonly given: Arguments;
 }
 
-/** Of all arguments of one transaction. */
+/** Limit for all arguments of one transaction together. */
 const QUEUED_BYTES_MAX: number = 128 * 1024 * 1024;
-/** What an argument takes beside its bytes, about. */
+/** Approximate memory overhead of one argument. */
 const ARGUMENT_BYTES = 200;
 
 interface Watch {
@@ -41,7 +41,7 @@ export class TransactionQueue {
     return this.#watch === undefined ? [] : [this.#watch];
   }
 
-  /** A MULTI or WATCH that comes too late is refused, and the commands that wait here stay. */
+  /** Returns its error, as `watch` does, because a thrown error would abort the open transaction. */
   open(): Reply {
     if (this.isOpen) return new RedisError('ERR MULTI calls can not be nested');
     this.#queued = [];
@@ -50,7 +50,7 @@ export class TransactionQueue {
     return OK;
   }
 
-  /** Only commands on keys have a place in one step; all others would run at another time than they seem to. */
+  /** Only commands on keys can be part of the atomic step; any other would not run at its place in the order. */
   add(command: Command, given: Arguments): Reply {
     if (command.kind !== 'keys' && command.kind !== 'script') {
       throw new RedisError(`ERR '${command.name}' inside MULTI is not allowed`);
@@ -92,7 +92,7 @@ export class TransactionQueue {
     return OK;
   }
 
-  /** What the commands are to do. Throws RedisError, and closes the queue, where EXEC may not run them. */
+  /** Parses the queued commands. Throws RedisError, and closes the queue, if EXEC must not run them. */
   steps(context: ScriptContext): readonly ScriptStep[] {
     if (this.#queued === undefined) throw new RedisError('ERR EXEC without MULTI');
     if (this.#hasFailed) {
@@ -110,7 +110,7 @@ export class TransactionQueue {
   }
 }
 
-/** A command that is refused now answers so in its place, and does not keep the others from running. */
+/** A command with invalid arguments becomes a step that replies with the error; the other commands still run. */
 function stepOf({ command, given }: Queued, context: ScriptContext): ScriptStep {
   try {
     return command.step(given, context);

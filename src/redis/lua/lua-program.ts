@@ -1,7 +1,7 @@
-/** A place in the memory of Lua. */
+/** An address in Lua's WebAssembly memory. */
 export type Pointer = number;
 
-/** A function that Lua can call: it finds its arguments on the stack of `state`, and returns how many results it left there. */
+/** A function that Lua can call. It takes its arguments from the stack of `state` and returns its number of results. */
 export type LuaCallback = (state: Pointer) => number;
 
 /** The C interface of Lua 5.1 (lua.h, lauxlib.h), as far as it is used here. */
@@ -9,7 +9,7 @@ export interface LuaProgram {
   readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): number };
   /** Makes a function for Lua; it can be pushed by `lua_pushcclosure`. */
   addCallback(callback: LuaCallback): Pointer;
-  /** The lower and the upper end of what is of no interest between two calls. */
+  /** The lower and upper end of the C stack, whose content does not matter between two calls. */
   emscripten_stack_get_end(): Pointer;
   emscripten_stack_get_base(): Pointer;
   stackSave(): Pointer;
@@ -43,7 +43,7 @@ export interface LuaProgram {
   lua_rawseti(state: Pointer, table: number, index: number): void;
 }
 
-/** What the compiled program has beside the interface of Lua. */
+/** Exports of the WebAssembly module that are not part of Lua's interface. */
 interface Internals extends LuaProgram {
   readonly __indirect_function_table: {
     readonly length: number;
@@ -57,7 +57,7 @@ interface Internals extends LuaProgram {
 
 type Imports = Record<string, Record<string, (...given: number[]) => unknown>>;
 
-/** The types of the runtime leave it out. */
+/** The types of Node.js do not declare `WebAssembly`. */
 interface WebAssemblyNames {
   readonly Module: (new (
     bytes: Uint8Array,
@@ -68,19 +68,19 @@ interface WebAssemblyNames {
 }
 const { Module, Instance } = (globalThis as unknown as { readonly WebAssembly: WebAssemblyNames }).WebAssembly;
 
-/** Memory comes in pages. */
+/** The size of a WebAssembly memory page. */
 export const PAGE_BYTES: number = 64 * 1024;
-/** All that a script can fill: it may read the longest value there is, and little more. */
+/** Memory limit of a script: enough to read the longest possible value, and little more. */
 const MEMORY_BYTES_MAX: number = 160 * 1024 * 1024;
 
-/** Compiles the program that `bytes` hold, for `startLua`. */
+/** Compiles Lua's WebAssembly binary, for `startLua`. */
 export function compileLua(bytes: Uint8Array): object {
   return new Module(bytes);
 }
 
 /**
- * Starts a compiled Lua. WebAssembly reaches nothing but its own memory and the functions that it is given. Those are here:
- * there is no file, no clock, no process and no network among them, whatever a script finds.
+ * Instantiates Lua. WebAssembly can reach only its own memory and the functions imported here. None of them gives
+ * access to files, clocks, processes or the network, so a script cannot either.
  */
 export function startLua(module: object): LuaProgram {
   const imports: Imports = {};
@@ -93,7 +93,7 @@ export function startLua(module: object): LuaProgram {
   let program: Internals;
   const memory = (): Uint8Array => new Uint8Array(program.memory.buffer);
   Object.assign(imports.env, {
-    // Lua leaves its functions by longjmp when an error arises: it is thrown in one of these and caught in the other.
+    // Lua raises errors with longjmp. The first function emulates it by throwing, and the second catches.
     _emscripten_throw_longjmp: () => {
       throw LONG_JUMP;
     },
@@ -137,7 +137,7 @@ export function startLua(module: object): LuaProgram {
 
 const LONG_JUMP: unique symbol = Symbol('longjmp');
 
-/** A program that does nothing but import a function of one number that returns one, and export it. */
+/** A minimal WebAssembly module that imports one function (i32) -> i32 and exports it again. */
 const FORWARDING: Uint8Array = Uint8Array.from([
   ...[0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
   ...[1, 6, 1, 0x60, 1, 0x7f, 1, 0x7f],
@@ -145,7 +145,7 @@ const FORWARDING: Uint8Array = Uint8Array.from([
   ...[7, 5, 1, 1, 0x66, 0, 0],
 ]);
 
-/** The table of functions takes compiled ones only. */
+/** Wraps a JavaScript function, since the function table accepts only WebAssembly functions. */
 function asCompiled(callback: LuaCallback): unknown {
   const { exports } = new Instance(new Module(FORWARDING), { e: { f: callback } });
   return (exports as { readonly f: unknown }).f;

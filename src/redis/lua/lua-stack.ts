@@ -3,21 +3,21 @@ import type { ScriptValue } from './script.js';
 
 /** Types of values (lua.h). */
 const [NIL, BOOLEAN, NUMBER, STRING, TABLE] = [0, 1, 3, 4, 5];
-/** Of all that one value has when it leaves Lua: a table may name the same text, or table, a million times. */
+/** Limit for all data copied out of Lua in one call: a table may refer to the same string a million times. */
 const TAKEN_BYTES_MAX: number = 64 * 1024 * 1024;
-/** What a value takes beside its text, about. */
+/** Approximate memory overhead of one value. */
 const VALUE_BYTES = 64;
 export const LENGTH_BYTES = 4;
 const INTEGER_LEAST: bigint = -(2n ** 63n);
 
-/** Moves values between JavaScript and the stack of a running Lua function. What fails, fails as a function of Lua does. */
+/** Moves values between JavaScript and the stack of a running Lua function. Failures are raised as Lua errors. */
 export class LuaStack {
   readonly #lua: LuaProgram;
   readonly #state: Pointer;
   readonly #length: Pointer;
   #takenBytes = 0;
 
-  /** `length`: `LENGTH_BYTES` where Lua may write how long a text is, and a zero behind them. */
+  /** `length` points to `LENGTH_BYTES` where Lua writes the length of a string, followed by a zero byte. */
   constructor(lua: LuaProgram, state: Pointer, length: Pointer) {
     this.#lua = lua;
     this.#state = state;
@@ -50,7 +50,7 @@ export class LuaStack {
     lua.lua_remove(this.#state, -2);
   }
 
-  /** A copy of the text at a place of the stack; numbers there become text. */
+  /** A copy of the string at a stack index. A number there is converted to a string. */
   bytesAt(index: number): Uint8Array {
     const lua = this.#lua;
     const at = lua.lua_tolstring(this.#state, index, this.#length);
@@ -95,7 +95,7 @@ export class LuaStack {
     }
   }
 
-  /** The text that the table at the top has under a name. */
+  /** A string field of the table at the top of the stack. */
   #field(name: string): string | undefined {
     const lua = this.#lua;
     this.#pushBytes(Buffer.from(name));
@@ -120,7 +120,7 @@ export class LuaStack {
   }
 }
 
-/** As processors cut a number to 64 bits: one that does not fit becomes the least of all. */
+/** Truncates to 64 bits as x86 does: a number that does not fit becomes the smallest integer. */
 function wholeNumber(value: number): number | bigint {
   const whole = Math.trunc(value);
   if (Number.isSafeInteger(whole)) return whole + 0;

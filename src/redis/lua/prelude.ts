@@ -1,8 +1,8 @@
 /**
- * What scripts find when they begin, in Lua: the table `redis`, and no function that loads code, prints, or looks into the
- * machine. Texts of errors are those of Redis.
+ * Lua code that sets up the environment of scripts. It adds the table `redis`, and removes the functions that load
+ * code, print, or inspect the interpreter. Error messages are those of Redis.
  *
- * It is given functions of the node, and returns two of its own: one that puts an error into words, and one that runs a script.
+ * It receives the callbacks of `ScriptMachine`, and returns an error handler and a function that runs a script.
  */
 export const PRELUDE: string = String.raw`
 local fetch, command, sha1hex, log, answer = ...
@@ -44,11 +44,11 @@ redis = {
     if sub(text, 1, 1) == '-' then text = sub(text, 2) end
     return { err = find(text, ' ', 1, true) and text or 'ERR ' .. text }
   end,
-  -- Scripts that ask for the time begin with it. Effects are all that is ever replicated here.
+  -- Scripts call this before they ask for the time. MemDB only ever replicates effects.
   replicate_commands = function() return true end,
 }
 
--- An error of a command is a table on its way, and text for whoever catches it.
+-- A command's error travels as a table, but a script that catches it gets text.
 local function caught(done, problem, ...)
   if not done and type(problem) == 'table' and problem.err then return done, problem.err end
   return done, problem, ...
@@ -74,7 +74,7 @@ end
 return inWords, function()
   local source, keys, arguments
   source, sha, keys, arguments = fetch()
-  -- Compiled code could do what no source can.
+  -- Refuse bytecode, which could do things that no source code can.
   if find(source, '^\27') then return answer({ err = 'ERR a script is text' }) end
   local chunk, problem = loadstring(source, '@user_script')
   if not chunk then return answer({ err = 'ERR Error compiling script (new function): ' .. problem }) end

@@ -7,21 +7,21 @@ import type { Script, ScriptCall, Scripts } from '../commands/scripts.js';
 import { fromScript, type ScriptLog } from './script.js';
 import type { ScriptQueue } from './script-queue.js';
 
-/** Of all scripts that are kept. */
+/** Limit for the source of all cached scripts together. */
 const KEPT_BYTES_MAX: number = 16 * 1024 * 1024;
-/** By the numbers that scripts know them by. */
+/** Indexed by the level that a script passes to `redis.log`. */
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
 
-/** The scripts of this node: clients send one once, and then its SHA-1. Those that nobody used for longest are forgotten. */
+/** The node's cache of scripts: clients send a script once, and then its SHA-1. Evicts the least recently used. */
 export class ScriptLibrary implements Scripts {
   readonly #queue: ScriptQueue;
   readonly #telemetry: Telemetry;
   readonly #share: ((source: Uint8Array) => Promise<void>) | undefined;
-  /** The one that was used last is the last. */
+  /** In order of use, most recent last. */
   readonly #kept: Map<string, Script> = new Map();
   #keptBytes = 0;
 
-  /** `share` tells those who answer at the same port of a script that was loaded: its client may use any connection next. */
+  /** `share` passes a loaded script to the other processes behind the port, since its client may reach any next. */
   constructor(queue: ScriptQueue, telemetry: Telemetry, share?: (source: Uint8Array) => Promise<void>) {
     this.#share = share;
     this.#queue = queue;

@@ -5,15 +5,12 @@ import { PRELUDE } from './prelude.js';
 import { type ScriptLog, type ScriptRequest, type ScriptResult, type ScriptValue, toScript } from './script.js';
 import { ScriptKey } from './script-key.js';
 
-/** What `lua_pcall` returns for an error that it has told its handler of (lua.h). */
+/** LUA_ERRRUN (lua.h): a runtime error, which has passed through the error handler. */
 const ERROR_RUN = 2;
 const LOG_LINES_MAX = 100;
 const LOG_BYTES_MAX = 1024;
 
-/**
- * Runs scripts, one after the other. Each begins with the same memory, byte by byte, so nothing of one script reaches another,
- * whatever it did.
- */
+/** Runs scripts one at a time. Each starts from the same snapshot of Lua's memory, so no script can affect another. */
 export class ScriptMachine {
   readonly #lua: LuaProgram;
   readonly #state: Pointer;
@@ -26,7 +23,7 @@ export class ScriptMachine {
   #reply: ScriptValue = null;
   #logs: ScriptLog[] = [];
 
-  /** `module`: Lua as `compileLua` gives it. */
+  /** `module` comes from `compileLua`. */
   constructor(module: object) {
     const lua = startLua(module);
     const state = lua.luaL_newstate();
@@ -44,7 +41,7 @@ export class ScriptMachine {
     this.#start = memoryParts(lua);
   }
 
-  /** Memory that a script has made it take; it never becomes less. */
+  /** The size of Lua's memory, which scripts can grow and which never shrinks. */
   get memoryBytes(): number {
     return this.#lua.memory.buffer.byteLength;
   }
@@ -58,9 +55,9 @@ export class ScriptMachine {
     this.#key = request.call && new ScriptKey(request.call, request.content);
     this.#reply = null;
     this.#logs = [];
-    // The prelude has left what puts errors into words at 2, and what runs a script on top.
+    // The prelude has left its error handler at stack index 2, and the function that runs a script on top.
     const status = lua.lua_pcall(this.#state, 0, 0, 2);
-    // For an error of another kind, such as no memory, Lua has no words but its own.
+    // Other errors, such as lack of memory, bypass the handler and so lack the prefix.
     const reply = status === 0 ? this.#reply : { err: `${status === ERROR_RUN ? '' : 'ERR '}${this.#problem()}` };
     return { reply, next: this.#key?.next, logs: this.#logs };
   }
@@ -84,7 +81,7 @@ export class ScriptMachine {
     if (problem !== 0 || lua.lua_pcall(this.#state, callbacks.length, 2, 0) !== 0) throw new Error(this.#problem());
   }
 
-  /** Gives a script, its name, and what it is called with. */
+  /** Pushes the script's source and SHA-1, and then KEYS and ARGV unless it is only to be compiled. */
   readonly #fetch = (stack: LuaStack): number => {
     const { script, call } = this.#request ?? {};
     if (script === undefined) return 0;
@@ -125,7 +122,7 @@ interface MemoryPart {
   readonly bytes: Uint8Array;
 }
 
-/** All memory in use: what lies below the stack of the compiled program, and above it. */
+/** A snapshot of the memory in use, without the C stack and the zeroed pages at the end. */
 function memoryParts(lua: LuaProgram): MemoryPart[] {
   const memory = new Uint8Array(lua.memory.buffer);
   const above = lua.emscripten_stack_get_base();

@@ -3,9 +3,9 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import { RedisError } from '../commands/reply.js';
 import type { ScriptRequest, ScriptResult } from './script.js';
 
-/** How often the node looks at the thread. A script that it sees twice under way, with a pause between, has taken too long. */
+/** Interval of the watchdog. A script that is running at two consecutive checks has taken too long. */
 const LOOK_MS = 1000;
-/** Looks without a script after which the thread is ended. */
+/** The thread ends after this many consecutive checks without a script. */
 const IDLE_LOOKS_MAX = 60;
 
 interface Waiting {
@@ -15,8 +15,8 @@ interface Waiting {
 }
 
 /**
- * Scripts on their way through the thread that runs them. It starts when the first one comes. A script that ends the thread, or
- * has to be ended with it, fails alone: those behind it go to the next thread.
+ * The queue of the thread that runs scripts, which starts with the first script. If a script crashes the thread or
+ * runs too long, only that script fails; the ones behind it go to a new thread.
  */
 export class ScriptQueue {
   readonly #startThread: StartThread<ScriptRequest, ScriptResult>;
@@ -26,7 +26,7 @@ export class ScriptQueue {
   #thread: Thread<ScriptRequest> | undefined;
   #isReady = false;
   #timer: Timer | undefined;
-  /** What was under way at the last look. */
+  /** The script that was running at the last check. */
   #seen: Waiting | undefined;
   #idleLooks = 0;
 
@@ -43,13 +43,13 @@ export class ScriptQueue {
     });
   }
 
-  /** Ends the thread. Scripts that have no answer get none. */
+  /** Ends the thread. Waiting scripts are never answered. */
   stop(): void {
     this.#waiting = [];
     this.#end();
   }
 
-  /** Starts a thread, which has all that waits to do. */
+  /** Starts a thread and sends it all waiting scripts. */
   #start(): void {
     const thread = this.#startThread({
       onReady: () => {
@@ -72,7 +72,7 @@ export class ScriptQueue {
     this.#idleLooks = 0;
   }
 
-  /** The script that is under way fails, and the thread with it. */
+  /** Fails the running script and replaces the thread. */
   #giveUp(message: string): void {
     this.#end();
     this.#waiting.shift()?.reject(new RedisError(message));

@@ -3,23 +3,23 @@ import type { NextContent } from '../commands/plan.js';
 import { Fraction, RedisError, type Reply, Status } from '../commands/reply.js';
 import type { Script, ScriptCall } from '../commands/scripts.js';
 
-/** A value on its way between Lua and a command: what Redis converts, and no more. Both threads know it. */
+/** A value that passes between Lua and commands, and between threads. It has only the types that Redis converts. */
 export type ScriptValue =
   /** Nil of the protocol, false or nil of Lua. */
   null | number | bigint | Uint8Array | { readonly ok: string } | { readonly err: string } | readonly ScriptValue[];
 
-/** What the thread of scripts is asked for. */
+/** A request to the script thread. */
 export interface ScriptRequest {
   readonly script: Script;
-  /** Undefined: the script is compiled and not run. */
+  /** Undefined if the script is only to be compiled. */
   readonly call: ScriptCall | undefined;
-  /** What the key holds; undefined where the script has none. */
+  /** The content of the script's key; undefined if it has no key. */
   readonly content: KeyContent | undefined;
 }
 
 export interface ScriptResult {
   readonly reply: ScriptValue;
-  /** What the key is to hold; undefined: it stays as it is. */
+  /** The new content of the key; undefined if the script did not write. */
   readonly next: NextContent | undefined;
   readonly logs: readonly ScriptLog[];
 }
@@ -31,7 +31,7 @@ export interface ScriptLog {
   readonly message: string;
 }
 
-/** What a script gets of the reply to a command. */
+/** Converts the reply of a command to the value that `redis.call` returns. */
 export function toScript(reply: Reply): ScriptValue {
   if (reply === null || typeof reply === 'number' || reply instanceof Uint8Array) return reply;
   if (typeof reply === 'bigint') return Number(reply);
@@ -43,7 +43,7 @@ export function toScript(reply: Reply): ScriptValue {
   throw new Error('no command that scripts may call answers so');
 }
 
-/** What a client gets of the value that a script returns. */
+/** Converts the return value of a script to the reply for the client. */
 export function fromScript(value: ScriptValue): Reply {
   if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value;
   if ('ok' in value) return new Status(value.ok);
