@@ -3,9 +3,9 @@ import type { LogFields, ManagerTelemetry } from './options.js';
 
 /** The person or program that sent a request. */
 export interface Actor {
-  /** Whom the token stands for. */
+  /** The name in its token. */
   readonly name: string;
-  /** Where the request came from. */
+  /** Its IP address. */
   readonly address: string;
 }
 

@@ -18,8 +18,8 @@ export interface SharedKey {
 }
 
 /**
- * What a command of Redis answers. Bytes and strings are values, a `Status` is a word of the server's own. An `Error` says why
- * the command was refused; its `cause` is a `MemDbError` where the cluster refused it.
+ * The reply to a Redis command. Bytes and strings are values; `status` is a simple string such as OK. An `Error` says
+ * why the command was refused, and has a `MemDbError` as its `cause` if the cluster refused it.
  */
 export type CommandReply =
   | null
@@ -34,42 +34,42 @@ export type CommandReply =
 /** A command and its arguments. */
 export type CommandWords = readonly Uint8Array[];
 
-/** Is told the bytes of each reply as it comes. It throws MemDbError for one that is not to be kept: that is the reply then. */
+/** Limits the memory of replies. Called with the size of each; a MemDbError that it throws replaces that reply. */
 export interface ReplyBound {
   admitRead(bytes: number): void;
-  /** Of a command that may have written. */
+  /** For a command that may have written. */
   admitWrite(bytes: number): void;
 }
 
 /** Runs commands of Redis on the data of a cluster. */
 export interface CommandRunner {
-  /** A reply for each. Commands on the same key run one after the other, all others side by side. */
+  /** Returns one reply per command. Commands on the same key run in order, all others concurrently. */
   run(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[]>;
-  /** The same in one step, as MULTI and EXEC do; an `Error` where they fail as a whole. */
+  /** Runs the commands as MULTI and EXEC do. Returns an `Error` if the transaction fails as a whole. */
   transact(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[] | Error>;
 }
 
 export interface ManagerOptions {
-  /** Of the cluster, for people. */
+  /** Only for display. */
   readonly clusterName: string;
-  /** Of the program. */
+  /** MemDB's release, for the OpenAPI document. */
   readonly version: string;
   /** Some nodes, to find the rest. */
   readonly seeds: readonly Address[];
-  /** Keys of administrators, which are accepted at login. The manager shows the first one to the nodes. */
+  /** The admin keys that are accepted at login. The manager connects to the nodes with the first. */
   readonly adminKeys: readonly [SharedKey, ...SharedKey[]];
-  /** Keys of programs. With the first one the manager asks for data; without any it serves none. */
+  /** The client keys that are accepted at login. The manager reads data with the first, and serves none without. */
   readonly clientKeys: readonly SharedKey[];
   readonly listen: Address;
-  /** For clients of gRPC; undefined: none can connect. */
+  /** Undefined turns gRPC off. */
   readonly grpcListen: Address | undefined;
   /** A bearer token that is always accepted; none when undefined. */
   readonly token: string | undefined;
-  /** The same for data alone. */
+  /** Like `token`, but only for the data routes. */
   readonly dataToken: string | undefined;
   /** Longest value that the nodes take. */
   readonly valueBytesMax: number;
-  /** Makes what runs commands of Redis through `db`. `keyCount` is about how many keys there are. */
+  /** Creates the runner for Redis commands. `keyCount` estimates the number of keys in the cluster. */
   readonly commands: (db: Client, keyCount: () => number) => CommandRunner;
   /** How long a token from `POST /login` is valid. */
   readonly sessionMs: number;
@@ -77,7 +77,7 @@ export interface ManagerOptions {
   readonly corsOrigins: readonly string[];
   /** PEM texts; plain HTTP when undefined. */
   readonly tls: { readonly cert: string; readonly key: string } | undefined;
-  /** How the nodes are dialed: with TLS, trusting the authorities of that file or those of Node.js; plain when undefined. */
+  /** TLS towards the nodes, trusting `caFile` or else the authorities of Node.js. Undefined means no TLS. */
   readonly nodeTls: { readonly caFile: string | undefined } | undefined;
   readonly telemetry: ManagerTelemetry;
 }

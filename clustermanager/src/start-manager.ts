@@ -20,18 +20,18 @@ import { realWorld } from './platform/world.js';
 export interface Manager {
   /** Where it listens. */
   readonly address: Address;
-  /** The same for clients of gRPC. */
+  /** Where it listens for gRPC. */
   readonly grpcAddress: Address | undefined;
-  /** Resolves once nodes have answered: `/health` says so from then on. */
+  /** Resolves once a node has sent the topology. From then on `/health` answers 200. */
   readonly connected: Promise<void>;
-  /** A new certificate, with its key; throws when they do not fit, and goes on with those it has. */
+  /** Replaces the certificate. Throws, and keeps the old one, if the new one does not match its key. */
   setTls(tls: { readonly cert: string; readonly key: string }): void;
   close(): Promise<void>;
 }
 
 /**
- * Starts a cluster manager: REST API, live feed and dashboard. Resolves once it listens; the cluster may be away, and come
- * and go. It keeps nothing that matters: any number of managers may run, and end at any time.
+ * Starts a cluster manager: REST API, gRPC, live feed and dashboard. Resolves once it listens, even if the cluster is
+ * unreachable. A manager has no durable state, so any number of them may run, and stop at any time.
  *
  * @example const manager = await startManager(options); … await manager.close();
  */

@@ -6,20 +6,20 @@ import type { ApiEnvironment } from './environment.js';
 import type { Answer, IdempotentAnswers } from './idempotency.js';
 import { problemOf } from './problem.js';
 
-/** Something that a request does, with all that every action has: an entry in the audit log, and exactness on repeat. */
+/** An administrator's request that changes something. It is audited, and runs only once per `Idempotency-Key`. */
 export interface Action {
-  /** As in "kill", for the audit log. */
+  /** Its name in the audit log, such as "kill". */
   readonly name: string;
-  /** Number of the node that it is done to. */
+  /** The number of the target node. */
   readonly node?: number;
   readonly fields?: LogFields;
-  /** Does it; what it returns is the body of the answer. */
+  /** Performs the action and returns the body of the response. */
   act(): Promise<unknown>;
 }
 
 /**
- * Runs an action and answers the request. An action that depends on how the cluster is now comes as a function: a repeat does not call
- * it, so that it is answered also when the node has gone meanwhile.
+ * Runs an action and answers the request. Pass a function if building the action depends on the state of the cluster:
+ * a repeated request does not call it, and so is answered even if the target node is gone by then.
  */
 export async function runAction(
   context: Context<ApiEnvironment>,
@@ -42,7 +42,7 @@ export async function runAction(
   return answerOnce(context, idempotent, run);
 }
 
-/** A failure as an answer that repeats get too, unless nothing was done and it may succeed later. */
+/** Turns a failure into an answer. It is stored for repeats, unless nothing was applied and a retry may succeed. */
 export function failureAnswer({ problem, headers }: ReturnType<typeof problemOf>): Answer {
   return {
     status: problem.status,
@@ -53,7 +53,7 @@ export function failureAnswer({ problem, headers }: ReturnType<typeof problemOf>
   };
 }
 
-/** Answers a request with what `run` brings, or a repeat of it (`Idempotency-Key`) with what the first was answered. */
+/** Responds with the result of `run`, or with the stored result if the `Idempotency-Key` was seen before. */
 export async function answerOnce(
   context: Context<ApiEnvironment>,
   idempotent: IdempotentAnswers,
@@ -65,13 +65,13 @@ export async function answerOnce(
   return context.body(answer.body, answer.status as 200, { 'Content-Type': answer.contentType, ...answer.headers });
 }
 
-/** What makes two requests the same: keys and values may be long and secret, so that a hash is kept. */
+/** Identifies a request by a hash, since keys and values may be long and secret. */
 async function identityOf(request: Context<ApiEnvironment>['req']): Promise<string> {
   const text = `${request.method} ${request.url}\n${await request.text()}`;
   return createHash('sha256').update(text).digest('base64');
 }
 
-/** Keys may be secrets: the audit log names them by a hash. */
+/** The audit log names keys by a hash, since they may be secret. */
 export function auditKey(key: Uint8Array): { readonly keySha256: string } {
   return { keySha256: createHash('sha256').update(key).digest('hex').slice(0, 16) };
 }

@@ -34,7 +34,7 @@ export function createApp(context: ApiContext, data: DataContext, files: StaticF
   app.notFound((request) => answerProblem(request, nothingHere(request.req, app, files)));
   countRequests(app, context);
   const origin = [...options.corsOrigins];
-  // These answers are no pages, and have the headers that they need.
+  // The data routes come before the security headers, since they serve no pages and set their own headers.
   const exposeHeaders = ['ETag', 'Location', 'Retry-After', ...connectCors.exposedHeaders];
   const before = origin.length === 0 ? [] : [cors({ origin, exposeHeaders })];
   addData(app, data, before);
@@ -130,7 +130,7 @@ export function describeOpenApi(app: Api, version: string): void {
     },
     servers: [{ url: '/', description: 'the manager that serves this document' }],
   });
-  // The routes have a pattern there, since keys may have slashes.
+  // Routes match keys with a pattern, since keys may contain slashes. OpenAPI does not allow that in a path.
   const paths = Object.entries(document.paths ?? {}).map(([path, item]) => [
     path.replace('{key{[^]+}}', '{key}'),
     item,
@@ -138,26 +138,23 @@ export function describeOpenApi(app: Api, version: string): void {
   app.get('/openapi.json', (request) => request.json({ ...document, paths: Object.fromEntries(paths) }));
 }
 
-/**
- * Why a request found no route: there is nothing at its path, or nothing with its method; then `Allow` names those that
- * there are, as HTTP asks for.
- */
+/** The error for a request without a route: 404, or 405 with an `Allow` header if only the method is wrong. */
 export function nothingHere({ method, path }: HonoRequest, { routes }: Api, files: StaticFiles): ApiError {
   const allowed = new Set(files.find(path) === undefined ? [] : ['GET']);
   for (const route of routes) if (isHandler(route) && pattern(route.path).test(path)) allowed.add(route.method);
   if (allowed.size === 0) return new ApiError(404, 'not-found', `There is nothing at ${path}.`);
-  // Whatever answers GET answers HEAD.
+  // Every GET route also answers HEAD.
   if (allowed.has('GET')) allowed.add('HEAD');
   const methods = [...allowed].sort().join(', ');
   return new ApiError(405, 'method-not-allowed', `${path} takes ${methods}, not ${method}.`, { Allow: methods });
 }
 
-/** Not what runs before every route, nor the files of the dashboard, which stand for any path. */
+/** False for middleware, and for the catch-all route of the dashboard's files. */
 function isHandler({ method, path }: Api['routes'][number]): boolean {
   return method !== 'ALL' && path !== '/*';
 }
 
-/** The paths that a route like `/nodes/:id` or `/kv/:key{[^]+}` answers. */
+/** A regular expression for the paths of a route such as `/nodes/:id` or `/kv/:key{[^]+}`. */
 function pattern(route: string): RegExp {
   return new RegExp(`^${route.replace(/:\w+(?:\{(.+?)\})?/g, (_all, given = '[^/]+') => given)}$`);
 }

@@ -7,13 +7,13 @@ import type { ManagerOptions } from '../options.js';
 import type { World } from '../platform/world.js';
 import type { IdempotentAnswers } from './idempotency.js';
 
-/** What the routes work with. */
+/** The dependencies of the routes. */
 export interface ApiContext {
   readonly options: ManagerOptions;
   readonly world: World;
   readonly tokens: Tokens;
   readonly link: ClusterLink;
-  /** The same with a client key, for data; undefined where the manager has none. */
+  /** The connection with a client key, for data; undefined if the manager has no such key. */
   readonly data: ClusterLink | undefined;
   readonly watcher: Watcher;
   readonly events: EventLog;
@@ -21,7 +21,7 @@ export interface ApiContext {
   readonly idempotent: IdempotentAnswers;
 }
 
-/** What administrators write goes the way of all data; managers without a client key have only their own connection. */
+/** The connection for administrators' reads and writes: the one for data, or the admin one if there is no other. */
 export function dataLink({ data, link }: ApiContext): ClusterLink {
   return data ?? link;
 }

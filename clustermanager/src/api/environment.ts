@@ -1,9 +1,9 @@
 import type { OpenAPIHono } from '@hono/zod-openapi';
 import type { Actor } from '../audit-log.js';
 
-/** The response to a request, as Node.js has it. */
+/** The parts of Node.js's response object that are used here, common to HTTP/1.1 and HTTP/2. */
 export interface Exchange {
-  /** Whether it is over, in HTTP/1.1; in HTTP/2 its stream tells. */
+  /** Set in HTTP/1.1. HTTP/2 has `stream.destroyed` instead. */
   readonly destroyed?: boolean;
   readonly stream?: { readonly destroyed: boolean };
   once(event: 'close', callback: () => void): unknown;
@@ -18,7 +18,7 @@ export interface ApiEnvironment {
   };
   Variables: {
     actor: Actor;
-    /** Of a request for data: in the terms of HTTP, or as commands of Redis. */
+    /** Set by the guard of the data routes. It selects the format of errors. */
     kind?: 'data' | 'commands';
   };
 }

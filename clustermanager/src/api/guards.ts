@@ -6,8 +6,8 @@ import type { ApiEnvironment } from './environment.js';
 import { ApiError } from './problem.js';
 
 /**
- * Whom the request comes from. Throws unless it has a bearer token of one of these roles. Nothing else opens a route: a browser adds
- * cookies by itself, and so to requests that another web page sends.
+ * The sender of a request. Throws unless it has a bearer token of one of these roles. Cookies are never accepted,
+ * since a browser would add them to the requests of other web pages too.
  */
 export function principalOf(
   authorization: string | undefined,
@@ -26,7 +26,7 @@ export function principalOf(
   return principal;
 }
 
-/** Lets a request through that has a token of one of these roles, and notes whom it comes from. */
+/** Checks the token as `principalOf` does, and records the sender for the audit log. */
 export function authenticate(
   request: Context<ApiEnvironment>,
   context: Pick<ApiContext, 'tokens' | 'world'>,
@@ -36,7 +36,7 @@ export function authenticate(
   request.set('actor', { name, address: request.env?.incoming?.socket.remoteAddress ?? '' });
 }
 
-/** What cannot be decoded would reach a route as it was written: `%FF` as a name of three letters. */
+/** Refuses invalid percent-encoding. Otherwise `%FF` would reach a route undecoded, as a key of three characters. */
 export function checkPath(url: string): void {
   if (!url.includes('%')) return;
   try {
@@ -47,7 +47,7 @@ export function checkPath(url: string): void {
   }
 }
 
-/** Refuses bodies that are longer, before they are kept. */
+/** Refuses a longer body before it is buffered. */
 export function limitBody(maxSize: number): MiddlewareHandler<ApiEnvironment> {
   return bodyLimit({
     maxSize,

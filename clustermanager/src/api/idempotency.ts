@@ -15,19 +15,19 @@ interface Kept {
   bytes: number;
 }
 
-/** What was answered to an action. */
+/** A response that can be stored and sent again. */
 export interface Answer {
   readonly status: number;
   readonly contentType: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: string;
-  /** Nothing was done, and the same request may succeed later: a repeat is to try. */
+  /** Nothing was applied and a retry may succeed, so the answer is not stored. */
   readonly mayRetry: boolean;
 }
 
 /**
- * Answers to actions, by the `Idempotency-Key` that came with them: a repeat gets the answer of the first, also while that
- * is still under way, and does nothing.
+ * Stores answers by their `Idempotency-Key`. A repeated request does not run again: it gets the answer of the first,
+ * and waits for it if the first is still under way.
  */
 export class IdempotentAnswers {
   readonly #nowMs: () => number;
@@ -43,9 +43,9 @@ export class IdempotentAnswers {
   }
 
   /**
-   * `act` may reject: then nothing was done, and nothing is kept.
+   * `act` may only reject if it applied nothing; no answer is stored then.
    *
-   * @throws ApiError `idempotency-key-reused` when the key came with another request before.
+   * @throws ApiError `idempotency-key-reused` if the key was used for a different request.
    */
   answer(who: string, key: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
     if (key.length === 0 || key.length > IDEMPOTENCY_KEY_CHARACTERS_MAX) {
@@ -79,7 +79,7 @@ export class IdempotentAnswers {
           this.#forget(name, kept);
           return;
         }
-        // As memory holds text beyond Latin-1.
+        // Text beyond Latin-1 takes two bytes per character in memory.
         kept.bytes = 2 * body.length;
         this.#bytes += kept.bytes;
         this.#forgetOld();
@@ -94,7 +94,7 @@ export class IdempotentAnswers {
     for (const [name, kept] of this.#kept) {
       const hasRoom = this.#kept.size <= this.#answersMax && this.#bytes <= IDEMPOTENT_BYTES_MAX;
       if (kept.untilMs > nowMs && hasRoom) break;
-      // A repeat of one that is under way would do it again.
+      // Never evict an action that is under way, or a repeat would run it again.
       if (kept.bytes > 0) this.#forget(name, kept);
     }
   }

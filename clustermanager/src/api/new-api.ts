@@ -2,7 +2,7 @@ import { OpenAPIHono, type z } from '@hono/zod-openapi';
 import type { Api, ApiEnvironment } from './environment.js';
 import { ApiError } from './problem.js';
 
-/** Routes whose schemas check each request. */
+/** A router that validates each request against the schemas of its route. */
 export function newApi(): Api {
   return new OpenAPIHono<ApiEnvironment>({
     defaultHook: (result) => {
@@ -11,9 +11,9 @@ export function newApi(): Api {
   });
 }
 
-/** The first thing that is wrong with a request. */
+/** A 400 that names the first validation error. */
 export function misfit({ issues }: Pick<z.ZodError, 'issues'>): ApiError {
-  // A field that is missing may be there under a wrong name.
+  // Unknown fields come first, since a "missing" field is often just misspelt.
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0];
   const place = issue?.path.join('.') ?? '';
   const message = `${place === '' ? 'The request' : place}: ${issue?.message ?? 'is malformed'}.`;

@@ -5,7 +5,7 @@ import { HTTPException } from 'hono/http-exception';
 import { z } from 'zod';
 import type { ApiEnvironment } from './environment.js';
 
-/** Errors as RFC 9457 says, with the codes of the protocol and a few of the manager's own. */
+/** Errors in the format of RFC 9457, with the codes of the protocol and a few of the manager's own. */
 export const problemSchema: z.ZodType<Problem> = z
   .object({
     type: z.string().describe('urn:memdb:error:CODE'),
@@ -50,7 +50,7 @@ export class ApiError extends Error {
   }
 }
 
-/** Of every code that a node or the client may fail with: none of them is a failure of the manager itself. */
+/** The HTTP status for each error code of a node or the client. None is 500, which means a bug in the manager. */
 const statuses: Readonly<Record<ErrorCodeName, number>> = {
   'bad-request': 400,
   'authentication-failed': 502,
@@ -87,7 +87,7 @@ const statuses: Readonly<Record<ErrorCodeName, number>> = {
   'queue-full': 503,
 };
 
-/** What a failure is answered with. */
+/** The problem document and headers for an error. */
 export function problemOf(error: unknown): { readonly problem: Problem; readonly headers: Record<string, string> } {
   if (error instanceof ApiError) {
     const { status, code, message } = error;
@@ -96,7 +96,7 @@ export function problemOf(error: unknown): { readonly problem: Problem; readonly
     return { problem: make(status, code, message, 'not-applied', status === 429 || status === 503), headers };
   }
   if (error instanceof HTTPException && error.status < 500) {
-    // Of the framework, before our schemas see anything: JSON that is none, a body that cannot be read.
+    // Thrown by the framework before validation, for malformed JSON or an unreadable body.
     const { status, message } = error;
     return { problem: make(status, 'bad-request', `${message}.`, 'not-applied', false), headers: {} };
   }
@@ -113,8 +113,8 @@ export function problemOf(error: unknown): { readonly problem: Problem; readonly
 }
 
 /**
- * What a failed request for data is answered with. The status alone tells a program what to do: 504 where the request may have
- * been done, 503 where it was not and may be tried again.
+ * Like `problemOf`, for the data routes. There the status alone tells a program what to do: 504 if the request may
+ * have been applied, 503 if it was not and can be retried.
  */
 export function dataProblemOf(error: unknown): ReturnType<typeof problemOf> {
   const { problem, headers } = problemOf(error);
@@ -126,11 +126,11 @@ export function dataProblemOf(error: unknown): ReturnType<typeof problemOf> {
   };
 }
 
-/** The answer to a failed request; which kind of route failed, its guard has noted. */
+/** The response to a failed request, in the format of its route's `kind`. */
 export function answerProblem(context: Context<ApiEnvironment>, error: unknown): Response {
   const kind = context.get('kind');
   const { problem, headers } = kind === undefined ? problemOf(error) : dataProblemOf(error);
-  // Clients of the REST convention for Redis look for an `error`.
+  // Clients of Upstash look for the field `error`.
   const body = kind === 'commands' ? { error: problem.detail, ...problem } : problem;
   return context.body(JSON.stringify(body), problem.status as 400, {
     'Content-Type': 'application/problem+json',

@@ -3,10 +3,7 @@ import type { MiddlewareHandler } from 'hono';
 import type { ApiEnvironment } from './environment.js';
 import { ApiError, problemSchema } from './problem.js';
 
-/**
- * An object with these fields and no other: what is misspelt is refused, never ignored. Whoever writes `gracefull=true` would
- * otherwise have a node killed at once.
- */
+/** An object schema that refuses unknown fields. If typos were ignored, `gracefull=true` would kill a node at once. */
 export function exact<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
   const known = Object.keys(shape);
   const error = (issue: z.core.$ZodRawIssue): string | undefined => {
@@ -17,10 +14,10 @@ export function exact<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Sh
   return z.strictObject(shape, { error });
 }
 
-/** Of a route that takes no options. */
+/** For routes that take no options. */
 export const noQuery = exact({});
 
-/** For actions that have all they need in the path and the query: a body with options is refused like a misspelt one. */
+/** Refuses a body, for actions that take their options from the query and would otherwise ignore it. */
 export const noBody: MiddlewareHandler<ApiEnvironment> = async ({ req }, next) => {
   const body = (await req.text()).trim();
   // Some programs send an empty object with every POST.
@@ -30,7 +27,7 @@ export const noBody: MiddlewareHandler<ApiEnvironment> = async ({ req }, next) =
   await next();
 };
 
-/** What every route may answer instead; a client reads both in the same way. */
+/** The error responses that every route may give. */
 const problem = { 'application/problem+json': { schema: problemSchema } };
 
 export const failures = {
@@ -41,16 +38,16 @@ export const failures = {
   },
 };
 
-/** The responses of a route: what it gives, and the problems that every one may give. */
+/** The responses of a route: 200 with this JSON schema, and the common errors. */
 export function responses<Schema extends z.ZodType>(schema: Schema, description: string) {
   return { 200: { description, content: { 'application/json': { schema } } }, ...failures };
 }
 
-/** Values as they are. */
+/** Raw values. */
 const rawContent = { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } } as const;
 export const rawBody = { content: rawContent, required: true } as const;
 export const rawResponse = { description: 'the value', content: rawContent } as const;
 export const emptyResponse = { description: 'it is done' } as const;
 
-/** Routes that need a bearer token say so. */
+/** The `security` of routes that need a bearer token. */
 export const bearer = [{ bearer: [] }];

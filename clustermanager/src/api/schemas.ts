@@ -1,10 +1,7 @@
 import { z } from '@hono/zod-openapi';
 import { exact } from './route-parts.js';
 
-/**
- * What the REST API takes and gives. The OpenAPI document and the checks come from these same schemas. Those of bodies and
- * queries are `exact`.
- */
+/** The schemas of the admin API, for both validation and the OpenAPI document. Bodies and queries are `exact`. */
 const time = z.number().int().describe('Unix milliseconds');
 
 const typedKey = z.string().min(1).max(1024).optional();
@@ -252,7 +249,7 @@ export const keyQuery = exact({
     .describe('of the key in the path; utf8 when absent. base64url for keys that are no text, and for "." and ".."'),
 });
 
-/** A value as requests carry it: one of the two. */
+/** A value in a request. Exactly one of the two fields is given. */
 const givenShape = { value: z.string().optional(), valueBase64: z.base64().optional() };
 
 const ONE_VALUE = { message: 'give value or valueBase64, one of them' };

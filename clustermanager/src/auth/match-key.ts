@@ -3,8 +3,8 @@ import { MemDbError, parseSecret, unwrapText } from '@memdb/protocol';
 import type { SharedKey } from '../options.js';
 
 /**
- * The id of the key that a person typed: `SECRET`, `ID:SECRET`, or a whole `memdb://ID:SECRET@host` URL. Undefined
- * when it is none. Every key is compared in full whatever was typed, so that the time taken tells nothing.
+ * The id of the key that a person typed as `SECRET`, `ID:SECRET` or `memdb://ID:SECRET@host`; undefined if none
+ * matches. All keys are always compared in full, so that timing reveals nothing.
  */
 export function matchKey(typed: string, keys: readonly SharedKey[]): string | undefined {
   const text = unwrapText(typed).replace(/^memdb:\/\//i, '');
@@ -20,7 +20,7 @@ export function matchKey(typed: string, keys: readonly SharedKey[]): string | un
   return found;
 }
 
-/** As in a connection URL; what is no secret is that of no key. */
+/** Parses a secret as in a connection URL. A malformed one becomes empty, which matches no key. */
 function secretOf(text: string): Uint8Array {
   try {
     return parseSecret(decodeURIComponent(text));

@@ -22,14 +22,14 @@ class Bucket {
 export interface RateLimitOptions {
   readonly burst: number;
   readonly refillMs: number;
-  /** Sources remembered; beyond, the one that was longest quiet is forgotten. */
+  /** Most sources that are remembered. Beyond that, the one whose last failure is oldest is forgotten. */
   readonly sourcesMax: number;
 }
 
-/** Counts failures per source. Success costs nothing. */
+/** A token bucket per source: it allows `burst` failures at once, and one more each `refillMs`. Success is free. */
 export class RateLimit {
   readonly #options: RateLimitOptions;
-  /** In the order in which they were last heard of. */
+  /** In the order of their last failure. */
   readonly #buckets: Map<string, Bucket> = new Map();
 
   constructor(options: RateLimitOptions) {

@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { SharedKey } from '../options.js';
 
-/** What a token opens: everything, or data alone. */
+/** An admin token opens all routes, a client token only the data routes. */
 export type TokenRole = 'admin' | 'client';
 
 /** The person or program that a bearer token stands for. */
@@ -13,7 +13,7 @@ export interface Principal {
   readonly expiresAtMs: number | undefined;
 }
 
-/** What gives tokens of one role. */
+/** The credentials of one role. */
 export interface TokenSource {
   readonly role: TokenRole;
   readonly keys: readonly SharedKey[];
@@ -23,18 +23,17 @@ export interface TokenSource {
 
 const KNOWN_TOKENS_MAX = 1000;
 const PREFIX = 'mdb1';
-/** A secret that is only used for tokens: what signs them must not be what opens connections. */
+/** Derives the signing key, so that the secret that authenticates connections never signs tokens itself. */
 const PURPOSE = 'memdb manager bearer token v1';
 
 /**
- * Bearer tokens that say themselves who they are for and until when, signed with a secret that follows from the key that
- * logged in. Nothing is kept: a manager that was started again, or another one beside it, accepts the same tokens, and a
- * token ends with the key that it was given for.
+ * Self-contained bearer tokens: each holds its name, role and expiry, signed with a secret derived from the key that
+ * logged in. So a restarted or second manager accepts the same tokens, and removing a key revokes its tokens.
  */
 export class Tokens {
   readonly #signers: ReadonlyMap<string, Buffer>;
   readonly #configured: readonly { readonly role: TokenRole; readonly digest: Buffer }[];
-  /** Tokens that were found good: programs send the same one with each request. */
+  /** A cache of verified tokens, since programs send the same one with each request. */
   readonly #known: Map<string, Principal> = new Map();
 
   constructor(sources: readonly TokenSource[]) {
@@ -48,17 +47,16 @@ export class Tokens {
     );
   }
 
-  /** A token for the bearer of that key. */
   issue(role: TokenRole, keyId: string, expiresAtMs: number): string {
     const signer = this.#signers.get(signerName(role, keyId));
     if (signer === undefined) throw new Error(`there is no ${role} key ${keyId}`);
-    // The first managers gave and took tokens of administrators alone, without a role.
+    // Admin tokens carry no role, so that managers from before roles existed accept them.
     const claims = role === 'admin' ? [keyId, expiresAtMs] : [keyId, expiresAtMs, role];
     const body = Buffer.from(JSON.stringify(claims)).toString('base64url');
     return `${PREFIX}.${body}.${sign(signer, body)}`;
   }
 
-  /** Whom a token stands for now; undefined for none, and for one that is forged, damaged or expired. */
+  /** Undefined if the token is missing, forged, damaged or expired. */
   verify(token: string | undefined, nowMs: number): Principal | undefined {
     if (token === undefined) return undefined;
     const principal = this.#known.get(token) ?? this.#examine(token);
@@ -68,7 +66,7 @@ export class Tokens {
     return principal;
   }
 
-  /** Whom a token stands for, or stood for once. */
+  /** Checks the signature, but not the expiry. */
   #examine(token: string): Principal | undefined {
     const given = digest(token);
     const configured = this.#configured.find((one) => timingSafeEqual(given, one.digest));
@@ -91,7 +89,7 @@ function sign(key: Buffer, body: string): string {
   return createHmac('sha256', key).update(`${PREFIX}.${body}`).digest('base64url');
 }
 
-/** Texts of any length become as long as each other, so that comparing them tells nothing. */
+/** Gives all texts the same length, so that they can be compared in constant time. */
 function digest(text: string): Buffer {
   return createHmac('sha256', PURPOSE).update(text).digest();
 }
@@ -108,10 +106,10 @@ function parseClaims(body: string): (Principal & { readonly expiresAtMs: number 
   }
 }
 
-/** Subprotocols that begin so carry a token: browsers can send no header with a WebSocket. */
+/** A subprotocol with this prefix carries a token, since browsers cannot set headers on a WebSocket. */
 const PROTOCOL_PREFIX = 'token.';
 
-/** The token of a header `Authorization: Bearer TOKEN`; undefined without one. It may hold any text: operators choose some. */
+/** The token in `Authorization: Bearer TOKEN`, if any. It may be any text, since operators can configure their own. */
 export function bearerToken(authorization: string | undefined): string | undefined {
   const token = /^bearer +(.+)$/i.exec(authorization ?? '')?.[1];
   // Node.js reads headers as Latin-1; programs send UTF-8.
@@ -119,8 +117,8 @@ export function bearerToken(authorization: string | undefined): string | undefin
 }
 
 /**
- * What the subprotocols of a WebSocket may mean as a token, best first: each as it is written, and as the base64url of one that
- * has characters which no subprotocol can carry, such as `=` and `/`.
+ * The candidate tokens in a WebSocket's subprotocols. Each is tried as written, and then decoded from base64url, which
+ * is needed for tokens with characters that a subprotocol cannot contain, such as `=` and `/`.
  */
 export function protocolTokens(protocols: string | undefined): readonly string[] {
   const names = (protocols ?? '').split(',').map((name) => name.trim());

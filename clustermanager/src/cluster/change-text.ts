@@ -50,7 +50,7 @@ export function changeText(change: Change): string {
   }
 }
 
-/** The same once it is over. */
+/** One change in words, once it is complete. */
 function doneText(change: Change): string {
   switch (change.kind) {
     case 'join':

@@ -2,21 +2,21 @@ import { type Client, connect, MemDbError } from '@memdb/client';
 import type { ManagerOptions, SharedKey } from '../options.js';
 import type { World } from '../platform/world.js';
 
-/** For the first answer of any node; then it is tried again. */
+/** Timeout of one attempt to reach the first node. */
 const CONNECT_TIMEOUT_MS = 3000;
 const RETRY_MS = 500;
 const OPERATION_TIMEOUT_MS = 2000;
 
 export interface ClusterLinkOptions extends Pick<ManagerOptions, 'seeds' | 'nodeTls'> {
   readonly role: 'admin' | 'client';
-  /** Of that role. */
+  /** A key of that role. */
   readonly key: SharedKey;
   readonly onConnected?: (client: Client) => void;
 }
 
 /**
- * The manager's connections to the nodes with one key. Goes on trying until one node answers, from then on the client follows the
- * topology by itself: it works while any node is up.
+ * The manager's client of the cluster, for one key. It retries until a node answers. From then on the client follows
+ * the topology by itself, and works while any node is up.
  */
 export class ClusterLink {
   readonly #options: ClusterLinkOptions;
@@ -53,7 +53,7 @@ export class ClusterLink {
     });
   }
 
-  /** The same, and waits for it as long as an operation may take: nodes and managers are started at once. */
+  /** Like `open`, but waits up to an operation's timeout, since nodes and managers often start together. */
   async opened(): Promise<Client> {
     if (this.#client !== undefined) return this.#client;
     let stop = (): void => {};

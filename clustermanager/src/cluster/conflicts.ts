@@ -10,8 +10,8 @@ type Conflicts = z.infer<typeof conflictsSchema>;
 const TIMEOUT_MS = 1500;
 
 /**
- * What the nodes that answer remember of writes that lost to one that had not seen them, the newest first, and since when
- * none of those nodes has forgotten any.
+ * The recent conflicts (writes that lost to a concurrent one) of all nodes that answer, newest first. `sinceMs` is the
+ * time from which the list is complete.
  */
 export async function listConflicts(client: Client, nodes: readonly NodeView[]): Promise<Conflicts> {
   const serving = nodes.filter(isServing);

@@ -27,7 +27,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     live.reduce((total, node) => total + (read(node) ?? 0), 0);
   const operations = Object.values(rates.latest?.operations ?? {});
   const copies = sum((node) => node.status?.storage?.keys);
-  // Each live owner holds its copy: what is left of the shares says how many copies a key has.
+  // The shares of the live nodes give the average number of live copies of a key.
   const shares = topology === undefined ? new Map<number, number>() : sharesOf(topology);
   const liveShare = live.reduce((total, { number }) => total + (shares.get(number) ?? 0), 0);
   const copiesOfKey = liveShare * (topology?.replicas ?? 1);
@@ -59,7 +59,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
   };
 }
 
-/** What a node has counted under a name, with whatever labels. */
+/** The sum of a node's counter over all its labels. */
 function counted({ metrics }: NodeView, name: string): number {
   const named = Object.entries(metrics?.counters ?? {}).filter(([key]) => key === name || key.startsWith(`${name}{`));
   return named.reduce((total, [, value]) => total + value, 0);
@@ -89,7 +89,7 @@ export function describeNodes(watcher: Watcher, nowMs: number): NodeDocument[] {
   const numbers = new Set(nodes.map(({ number }) => number));
   return nodes.map((node) => {
     const document = describeNode(node, shares.get(node.number) ?? 0, rates[node.number]?.operations ?? 0, nowMs);
-    // Nodes remember for a while who has left.
+    // Nodes still list a peer for a while after it has left.
     return { ...document, lag: document.lag.filter(({ number }) => numbers.has(number)) };
   });
 }
@@ -185,7 +185,7 @@ export function describeRing({ topology, nodes }: Watcher): Ring | undefined {
   };
 }
 
-/** By partition: the numbers of its owners, who is asked first in front. */
+/** For each partition, the numbers of its owners in order of preference. */
 export function preferenceLists(owners: Uint16Array, replicas: number): number[][] {
   const lists: number[][] = [];
   for (let at = 0; at < owners.length; at += replicas) lists.push([...owners.subarray(at, at + replicas)]);
@@ -199,7 +199,7 @@ export function sharesOf({ owners }: ClusterTopology): ReadonlyMap<number, numbe
   return new Map([...counts].map(([owner, count]) => [owner, count / owners.length]));
 }
 
-/** Partitions that get an owner by the pending change that they do not have now. */
+/** The number of partitions that gain an owner through the pending change. */
 export function partitionsMoving({ owners, replicas, pending }: ClusterTopology): number {
   if (pending === undefined) return 0;
   const now = preferenceLists(owners, replicas);

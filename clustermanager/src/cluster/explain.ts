@@ -6,7 +6,7 @@ import { showKey, showValue } from './shown-value.js';
 
 type Explanation = z.infer<typeof explanationSchema>;
 
-/** For each of up to three attempts: with a replica down it is known that not all will answer. */
+/** Timeout of each of up to three attempts. It is short, since a replica that is down never answers. */
 const TIMEOUT_MS = 1500;
 
 /** Where a key is, which version each owner holds, and why the newest wins; reading repairs what is stale. */

@@ -6,9 +6,9 @@ export interface Health {
   readonly health: 'ok' | 'degraded' | 'critical' | 'unknown';
   /** Sentences, worst first. */
   readonly reasons: readonly string[];
-  /** Partitions of which an owner does not answer. */
+  /** Partitions with at least one owner that does not answer. */
   readonly underReplicated: number;
-  /** Partitions of which no majority answers. */
+  /** Partitions without a majority of owners that answer. */
   readonly unavailable: number;
 }
 

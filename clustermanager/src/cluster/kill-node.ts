@@ -8,13 +8,10 @@ import type { NodeView } from './node-view.js';
 
 type Killed = z.infer<typeof killedSchema>;
 
-/** Long enough for a node that lives on a busy machine, short beside what is measured. */
+/** Long enough for a node on a busy machine, but short compared with the delays that are measured. */
 const ASK_TIMEOUT_MS = 400;
 
-/**
- * Ends the process of a node and watches what becomes of it: until it answers no more and all other nodes miss it, but not
- * for longer than `NOTICE_MS`.
- */
+/** Ends a node's process. Then waits, up to `NOTICE_MS`, until it is down and all other nodes have noticed. */
 export async function killNode(
   client: Client,
   world: World,
@@ -33,7 +30,7 @@ export async function killNode(
   try {
     await client.admin.kill(target.number, { graceful });
   } catch (error) {
-    // It was quicker than its answer.
+    // A lost connection is no failure: the node ended before it could answer.
     if (!(error instanceof MemDbError) || error.code !== 'connection-lost') {
       client.off('node', onNode);
       throw isAway(target) && error instanceof MemDbError ? cannotBeAsked(target, error) : error;
@@ -57,7 +54,7 @@ function isAway({ state }: NodeView): boolean {
   return state === 'dead' || state === 'unreachable' || state === 'suspect';
 }
 
-/** The client reports why one of all connections failed. Here the node is known, and why its own connection failed. */
+/** Replaces the client's error, which may be about any connection, with the reason why this node is unreachable. */
 function cannotBeAsked({ number, address, state, reason }: NodeView, cause: MemDbError): MemDbError {
   const because = reason === undefined ? '' : ` ${reason}`;
   return new MemDbError(cause.code, `Node ${number} (${address}) is ${state}: it cannot be asked to end.${because}`, {

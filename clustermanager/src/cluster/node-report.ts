@@ -1,8 +1,8 @@
 import { z } from 'zod';
 
 /**
- * What nodes tell of themselves (`status` and `metrics`, PROTOCOL.md). Nodes of other versions may say more or less:
- * only what is used here is named, and all that is not essential may be missing.
+ * The `status` and `metrics` replies of a node (PROTOCOL.md). Other versions may send more or fewer fields, so only
+ * the fields used here are listed, and all but the essential ones are optional.
  */
 const memberSchema = z.looseObject({
   number: z.number(),
@@ -50,7 +50,7 @@ const metricsSchema = z.object({
   /** By name and labels, as in `operations_total{consistency="one",operation="get"}`. */
   counters: z.record(z.string(), z.number()),
   gauges: z.record(z.string(), z.number()),
-  /** Counts per bucket; the last one is for what lies above all bounds. */
+  /** Counts per bucket; the last bucket is for values above all bounds. */
   histograms: z.record(z.string(), z.array(z.number())),
   /** Upper bounds of the buckets in seconds. */
   bounds: z.array(z.number()),
@@ -59,12 +59,12 @@ const metricsSchema = z.object({
 export type NodeStatus = z.infer<typeof statusSchema>;
 export type NodeMetrics = z.infer<typeof metricsSchema>;
 
-/** Throws ZodError when a node says something else. */
+/** Throws ZodError for a reply of another shape. */
 export function parseStatus(status: unknown): NodeStatus {
   return statusSchema.parse(status);
 }
 
-/** Throws ZodError when a node says something else. */
+/** Throws ZodError for a reply of another shape. */
 export function parseMetrics(metrics: unknown): NodeMetrics {
   return metricsSchema.parse(metrics);
 }

@@ -2,9 +2,8 @@ import type { ClusterTopology } from '@memdb/client';
 import type { NodeMetrics, NodeStatus } from './node-report.js';
 
 /**
- * How a node is. `up`: it answers the manager. `starting`, `draining`: it answers, and says so. `unreachable`: it does not
- * answer the manager, but other nodes hear it, or none of them can be asked. `suspect`, `dead`: other nodes do not hear it
- * either.
+ * `up`, `starting`, `draining`: the node answers the manager, and reports that state. `unreachable`: it does not answer
+ * the manager, but other nodes hear it, or none can be asked. `suspect`, `dead`: other nodes do not hear it either.
  */
 export type NodeState = 'up' | 'starting' | 'draining' | 'unreachable' | 'suspect' | 'dead';
 
@@ -21,14 +20,14 @@ export interface NodeView {
   readonly state: NodeState;
   /** Unix milliseconds: since when it is in that state. */
   readonly sinceMs: number;
-  /** False: at least since then. This manager did not see it begin, and no node that answers tells. */
+  /** False if `sinceMs` is only an upper bound: neither this manager nor any node knows when the state began. */
   readonly isSinceKnown: boolean;
   /** Why, as a sentence; undefined for a node that is up. */
   readonly reason: string | undefined;
-  /** Its last words. */
+  /** From its last answer, as is `metrics`. */
   readonly status: NodeStatus | undefined;
   readonly metrics: NodeMetrics | undefined;
-  /** Unix milliseconds of those. */
+  /** The time of its last answer, in Unix milliseconds. */
   readonly heardAtMs: number | undefined;
   /** Nodes that do not hear it, by number. */
   readonly unheardBy: readonly number[];
@@ -39,7 +38,7 @@ export type Answer =
   | { readonly kind: 'answered'; readonly status: NodeStatus; readonly metrics: NodeMetrics }
   | { readonly kind: 'silent'; readonly reason: string };
 
-/** What gossip holds of a node, as one that answers tells it. */
+/** The gossip state of a node, as reported by a node that answers. */
 interface Claim {
   readonly state: string;
   readonly sinceMs: number;
@@ -51,19 +50,19 @@ export interface Opinions {
   readonly heardBy: readonly number[];
   readonly suspectedBy: readonly number[];
   readonly unheardBy: readonly number[];
-  /** Also what the node says of itself. */
+  /** Includes the node's claim about itself. */
   readonly claims: readonly Claim[];
 }
 
-/** What was concluded about a node. */
+/** The manager's conclusion about a node. */
 export interface Judgement {
   readonly state: NodeState;
   readonly reason: string | undefined;
-  /** Unix milliseconds: since when it is in that state, where a node tells it. */
+  /** When the state began according to gossip, in Unix milliseconds. */
   readonly toldSinceMs?: number | undefined;
 }
 
-/** The states of gossip that say the same as those here. */
+/** The gossip states that correspond to each state here. */
 const CLAIMED: Readonly<Partial<Record<NodeState, readonly string[]>>> = {
   up: ['alive'],
   suspect: ['suspect'],
@@ -81,10 +80,10 @@ export function opinionsOf(number: number, answers: ReadonlyMap<number, Answer>)
     const member = answer.status.members.find((candidate) => candidate.number === number);
     if (member === undefined) continue;
     const { state = '', sinceMs = 0, why = '' } = member;
-    // 0: it does not know.
+    // 0 means unknown.
     if (sinceMs > 0) claims.push({ state, sinceMs, why });
     if (other === number) continue;
-    // A lost connection says more than a suspicion, which follows it.
+    // A lost connection takes precedence over the suspicion that follows from it.
     if (!member.reachable) unheardBy.push(other);
     else if (member.state === 'suspect') suspectedBy.push(other);
     else heardBy.push(other);
@@ -93,8 +92,8 @@ export function opinionsOf(number: number, answers: ReadonlyMap<number, Answer>)
 }
 
 /**
- * Whether nodes that answer have never heard of a node: they are in a newer epoch, without it, that is on its way here. Until
- * it is, there is nothing new to say about the node.
+ * Whether all other nodes that answer no longer list a node. They are then in a newer epoch without it, which this
+ * manager has not fetched yet. Until it has, the node keeps its state.
  */
 export function isForgotten(number: number, answers: ReadonlyMap<number, Answer>): boolean {
   const others = [...answers].filter(([other, { kind }]) => other !== number && kind === 'answered');
@@ -105,7 +104,7 @@ function knows(answer: Answer, number: number): boolean {
   return answer.kind === 'answered' && answer.status.members.some((member) => member.number === number);
 }
 
-/** State and reason out of a node's own answer and what others say, and since when, where they tell it. */
+/** Derives a node's state, its reason and its start from the node's own answer and the opinions of the others. */
 export function judge(answer: Answer, opinions: Opinions): Judgement {
   const { state, reason } = conclude(answer, opinions);
   const claims = opinions.claims.filter((claim) => CLAIMED[state]?.includes(claim.state));
@@ -115,7 +114,7 @@ export function judge(answer: Answer, opinions: Opinions): Judgement {
   return { state, reason: isExplained ? `${reason} ${sentenceOf(first.why)}` : reason, toldSinceMs: first.sinceMs };
 }
 
-/** "it was stopped" as "It was stopped." */
+/** Turns "it was stopped" into "It was stopped." */
 function sentenceOf(why: string): string {
   return `${why.slice(0, 1).toUpperCase()}${why.slice(1)}.`;
 }
@@ -157,7 +156,7 @@ function listOf(numbers: readonly number[]): string {
   return `Nodes ${numbers.slice(0, -1).join(', ')} and ${numbers.at(-1)}`;
 }
 
-/** Since when a node is in the state that it was just found in; `before` is what was known of it until now. */
+/** When the state that was just judged began. `before` is the previous view of the node. */
 export function sinceOf(
   { state, toldSinceMs }: Judgement,
   before: NodeView | undefined,
@@ -165,10 +164,10 @@ export function sinceOf(
 ): Pick<NodeView, 'sinceMs' | 'isSinceKnown'> {
   const isSame = before?.state === state;
   if (isSame && before.isSinceKnown) return { sinceMs: before.sinceMs, isSinceKnown: true };
-  // What began before the node was last heard in another state was over then.
+  // Ignore a reported start from before the node's last answer in another state: it belongs to an earlier episode.
   const earliestMs = isSame ? 0 : (before?.heardAtMs ?? 0);
   if (toldSinceMs !== undefined && toldSinceMs >= earliestMs) return { sinceMs: toldSinceMs, isSinceKnown: true };
   if (isSame) return { sinceMs: before.sinceMs, isSinceKnown: false };
-  // How a node is that could not be reached is not known: it may have been so for long.
+  // After `unreachable` the start is unknown, since the node may have been in the new state for long.
   return { sinceMs: nowMs, isSinceKnown: before !== undefined && before.state !== 'unreachable' };
 }

@@ -1,7 +1,7 @@
 import { SAMPLES_MAX } from '../limits.js';
 import type { NodeMetrics } from './node-report.js';
 
-/** Latencies are taken from so many seconds: nodes measure a sample of their operations only. */
+/** Latencies are computed over this many seconds, since nodes time only a sample of their operations. */
 const LATENCY_WINDOW = 10;
 const OPERATION = /^operations_total\{.*operation="(\w+)".*\}$/;
 const LATENCY = /^operation_seconds\{.*operation="(\w+)".*\}$/;
@@ -9,7 +9,7 @@ const LATENCY = /^operation_seconds\{.*operation="(\w+)".*\}$/;
 /** One point of the charts. */
 export interface Sample {
   readonly atMs: number;
-  /** Operations a second, of all nodes, by kind. */
+  /** Operations per second of all nodes together, by kind. */
   readonly operations: Readonly<Record<string, number>>;
   /** Seconds, by kind; kinds of which nothing was measured lately are left out. */
   readonly latency: Readonly<Record<string, { readonly p50: number; readonly p99: number }>>;
@@ -22,11 +22,11 @@ interface Reading {
   readonly metrics: NodeMetrics;
 }
 
-/** Turns what nodes have counted so far into what happens a second. */
+/** Turns the cumulative counters of nodes into rates per second and latency percentiles. */
 export class Rates {
   readonly #samples: Sample[] = [];
   readonly #last: Map<number, Reading> = new Map();
-  /** The counts of the last seconds, by kind. */
+  /** For each of the last seconds, the latency histograms by kind. */
   readonly #recent: ReadonlyMap<string, number[]>[] = [];
   #bounds: readonly number[] = [];
 
@@ -46,7 +46,7 @@ export class Rates {
     for (const [number, metrics] of readings) {
       const last = this.#last.get(number);
       this.#last.set(number, { atMs, metrics });
-      // The first reading tells nothing about now.
+      // A rate needs two readings.
       if (last === undefined) continue;
       const seconds = Math.max(0.001, (atMs - last.atMs) / 1000);
       let total = 0;
@@ -94,10 +94,8 @@ function addTo(sums: Map<string, number[]>, kind: string, counts: readonly numbe
 }
 
 /**
- * The value in seconds below which a share of what was counted lies, by linear interpolation in its bucket; undefined when
- * nothing was counted. What lies above all bounds counts as the last bound.
- *
- * @example quantile(counts, bounds, 0.99)
+ * A quantile of a histogram in seconds (`share` 0.99 gives the p99), interpolated linearly within its bucket; undefined
+ * for an empty histogram. Values above all bounds count as the last bound.
  */
 export function quantile(counts: readonly number[], bounds: readonly number[], share: number): number | undefined {
   const total = counts.reduce((sum, count) => sum + count, 0);
@@ -115,7 +113,7 @@ export function quantile(counts: readonly number[], bounds: readonly number[], s
   return bounds.at(-1);
 }
 
-/** What was counted between two readings; the later one alone when the counting began anew. */
+/** The counts between two readings; the later reading alone if the node has restarted its counting. */
 export function difference(later: readonly number[], earlier: readonly number[] | undefined): number[] {
   const isAnew = earlier === undefined || later.some((count, index) => count < (earlier[index] ?? 0));
   return later.map((count, index) => (isAnew ? count : count - (earlier[index] ?? 0)));

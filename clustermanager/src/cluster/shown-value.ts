@@ -7,7 +7,7 @@ export interface ShownValue {
   readonly cut?: boolean;
 }
 
-/** A key as JSON carries it: as text, which stands for it alone where it is UTF-8; else in base64 too. */
+/** A key for JSON: as text, and also in base64 if it is not valid UTF-8. */
 export function showKey(key: Uint8Array): { readonly key: string; readonly keyBase64?: string } {
   const text = Buffer.from(key).toString();
   const isText = Buffer.from(text).equals(key);
@@ -15,8 +15,8 @@ export function showKey(key: Uint8Array): { readonly key: string; readonly keyBa
 }
 
 /**
- * A value as JSON carries it: as text where it is UTF-8, else in base64; cut when it is long; nothing when absent. `bytes`
- * may be the beginning of a value of `totalBytes`.
+ * A value for JSON: as text if it is valid UTF-8, otherwise in base64, and cut off if it is long. `bytes` may already
+ * be only the beginning of a value of `totalBytes`.
  */
 export function showValue(bytes: Uint8Array | undefined, totalBytes = bytes?.length ?? 0): ShownValue {
   if (bytes === undefined) return {};
@@ -24,7 +24,7 @@ export function showValue(bytes: Uint8Array | undefined, totalBytes = bytes?.len
   const isCut = shown.length < totalBytes;
   const facts = { bytes: totalBytes, ...(isCut ? { cut: true } : {}) };
   try {
-    // One that expects more to come leaves out a character that is cut in two.
+    // In streaming mode the decoder drops a character that was cut in two, rather than failing.
     const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
     return { value: decoder.decode(shown, { stream: isCut }), ...facts };
   } catch {

@@ -12,17 +12,17 @@ export interface WatcherOptions {
   readonly link: ClusterLink;
   readonly world: World;
   readonly events: EventLog;
-  /** After each look at all nodes. */
+  /** Called after each poll of all nodes. */
   readonly onLook: () => void;
 }
 
-/** Asks every node how it is, once a second, and notes what changed. */
+/** Polls the status and metrics of every node once a second, and logs the changes as events. */
 export class Watcher {
   readonly rates: Rates = new Rates();
   readonly #options: WatcherOptions;
   #nodes: ReadonlyMap<number, NodeView> = new Map();
   #topology: ClusterTopology | undefined;
-  /** Nodes to which there is no connection, with what ended the last one. */
+  /** Nodes to which there is no connection, each with the reason why the last one ended. */
   readonly #cutOff: Map<number, string> = new Map();
   #stopTimer: () => void = () => {};
   #isStopped = false;
@@ -42,7 +42,7 @@ export class Watcher {
     return this.nodes.find(({ number, id }) => String(number) === name || id === name);
   }
 
-  /** Undefined until a node told it. */
+  /** Undefined until a node has sent it. */
   get topology(): ClusterTopology | undefined {
     return this.#topology;
   }
@@ -63,7 +63,7 @@ export class Watcher {
     this.#stopTimer();
   }
 
-  /** Looks now, or joins the look that is under way. */
+  /** Polls now, or joins the poll that is under way. */
   look(): Promise<void> {
     this.#look ??= this.#lookOnce().finally(() => {
       this.#look = undefined;
@@ -107,7 +107,7 @@ export class Watcher {
       this.#topology = topology;
       if (before !== undefined) this.#tellEpoch(before, topology);
     } catch {
-      // No node tells it now: the one that is known still stands, and the next look asks again.
+      // No node answered. The known topology stays, and the next poll asks again.
     }
   }
 
@@ -179,11 +179,11 @@ async function ask(client: Client, number: number): Promise<Answer> {
 }
 
 function reasonOf(error: unknown): string {
-  // The client says that no node answered: it had no connection to the only one that was asked.
+  // An `unavailable` without a node means that the client has no connection to the node that was asked.
   if (error instanceof MemDbError && error.code === 'unavailable' && error.node === undefined) {
     return 'This manager cannot connect to it.';
   }
-  // What became of a question does not matter.
+  // The client's message is about the outcome of the request, which does not matter for a poll.
   if (error instanceof MemDbError && error.code === 'timeout')
     return `It did not answer within ${STATUS_TIMEOUT_MS} ms.`;
   if (error instanceof MemDbError) return error.message;

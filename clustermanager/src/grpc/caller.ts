@@ -1,13 +1,13 @@
 import { type ContextKey, createContextKey } from '@connectrpc/connect';
 import type { Exchange } from '../api/environment.js';
 
-/** Who a call comes from. */
+/** The sender of a call. */
 export interface Caller {
-  /** Whom the token stands for. */
+  /** The name in its token. */
   name: string;
-  /** When the token ends, Unix milliseconds; undefined: never. */
+  /** When the token expires, in Unix milliseconds; undefined for never. */
   expiresAtMs: number | undefined;
-  /** Holds the room for long values until the client has taken the response. */
+  /** Holds the call's reservation in `Room` until the client has read the response. */
   readonly exchange: Exchange | undefined;
 }
 

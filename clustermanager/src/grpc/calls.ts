@@ -20,20 +20,20 @@ import { healthService } from './health.js';
 import { keyValueService } from './key-value.js';
 import { reflectionService } from './reflection.js';
 
-/** Answers a call. The exchange holds the room for long values. */
+/** Answers a call. Memory for long values is reserved in the name of `exchange`. */
 export type Call = (
   request: UniversalServerRequest,
   exchange: Exchange | undefined,
 ) => Promise<UniversalServerResponse>;
 
-/** All calls by their paths, in the protocols that `options` leaves on. */
+/** All calls by path, in the protocols that `options` enables. */
 export function createCalls(
   context: DataContext,
   options: Pick<ConnectRouterOptions, 'grpc' | 'shutdownSignal'>,
 ): ReadonlyMap<string, Call> {
   // A condition with a misspelt name must not become a write without one.
   const jsonOptions = { ignoreUnknownFields: false };
-  // Compressing would hold up everything else, and a short request could become a long one.
+  // No compression: it would block the event loop, and a short request could expand into a huge one.
   const router = createConnectRouter({
     ...options,
     jsonOptions,
@@ -48,19 +48,19 @@ export function createCalls(
   return calls;
 }
 
-/** Lets nobody in without a token for data, and bounds what is read of a request. */
+/** Requires a bearer token, and limits the size of the request. */
 function guarded(handler: UniversalHandler, context: DataContext): Call {
   const bytesMax = 2 * context.options.valueBytesMax + BODY_BYTES_MAX;
   const isLasting = handler.method.methodKind === 'server_streaming';
   return (request, exchange) => {
     const caller: Caller = { name: '', expiresAtMs: undefined, exchange };
-    // The error of a body is answered in the terms of each protocol.
+    // The checks run while the body is read, since Connect then reports their errors in the caller's protocol.
     async function* body(): AsyncGenerator<Uint8Array> {
       try {
         const principal = principalOf(request.header.get('Authorization') ?? undefined, context, ['client', 'admin']);
         caller.name = principal.name;
         caller.expiresAtMs = principal.expiresAtMs;
-        // Not a loop over it: that would close the connection after a failure.
+        // Not `for await`, which would close the connection after a failure.
         const source = (request.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
         let bytes = 0;
         for (let next = await source.next(); next.done !== true; next = await source.next()) {
@@ -71,7 +71,7 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
           context.room.hold(exchange, next.value.length);
           yield next.value;
         }
-        // A watch lasts: with the few bytes of its request it would be the oldest holder, and the first to be cut off.
+        // A watch lives long. If it kept the few bytes of its request, it would be the oldest holder and evicted first.
         if (isLasting && bytes < LONG_BYTES_MIN && exchange !== undefined) context.room.release(exchange);
       } catch (error) {
         throw callError(error);

@@ -3,7 +3,7 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { dataProblemOf, type Problem } from '../api/problem.js';
 import { type Failure, FailureSchema, Outcome } from './generated/memdb_pb.js';
 
-/** By the status that the same failure has over HTTP. Many clients repeat `Unavailable`: nothing was done then. */
+/** The gRPC code for each HTTP status. Many clients retry `Unavailable`, so it must mean that nothing was applied. */
 const codes: Readonly<Record<number, Code>> = {
   400: Code.InvalidArgument,
   401: Code.Unauthenticated,
@@ -15,7 +15,7 @@ const codes: Readonly<Record<number, Code>> = {
   503: Code.Unavailable,
 };
 
-/** What a call that failed is answered with. */
+/** Converts any error into the error of a call. */
 export function callError(error: unknown): ConnectError {
   return error instanceof ConnectError ? error : errorOf(dataProblemOf(error).problem);
 }
@@ -26,7 +26,7 @@ export function errorOf(problem: Problem): ConnectError {
   return new ConnectError(problem.detail, code, undefined, [{ desc: FailureSchema, value: failureOf(problem) }]);
 }
 
-/** The same of one among many keys. */
+/** A problem as a protobuf message: the detail of an error, or the result for one key of a batch. */
 export function failureOf({ code, outcome, detail }: Problem): Failure {
   const known = outcome === 'unknown' ? Outcome.UNKNOWN : Outcome.NOT_APPLIED;
   return create(FailureSchema, { code, outcome: known, message: detail });

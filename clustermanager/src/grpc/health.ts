@@ -7,7 +7,7 @@ import { KeyValue } from './generated/memdb_pb.js';
 /** '' is the server as a whole. */
 const SERVICES: readonly string[] = ['', KeyValue.typeName];
 
-/** Says as /health does whether a node has answered. */
+/** The standard gRPC health service. Like /health, it reports serving once a node has answered. */
 export function healthService({ watcher, world }: Pick<ApiContext, 'watcher' | 'world'>): ServiceImpl<typeof Health> {
   const statusOf = (service: string): Status => {
     if (!SERVICES.includes(service)) return Status.SERVICE_UNKNOWN;

@@ -22,7 +22,7 @@ import {
 } from './generated/memdb_pb.js';
 import { watchCall } from './watch.js';
 
-/** The calls for data: each is an operation of the client. */
+/** The data calls. Each maps to an operation of MemDB's client. */
 export function keyValueService(context: DataContext): ServiceImpl<typeof KeyValue> {
   const get = async (
     key: Uint8Array,
@@ -102,7 +102,7 @@ async function add(
   return { sum: BigInt(body) };
 }
 
-/** The time that the client has left. */
+/** The caller's deadline, as a timeout for the operation. */
 function limitOf(call: HandlerContext): OperationOptions {
   const leftMs = call.timeoutMs();
   return leftMs === undefined ? {} : { timeoutMs: Math.max(1, Math.min(Math.ceil(leftMs), CALL_TIMEOUT_MS_MAX)) };

@@ -19,7 +19,7 @@ const files: ReadonlyMap<string, DescFile> = new Map(
   roots.flatMap(withImports).map((file) => [file.proto.name, file] as const),
 );
 
-/** Tells tools such as grpcurl the services and messages that there are, so that they need no `.proto`. */
+/** Describes the services and messages to tools such as grpcurl, so that they need no `.proto` file. */
 export const reflectionService: ServiceImpl<typeof ServerReflection> = {
   async *serverReflectionInfo(requests) {
     for await (const request of requests) {
@@ -45,7 +45,7 @@ function answerTo({ messageRequest: asked }: ServerReflectionRequest): Answer {
   }
 }
 
-/** The file of a type, or of the method, field or value that a type has. */
+/** The file that defines a type, or a method, field or enum value of a type. */
 function fileOf(symbol: string): DescFile | undefined {
   const type = registry.get(symbol) ?? registry.get(symbol.slice(0, Math.max(0, symbol.lastIndexOf('.'))));
   return type && ('file' in type ? type.file : undefined);

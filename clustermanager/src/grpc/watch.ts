@@ -13,7 +13,7 @@ type Response = MessageInitShape<typeof WatchResponseSchema>;
 
 const KINDS = { put: Kind.PUT, delete: Kind.DELETE, gap: Kind.GAP, synced: Kind.SYNCED } as const;
 
-/** The call Watch: one message for each event, since clients refuse long ones. */
+/** The Watch call. Each event is a separate message, since gRPC clients refuse long messages. */
 export async function* watchCall(
   context: DataContext,
   { prefix, from, counters }: WatchRequest,
@@ -29,7 +29,7 @@ export async function* watchCall(
     if (!signal.aborted) throw callError(error);
   }
   if (signal.reason instanceof ConnectError && signal.reason.code === Code.DeadlineExceeded) throw signal.reason;
-  // An end without an error would look as if nothing changed any more.
+  // Always end with an error, since a normal end would look as if there were no more changes.
   throw callError(new ApiError(503, 'shutting-down', 'This manager is stopping; go on from the last token.'));
 }
 

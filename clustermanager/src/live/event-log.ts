@@ -4,7 +4,7 @@ export type Severity = 'info' | 'good' | 'warning' | 'critical';
 
 /** Something that happened in the cluster, or that an administrator did. */
 export interface ClusterEvent {
-  /** Where a viewer goes on after it: `POST /live?after=CURSOR`. */
+  /** A viewer resumes after this event with `/live?after=CURSOR`. */
   readonly cursor: string;
   readonly atMs: number;
   /** Stable kebab-case name. */
@@ -17,8 +17,8 @@ export interface ClusterEvent {
 }
 
 /**
- * The last events, in order. A cursor names the run of the manager and the place in it; one of an earlier run, or one too
- * old, cannot be continued and the viewer is told so.
+ * The most recent events, in order. A cursor is the id of this manager process and an event number. A viewer cannot
+ * resume from the cursor of another process, or from one that is too old.
  */
 export class EventLog {
   readonly #run: string;
@@ -57,7 +57,7 @@ export class EventLog {
     return this.#events.slice(seen + 1 - first);
   }
 
-  /** Calls `listener` with each new event; returns what ends that. */
+  /** Calls `listener` with each new event. Returns a function that unsubscribes. */
   listen(listener: (event: ClusterEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

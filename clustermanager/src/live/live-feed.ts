@@ -5,10 +5,10 @@ import { describeCluster, describeNodes } from '../cluster/describe.js';
 import { VIEWER_BYTES_MAX, VIEWER_SILENCE_MS, VIEWERS_MAX } from '../limits.js';
 import type { UpgradeRequest, UpgradeSocket } from '../platform/http-listener.js';
 
-/** The one subprotocol; a second one may carry the token. */
+/** The only subprotocol. A client may offer a second one that carries its token. */
 const PROTOCOL = 'memdb.live.v1';
 const PATH = '/live';
-/** Close code, of the range for applications: log in again. */
+/** A close code from the range for applications. The viewer has to log in again. */
 const TOKEN_EXPIRED = 4401;
 
 interface Viewer {
@@ -19,9 +19,9 @@ interface Viewer {
 }
 
 /**
- * The WebSocket `/live`: events as they happen, and each second how the cluster and its nodes are. A viewer names the last
- * event that it saw (`?after=CURSOR`) and gets what came after it, or is told that some of it is gone. One that does not
- * read as fast as it is told is dropped: it comes back with its cursor.
+ * The WebSocket `/live`: events as they happen, and the state of cluster and nodes each second. A viewer names the last
+ * event that it saw (`?after=CURSOR`) and gets the later ones, or learns that some are lost. A viewer that reads too
+ * slowly is dropped, and can reconnect with its cursor.
  */
 export class LiveFeed {
   readonly #context: Omit<ApiContext, 'audit' | 'idempotent'>;
@@ -46,8 +46,8 @@ export class LiveFeed {
   }
 
   /**
-   * An HTTP request that wants to become a WebSocket. Whose page asks does not matter: a browser adds no token by itself, and a
-   * proxy may have changed the host that the page was loaded from.
+   * Handles a WebSocket upgrade. The Origin is not checked: a browser adds no token by itself, and a proxy may have
+   * changed the host that the page was loaded from.
    */
   onUpgrade(request: UpgradeRequest, socket: UpgradeSocket, head: Buffer): void {
     // Without this listener a peer that resets its connection would end the whole process.
@@ -67,7 +67,7 @@ export class LiveFeed {
     }
   }
 
-  /** The nodes were looked at: every viewer learns what was seen. */
+  /** Called after each poll of the nodes: drops dead and expired viewers, and sends the new state. */
   tick(): void {
     const nowMs = this.#context.world.monotonicMs();
     const wallMs = this.#context.world.wallMs();
@@ -147,7 +147,7 @@ function parseUrl(text: string, base?: string): URL | undefined {
   }
 }
 
-/** Says so and lets go, also of a peer that keeps its half of the connection open. */
+/** Sends an HTTP error and destroys the socket, even if the peer keeps its half of the connection open. */
 function refuse(socket: UpgradeSocket, status: string, headers = ''): void {
   socket.once('finish', () => socket.destroy());
   socket.end(`HTTP/1.1 ${status}\r\n${headers}Connection: close\r\nContent-Length: 0\r\n\r\n`);

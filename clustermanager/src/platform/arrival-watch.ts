@@ -4,14 +4,14 @@ import { ARRIVAL_BYTES_MIN, CHECK_INTERVAL_MS, REQUEST_TIMEOUT_MS } from '../lim
 
 interface Arrival {
   readonly request: IncomingMessage;
-  /** What had come on the connection when this was last looked at with content. */
+  /** The socket's `bytesRead` at `sinceMs`, when the request last made enough progress. */
   bytes: number;
   sinceMs: number;
 }
 
 const TOO_SLOW = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n';
 
-/** Ends requests whose body does not go on. A steady one may take as long as it needs. */
+/** Ends requests whose body has stalled. A body that keeps arriving may take as long as it needs. */
 export class ArrivalWatch {
   /** The last request of each connection. */
   readonly #arrivals: Map<Socket, Arrival> = new Map();

@@ -25,18 +25,18 @@ import {
 import type { ManagerOptions } from '../options.js';
 import { ArrivalWatch } from './arrival-watch.js';
 
-/** Beyond it Node.js refuses calls; before that, there is no room for further long values. */
+/** Node.js refuses calls above this. It is high so that the budget of `Room` is reached first. */
 const SESSION_MEGABYTES_MAX = 1000;
 
 export interface GrpcListenerOptions {
   readonly tls: ManagerOptions['tls'];
-  /** By their paths. Those that have no end of their own end with the signal. */
+  /** The calls by path. Streaming calls end when the signal aborts. */
   readonly calls: (shutdownSignal: AbortSignal) => ReadonlyMap<string, Call>;
 }
 
 /**
- * HTTP/2 for the calls of gRPC, with a bound on everything that a peer can make large or slow. With TLS also HTTP/1.1, as the client
- * chooses; in the clear Node.js serves only one of them on a port.
+ * The HTTP/2 server for gRPC, with limits on everything that a peer can make large or slow. With TLS it also speaks
+ * HTTP/1.1; without TLS, Node.js serves only one version per port.
  */
 export class GrpcListener {
   readonly #calls: ReadonlyMap<string, Call>;
@@ -48,7 +48,7 @@ export class GrpcListener {
   #address: Address | undefined;
 
   constructor({ tls, calls }: GrpcListenerOptions) {
-    // Each call under way listens.
+    // Every call under way adds a listener.
     setMaxListeners(0, this.#closing.signal);
     this.#calls = calls(this.#closing.signal);
     const maxSessionMemory = SESSION_MEGABYTES_MAX;
@@ -109,7 +109,7 @@ export class GrpcListener {
     });
   }
 
-  /** Calls under way have a moment to end: what is cut off looks to clients as if it had not been done. */
+  /** Gives calls under way a moment to finish, since a client may take a call that was cut off for not applied. */
   async close(): Promise<void> {
     this.#arrivals.stop();
     this.#closing.abort();
@@ -129,27 +129,27 @@ export class GrpcListener {
     const call = this.#calls.get(request.url);
     try {
       if (call === undefined) {
-        // Clients of gRPC take it for `UNIMPLEMENTED`.
+        // gRPC clients report this as `UNIMPLEMENTED`.
         response.writeHead(404).end();
         return;
       }
       const asked = universalRequestFromNodeRequest(request, response, undefined, undefined);
       await universalResponseToNodeResponse(await call(asked, response), response);
     } catch {
-      // The client has gone, or its request has no address that can be read.
+      // The client has gone, or the URL of its request is malformed.
       response.destroy();
     }
   }
 }
 
-/** Ends a call whose request does not go on, or whose response is not taken. */
+/** Ends a call whose request has stalled, or whose response is not being read. */
 function boundSilence(request: Http2ServerRequest, { stream }: Http2ServerResponse): void {
   stream.setTimeout(REQUEST_TIMEOUT_MS, () => {
     if (!request.complete || stream.writableLength > 0) stream.close(constants.NGHTTP2_CANCEL);
   });
-  // The rest of a request that was refused would take the room of others.
+  // Stop the upload of a refused request, whose remainder would use memory that other calls need.
   stream.once('wantTrailers', () => {
-    // The trailers, which are the end of the response, are on their way then.
+    // By then the trailers, which end the response, have been sent.
     setImmediate(() => {
       if (!request.complete) stream.close(constants.NGHTTP2_NO_ERROR);
     });

@@ -25,8 +25,8 @@ export interface HttpListenerOptions {
 }
 
 /**
- * A request that is an upgrade only if it asks for a WebSocket. Java and `curl --http2` offer `h2c` with ordinary requests.
- * Node.js decides by `upgrade` where a request goes; version 20 has no option for that.
+ * Treats only WebSocket requests as upgrades, since Java and `curl --http2` offer `h2c` with ordinary requests. Node.js
+ * routes a request by its `upgrade` property, and version 20 has no option to change that.
  */
 class Incoming extends IncomingMessage {
   /** Declared only: the constructor of Node.js sets `upgrade` before this class has its fields. */
@@ -51,7 +51,7 @@ export class HttpListener {
     const limits = {
       IncomingMessage: Incoming,
       maxHeaderSize: HEADER_BYTES_MAX,
-      // A long value may take its time: bodies have a watch of their own.
+      // A long value may take any time; `ArrivalWatch` ends bodies that stall.
       requestTimeout: 0,
       headersTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,

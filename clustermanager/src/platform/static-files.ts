@@ -55,7 +55,7 @@ function namesIn(directory: string): string[] {
     const below = directory.length + 1;
     return entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name).slice(below));
   } catch {
-    // Not built: the API works without.
+    // The dashboard was not built. The API works without it.
     return [];
   }
 }

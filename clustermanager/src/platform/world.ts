@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 
-/** Time, timers and chance, as the manager sees them; tests pass their own. */
+/** The manager's clocks, timers and randomness. Tests pass their own. */
 export interface World {
   /** Unix milliseconds. */
   wallMs(): number;
   /** Never goes back. */
   monotonicMs(): number;
-  /** Calls `callback` once; returns what stops it. */
+  /** Calls `callback` once. Returns a function that cancels the timer. */
   after(delayMs: number, callback: () => void): () => void;
   /** 16 hexadecimal digits that cannot be guessed. */
   nonce(): string;

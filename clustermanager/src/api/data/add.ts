@@ -40,8 +40,8 @@ export function registerAdd(api: Api, context: DataContext): void {
 }
 
 /**
- * Adds to a value. The client sends it again under one id until it is answered or the time is over, and repeats of a request wait for
- * the same answer. Its body is the sum, or says what failed.
+ * Adds to a value. The client retries under one operation id until it gets an answer or times out. The body of the
+ * answer is the sum, or a problem document.
  */
 export async function answerAdd(
   context: DataContext,

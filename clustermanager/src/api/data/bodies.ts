@@ -4,14 +4,14 @@ import type { ApiEnvironment } from '../environment.js';
 import { ApiError } from '../problem.js';
 import type { DataContext, DataRequest } from './data-context.js';
 
-/** For routes that take a value as it is. */
+/** Limits the body of routes that take a raw value. */
 export function limitValue({ room, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
   return bounded(room, options.valueBytesMax);
 }
 
 /**
- * For routes that take JSON, whatever the request calls it: people forget the header, and curl sends another one. Values may take
- * twice their length there.
+ * Limits the body of routes that take JSON, in which a value may double in size. The body is treated as JSON whatever
+ * its Content-Type, since people forget that header and curl sends another by default.
  */
 export function limitJson({ room, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
   const limit = bounded(room, 2 * options.valueBytesMax + BODY_BYTES_MAX);
@@ -40,7 +40,7 @@ function bounded(room: DataContext['room'], bytesMax: number): MiddlewareHandler
   };
 }
 
-/** Reads a body without a length, taking room as it comes. The request has it in one piece then. */
+/** Buffers a body that has no Content-Length, reserving room as it grows, and puts it back into the request. */
 async function gather({ req, env }: DataRequest, room: DataContext['room'], bytesMax: number): Promise<void> {
   const { url, method, headers, body } = req.raw;
   const reader = body?.getReader();
@@ -73,7 +73,7 @@ function checkLength(bytes: number, bytesMax: number): void {
   throw new ApiError(413, 'body-too-large', `This request has at most ${bytesMax} bytes (limits.max_value).`);
 }
 
-/** What a body that cannot be read to its end is answered with. */
+/** Throws the error for a body that could not be read to its end. */
 export function endedEarly(): never {
   throw new ApiError(400, 'bad-request', 'The connection ended before the body was there.');
 }

@@ -4,10 +4,7 @@ import { createCalls } from '../../grpc/calls.js';
 import type { Api, ApiEnvironment } from '../environment.js';
 import type { DataContext } from './data-context.js';
 
-/**
- * Adds the calls of gRPC as far as HTTP/1.1 carries them: in the protocols gRPC-web, for browsers, and Connect. `before` runs before
- * each of them.
- */
+/** Serves the gRPC calls over HTTP/1.1, as gRPC-web (for browsers) and Connect. `before` runs before each call. */
 export function addCalls(app: Api, context: DataContext, before: readonly MiddlewareHandler<ApiEnvironment>[]): void {
   for (const [path, call] of createCalls(context, { grpc: false })) {
     app.use(path, ...before);

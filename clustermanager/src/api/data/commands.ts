@@ -47,8 +47,8 @@ const many = {
 } as const;
 
 /**
- * Commands of Redis over HTTP, by the convention of Upstash: its client works with a changed URL. What commands do is decided where
- * the nodes decide it for clients of Redis.
+ * Redis commands over HTTP, in the format of Upstash, whose client then only needs another URL. The commands are
+ * implemented in `src/redis/commands/`, and passed in as `options.commands`.
  */
 export function registerCommands(api: Api, context: DataContext): void {
   const limit = limitJson(context);
@@ -107,11 +107,11 @@ function resultsOf(replies: readonly CommandReply[], isBase64: boolean): object 
 function inJson(reply: CommandReply, isBase64: boolean): unknown {
   const encoded = (bytes: Uint8Array | string): string => Buffer.from(bytes).toString(isBase64 ? 'base64' : 'utf8');
   if (reply === null || typeof reply === 'number') return reply;
-  // JSON numbers end at 2^53 for most programs.
+  // Most programs lose digits of JSON numbers above 2^53.
   if (typeof reply === 'bigint') return Number.isSafeInteger(Number(reply)) ? Number(reply) : encoded(`${reply}`);
   if (typeof reply === 'string' || reply instanceof Uint8Array) return encoded(reply);
   if (reply instanceof Error) return encoded(reply.message);
-  // Clients know this one word as it is.
+  // Clients expect "OK" unencoded.
   if ('status' in reply) return reply.status === 'OK' ? 'OK' : encoded(reply.status);
   return reply.map((item) => inJson(item, isBase64));
 }

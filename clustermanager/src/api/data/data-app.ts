@@ -13,7 +13,7 @@ import { refuseConditions } from './versions.js';
 import { registerWatch, WATCH_PATH } from './watch.js';
 
 /**
- * Adds the routes for data. `before` runs before each of them, and then the guard: the paths are taken from the routes
+ * Adds the data routes. `before` runs ahead of each, and then the guard. The guarded paths are taken from the routes
  * themselves, so that none can be forgotten.
  */
 export function addData(app: Api, context: DataContext, before: readonly MiddlewareHandler<ApiEnvironment>[]): void {

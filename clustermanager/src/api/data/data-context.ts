@@ -7,11 +7,11 @@ import { IdempotentAnswers } from '../idempotency.js';
 import { ApiError } from '../problem.js';
 import { Room } from './room.js';
 
-/** What serves data works with, over HTTP and over gRPC. */
+/** The dependencies of the data routes, over HTTP and gRPC. */
 export interface DataContext
   extends Pick<ApiContext, 'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'idempotent'> {
   readonly room: Room;
-  /** Each call resolves in a turn of the event loop of its own. */
+  /** Each call of `next` resolves in a separate turn of the event loop. */
   readonly turns: { next(): Promise<void> };
 }
 
@@ -26,14 +26,14 @@ export function dataContextOf(context: ApiContext): DataContext {
     ...context,
     turns: { next },
     room: new Room(() => world.monotonicMs()),
-    // Programs do not push out what repeats of administrators need.
+    // A separate store, so that the answers to programs cannot evict the answers to administrators.
     idempotent: new IdempotentAnswers(() => world.monotonicMs(), ADD_ANSWERS_MAX),
   };
 }
 
 export type DataRequest = Context<ApiEnvironment>;
 
-/** The client that data is asked through. Rejects with an ApiError where the manager has no key for it. */
+/** The client for data requests. Rejects with an ApiError if the manager has no client key. */
 export async function openData({ data }: DataContext): Promise<Client> {
   if (data !== undefined) return data.client ?? (await data.opened());
   throw new ApiError(

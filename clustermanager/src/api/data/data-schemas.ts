@@ -3,19 +3,19 @@ import { BATCH_OPERATIONS_MAX } from '../../limits.js';
 import { exact } from '../route-parts.js';
 import { keyQuery } from '../schemas.js';
 
-/** What the routes for data take and give. */
+/** The schemas of the data routes. */
 
 const MS_PER_UNIT: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 const TTL = /^(\d{1,12})(ms|s|m|h|d)$/;
 
-/** A time to live, always with a unit, so that nobody takes seconds for milliseconds. */
+/** A time to live. The unit is required, so that seconds cannot be mistaken for milliseconds. */
 const ttlSchema = z
   .string()
   .regex(TTL, 'it is a time with its unit, such as 500ms, 30s, 5m, 2h or 7d')
   .describe('time after which the value is over, such as 500ms, 30s, 5m, 2h or 7d; it stays when absent');
 
-/** Milliseconds, as the client takes them. */
+/** Converts a `ttl` such as "30s" to the client's option. */
 export function lifetimeOf(ttl: string | undefined): { readonly ttlMs?: number } {
   const [, number, unit = ''] = TTL.exec(ttl ?? '') ?? [];
   return number === undefined ? {} : { ttlMs: Number(number) * (MS_PER_UNIT[unit] ?? 1) };
@@ -58,13 +58,13 @@ export const amountSchema = exact({
     .describe('a whole number of 64 bits, as text beyond 2^53; 1 when absent. Negative ones subtract'),
 });
 
-/** A value in JSON: text stands for itself, and everything else for its own JSON. */
+/** A value in a JSON body. A string is stored as it is, anything else as its JSON text. */
 export const valueSchema = z
   .unknown()
   .refine((value) => value !== undefined && value !== null, 'it is missing; text, a number or any other JSON will do')
   .openapi({ description: 'text as it is; a number, an object and so on as JSON' });
 
-/** UTF-8 has no half of a surrogate pair: such a key would be stored as another one. */
+/** UTF-8 cannot encode a lone surrogate, so such a key would be stored as a different one. */
 const isWhole = (text: string): boolean => !/\p{Surrogate}/u.test(text);
 const HALF_A_PAIR = 'a key cannot have half of a surrogate pair';
 const textKey = z.string().min(1).refine(isWhole, HALF_A_PAIR);

@@ -33,7 +33,7 @@ export function registerKeyList(api: Api, context: DataContext): void {
   });
 }
 
-/** A page of keys, from the cursor of the page before, or the first for an empty one. The last page comes without a cursor. */
+/** A page of keys. An empty cursor asks for the first page; the last page has no cursor. */
 export async function listKeys(
   context: DataContext,
   prefix: Uint8Array | string,
@@ -42,7 +42,7 @@ export async function listKeys(
   const { world } = context;
   let place = cursor === '' ? undefined : placeOf(cursor);
   const keys: Uint8Array[] = [];
-  // A page of the cluster may hold no such key.
+  // Several pages of the cluster are merged, since one may have few matching keys, or none.
   const endMs = world.monotonicMs() + LIST_MS_MAX;
   do {
     const page = await (await openData(context)).keysPage(place, { prefix });
@@ -52,7 +52,7 @@ export async function listKeys(
   return { keys, cursor: place && cursorOf(place) };
 }
 
-/** Its last part is a key of up to 16 KiB, so that the request fits the shortest frame that a node takes. */
+/** The last part is a key. It is limited to 16 KiB, so that the request fits the smallest frame limit of a node. */
 const CURSOR = /^(\d{1,10})\.(\d{1,10})\.([\w-]{0,21846})$/;
 
 function cursorOf({ partition, position, after }: ScanPlace): string {

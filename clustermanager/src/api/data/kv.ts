@@ -11,7 +11,7 @@ import { lifetimeOf, readHeaders, readQuery, writeHeaders, writeQuery } from './
 import { answerValue, deleteKey, done } from './values.js';
 import { conditionOf, etagOf } from './versions.js';
 
-/** A key may have slashes: proxies turn `%2F` into one. It may have line breaks, which `.` does not match. */
+/** A key may contain slashes, since proxies decode `%2F`, and line breaks, which `.` would not match. */
 const PATH = '/v1/kv/{key{[^]+}}';
 const SHORT_PATH = '/key/{key{[^]+}}';
 
@@ -48,7 +48,7 @@ const put = createRoute({
 const shortRead = createRoute({ ...read, path: SHORT_PATH, operationId: 'getKey' });
 const shortRemove = createRoute({ ...remove, path: SHORT_PATH, operationId: 'removeKey' });
 
-/** Values by their keys, in the terms of HTTP. Programs ask for nothing more often. */
+/** GET, PUT and DELETE of a key: the most frequent requests. */
 export function registerKv(api: Api, context: DataContext): void {
   for (const route of [read, put, remove, shortRead, shortRemove]) api.openAPIRegistry.registerPath(route);
   const path = read.getRoutingPath();
@@ -91,8 +91,8 @@ export function registerKv(api: Api, context: DataContext): void {
 }
 
 /**
- * The key and the options that a request names. They are checked here: by middleware of the framework, as on other routes, it
- * would cost a sixth of a short request.
+ * Validates the key and the query of a request. Other routes leave this to the framework's middleware, which would
+ * cost a sixth of the time of a short request.
  */
 function asked<Schema extends typeof readQuery | typeof writeQuery>(schema: Schema, { req }: DataRequest) {
   const query = checked<z.infer<Schema>>(schema, req.query());

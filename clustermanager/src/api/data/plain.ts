@@ -7,7 +7,7 @@ import { type DataContext, openData } from './data-context.js';
 import { createSchema, lifetimeOf, namedKeySchema, pairSchema } from './data-schemas.js';
 import { answerValue, deleteKey, done, textOf } from './values.js';
 
-/** A 201 without a body has to say so. */
+/** Unlike a 204, a 201 has to state that its body is empty. */
 const EMPTY = { 'Content-Length': '0' };
 
 const set = {

@@ -7,14 +7,14 @@ import { PRIVATE } from './values.js';
 
 const TOO_LONG = `The replies to this request have ${REPLIES_BYTES_MAX / 2 ** 20} MiB already`;
 
-/** Room for the replies to a request with many operations, taken as they come. The request as a whole never fails for it. */
+/** Reserves memory for the replies of a batch as they arrive. Lack of it fails single operations, never the batch. */
 export class ReplyRoom implements ReplyBound {
   readonly #room: Room;
   readonly #exchange: Exchange | undefined;
   #bytes = 0;
   #heldBytes = 0;
 
-  /** Throws ApiError `overloaded` while replies to earlier writes have more room than there is. */
+  /** Throws ApiError `overloaded` while replies to earlier writes have overdrawn the room. */
   constructor(room: Room, exchange: Exchange | undefined) {
     room.makeWay(exchange, 0);
     this.#room = room;
@@ -42,14 +42,14 @@ export class ReplyRoom implements ReplyBound {
     this.#count(bytes);
   }
 
-  /** The response with all replies, which holds room for what it has in JSON. */
+  /** Builds the response, and extends the reservation to the size of its JSON. */
   answer(body: object): Response {
     const bytes = Buffer.from(JSON.stringify(body));
     this.#count(Math.max(0, bytes.length - this.#bytes));
     return new Response(bytes, { headers: { ...PRIVATE, 'Content-Type': 'application/json' } });
   }
 
-  /** Replies that are short each may be long together. */
+  /** Reserves by the total, since many short replies may be long together. */
   #count(bytes: number): void {
     this.#bytes += bytes;
     if (this.#bytes < LONG_BYTES_MIN) return;

@@ -8,8 +8,9 @@ interface Held {
 }
 
 /**
- * Memory for long bodies and values on their way. A request holds its part until the client has taken the whole response. When
- * there is no room, the request that has held some for longest makes way, once it had time enough: slow clients keep nobody out.
+ * The memory budget for long bodies and values in transit. A request holds its share until the client has read the
+ * whole response. When the budget is used up, the oldest holder is disconnected if it has had `ROOM_HELD_MS_MAX`, so
+ * that slow clients cannot lock others out.
  */
 export class Room {
   readonly #nowMs: () => number;
@@ -22,26 +23,26 @@ export class Room {
     this.#nowMs = nowMs;
   }
 
-  /** Throws ApiError `overloaded`. Short ones always have room: there are only so many connections. */
+  /** Like `hold`, but short values are free, since the limit on connections bounds them. */
   take(exchange: Exchange | undefined, bytes: number): void {
     if (bytes >= LONG_BYTES_MIN) this.hold(exchange, bytes);
   }
 
-  /** The same where a connection has many requests at once, so that short ones count too. */
+  /** Reserves memory, however little: a gRPC connection has many requests at once. Throws ApiError `overloaded`. */
   hold(exchange: Exchange | undefined, bytes: number): void {
     if (exchange === undefined) return;
     this.makeWay(exchange, bytes);
     this.owe(exchange, bytes);
   }
 
-  /** Frees so much, and holds none of it. Throws ApiError `overloaded`: with 0 bytes, while more is owed than there is. */
+  /** Evicts holders until `bytes` more would fit, without reserving them. Throws ApiError `overloaded` if it cannot. */
   makeWay(exchange: Exchange | undefined, bytes: number): void {
     while (this.#bytes + bytes > ROOM_BYTES_MAX) this.#endOldest(exchange);
   }
 
-  /** Holds room whether there is any or not, for the reply to a write that is done. */
+  /** Reserves memory even beyond the budget. For the reply to a write that has already been applied. */
   owe(exchange: Exchange | undefined, bytes: number): void {
-    // No `close` comes any more for a client that has left.
+    // If the client has already left, no `close` event would release the reservation.
     if (exchange === undefined || exchange.destroyed === true || exchange.stream?.destroyed === true) return;
     this.#bytes += bytes;
     const held = this.#holders.get(exchange);

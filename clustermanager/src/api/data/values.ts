@@ -3,10 +3,10 @@ import { ApiError } from '../problem.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
 import { etagOf, hasVersion } from './versions.js';
 
-/** Data is kept by no cache, and taken for nothing else than it is said to be. */
+/** Headers for all data: no cache may store it, and no browser may guess its type. */
 export const PRIVATE = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
 
-/** Answers with the value of a key, as it is. */
+/** Responds with the raw value of a key. */
 export async function answerValue(
   request: DataRequest,
   context: DataContext,
@@ -25,7 +25,7 @@ export async function answerValue(
   return new Response(bytes as Uint8Array<ArrayBuffer>, { headers });
 }
 
-/** Deletes a key. Throws ApiError where it had no value; it is deleted all the same, since another replica may hold one. */
+/** Deletes a key. Throws a 404 if it had no value, but deletes it anyway, since another replica may hold one. */
 export async function deleteKey(context: DataContext, key: Uint8Array | string, options: ReadOptions): Promise<void> {
   const db = await openData(context);
   const had = await db.contains(key, options);
@@ -42,7 +42,7 @@ export function done(headers: Record<string, string> = {}): Response {
   return new Response(null, { status: 204, headers });
 }
 
-/** The text that a value of JSON is stored as. Throws ApiError for numbers that JSON cannot carry here. */
+/** The text that a JSON value is stored as. Throws ApiError for numbers that may have lost digits in parsing. */
 export function textOf(value: unknown): string {
   if (typeof value === 'string') return value;
   return JSON.stringify(value, (_name, part: unknown) => {

@@ -1,7 +1,7 @@
 import type { Change, Stamp } from '@memdb/client';
 import { ApiError } from '../problem.js';
 
-/** The stamp of a version, which no other version of its key has. */
+/** The ETag of a version is its stamp, which is unique for the key. */
 export function etagOf({ counter, node }: Stamp): string {
   return `"${counter}-${node}"`;
 }
@@ -25,13 +25,13 @@ export function conditionOf(ifMatch: string | undefined, ifNoneMatch: string | u
   throw new ApiError(400, 'bad-request', 'If-Match is *, or one ETag that GET has answered with.');
 }
 
-/** For the routes that write and know no conditions. Throws ApiError where a request has one. */
+/** Throws ApiError if a request has a condition. For write routes that would otherwise ignore it. */
 export function refuseConditions(headers: Headers): void {
   if (!headers.has('If-Match') && !headers.has('If-None-Match')) return;
   throw new ApiError(400, 'bad-request', 'If-Match and If-None-Match are for PUT and DELETE of /v1/kv/{key}.');
 }
 
-/** Whether a client that names these versions in `If-None-Match` has this one. */
+/** Whether `If-None-Match` lists this ETag, or is `*`. */
 export function hasVersion(ifNoneMatch: string | undefined, etag: string): boolean {
   if (ifNoneMatch === undefined) return false;
   return ifNoneMatch.split(',').some((one) => one.trim() === '*' || one.trim().replace(/^W\//, '') === etag);

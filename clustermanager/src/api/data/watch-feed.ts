@@ -3,22 +3,22 @@ import type { Exchange } from '../environment.js';
 import { ApiError } from '../problem.js';
 import type { DataContext } from './data-context.js';
 
-/** What an event takes beside its key and its value, each of which is there as bytes, as text, and on its way out. */
+/** Memory overhead of an event. Its key and value exist three times: as bytes, as text, and in the output. */
 const EVENT_BYTES = 500;
 const COPIES = 3;
-/** A reply with more events waits for its turn, so that requests of others are served between those of many watches. */
+/** A longer batch waits for a separate turn of the event loop, so that many watches cannot starve other requests. */
 const EVENTS_AT_ONCE = 100;
 
-/** The client of the manager that a watch is for. */
+/** The HTTP or gRPC client that reads a watch. */
 export interface Follower {
   readonly exchange: Exchange | undefined;
-  /** When its bearer token ends, Unix milliseconds; undefined: never. */
+  /** When its bearer token expires, in Unix milliseconds; undefined for never. */
   readonly expiresAtMs: number | undefined;
 }
 
 /**
- * The events of a watch, reply by reply, for as long as the bearer token lasts. Each reply has room among the long values until the
- * next one is asked for, so slow followers together hold no more than that. Throws ApiError and MemDbError.
+ * The events of a watch, in batches, until the bearer token expires. Each batch holds `Room` until the next is asked
+ * for, which bounds the memory of slow followers. Throws ApiError and MemDbError.
  */
 export async function* feedOf(
   { room, world, turns }: DataContext,

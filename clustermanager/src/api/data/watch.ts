@@ -39,11 +39,11 @@ const route = createRoute({
   },
 });
 
-/** Proxies pass on each event at once, and an EventSource comes back after a second. */
+/** These tell proxies to pass on each event at once, and an EventSource to reconnect after a second. */
 const HEADERS = { ...PRIVATE, 'Content-Type': 'text/event-stream; charset=utf-8', 'X-Accel-Buffering': 'no' };
 const OPENING = 'retry: 1000\n\n';
 
-/** The change feed as server-sent events. It is the one route that takes a token in its address, so it has a guard of its own. */
+/** The change feed as server-sent events. Only this route accepts a token in its URL, so it has its own guard. */
 export function registerWatch(api: Api, context: DataContext): void {
   api.openAPIRegistry.registerPath(route);
   api.get(WATCH_PATH, async (request) => {
@@ -67,7 +67,7 @@ export function registerWatch(api: Api, context: DataContext): void {
       key === undefined || (keyBytes?.length ?? wanted.length) === wanted.length;
     const nextText = async (): Promise<string | undefined> => {
       const { done, value } = await feed.next();
-      // An id alone is no event, and is what an EventSource comes back with.
+      // An id without data fires no event, but an EventSource sends it when it reconnects.
       return done ? undefined : `${value.filter(isWanted).map(textOf).join('')}id: ${watch.token}\n\n`;
     };
     const first = nextText();
@@ -79,7 +79,7 @@ export function registerWatch(api: Api, context: DataContext): void {
   });
 }
 
-/** Throws ApiError. Addresses stand in logs and histories, so no token of an administrator is taken there. */
+/** Authenticates the request. Admin tokens are refused in the URL, since URLs end up in logs. Throws ApiError. */
 function followerOf({ req }: DataRequest, context: DataContext): ReturnType<typeof principalOf> {
   const token = req.query('token');
   if (token === undefined) return principalOf(req.header('Authorization'), context, ['client', 'admin']);
@@ -92,8 +92,8 @@ function followerOf({ req }: DataRequest, context: DataContext): ReturnType<type
 }
 
 /**
- * Rejects where the cluster refuses the watch at once. One that is away is waited for behind a status of 200, since an EventSource
- * gives up for good at any other.
+ * Rejects if the cluster refuses the watch at once. An unreachable cluster is waited for after a status of 200, since
+ * an EventSource never reconnects after any other status.
  */
 async function refusalOf(first: Promise<unknown>, { world }: DataContext): Promise<void> {
   let stop = (): void => {};
@@ -107,7 +107,7 @@ function textOf(event: WatchEvent): string {
   return `event: ${event.kind}\nid: ${event.token}\ndata: ${JSON.stringify(jsonOfEvent(event))}\n\n`;
 }
 
-/** Asks for more only when the client has taken what there was. */
+/** A stream that asks for more events only when the client has read the previous ones. */
 function streamOf(
   first: Promise<string | undefined>,
   next: () => Promise<string | undefined>,

@@ -25,7 +25,7 @@ const summaries: Readonly<Record<NodeAction, string>> = {
   replace: 'For a dead node: what it owned goes to the next node that joins',
 };
 
-/** Changes of who owns what: asked for here, decided by the nodes; the epochs that follow show what becomes of them. */
+/** Routes that ask for a change of ownership. The nodes decide on it, and later epochs show the result. */
 export function registerChanges(api: Api, context: ApiContext): void {
   for (const kind of ['leave', 'remove', 'replace'] as const)
     registerNodeChange(api, context, 'post', `/${kind}`, kind);
@@ -93,7 +93,7 @@ function registerPreview(api: Api, context: ApiContext): void {
   });
   api.openapi(route, async (request) => {
     const change = changeOf(request.req.valid('query'), context);
-    // As the nodes have it, who may be newer than this manager.
+    // Passed on unchanged, since the nodes may be newer than this manager.
     return request.json((await context.link.open.admin.preview(change)) as z.infer<typeof previewSchema>, 200);
   });
 }
@@ -117,13 +117,13 @@ async function ask({ link, watcher }: ApiContext, change: ClusterChange): Promis
   return { asked: change.kind, epoch: watcher.topology?.epoch ?? 0 };
 }
 
-/** Where no change is pending, an abort is about what waits to begin: each node may keep something. */
+/** With no change pending, an abort cancels the changes that wait to begin. Any node may hold one. */
 async function forget(client: Client, nodes: readonly NodeView[]): Promise<void> {
   const asked = nodes.filter(({ state }) => state !== 'dead');
   const answers = await Promise.allSettled(
     asked.map(({ number }) => client.admin.change({ kind: 'abort' }, { node: number })),
   );
-  // Who keeps nothing refuses. So do all where there is nothing to forget.
+  // A node that holds no change refuses, so the abort fails only if all nodes do.
   const refusal = answers.find((answer) => answer.status === 'rejected');
   if (refusal !== undefined && answers.every(({ status }) => status === 'rejected')) throw refusal.reason;
 }

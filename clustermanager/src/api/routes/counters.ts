@@ -37,7 +37,7 @@ const add = createRoute({
   responses: responses(addedSchema, 'it was added'),
 });
 
-/** Counters have names of their own: a key of the same name has nothing to do with one. */
+/** Counters have their own namespace: a key of the same name is unrelated. */
 export function registerCounters(api: Api, context: ApiContext): void {
   api.openapi(get, async (request) => {
     const { name } = request.req.valid('param');

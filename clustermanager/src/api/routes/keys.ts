@@ -112,7 +112,7 @@ export function registerKeys(api: Api, context: ApiContext): void {
   });
 }
 
-/** The time that a value gets: as it was given, or what is left to the one that `key` has now. */
+/** The TTL for a write: the given one, or with `keepExpiry` the time that the current value has left. */
 async function timeOf(
   context: ApiContext,
   key: Uint8Array,

@@ -19,13 +19,13 @@ const route = createRoute({
   path: '/login',
   operationId: 'login',
   summary: 'A short-lived bearer token for an admin key, or one that opens data alone for a client key',
-  // It is what gives one.
+  // This is the route that issues tokens.
   security: [],
   request: { query: noQuery, body: { content: { 'application/json': { schema: loginSchema } }, required: true } },
   responses: responses(tokenSchema, 'the token'),
 });
 
-/** Both limits count failures alone: who knows the key is never kept out by those who do not, but by a full second. */
+/** Both rate limits count failures only. The shared one refills within a second, so it delays other users briefly. */
 export function registerLogin(api: Api, { options, world, tokens, audit }: ApiContext): void {
   const { adminKeys, clientKeys, sessionMs, telemetry } = options;
   const limits = { refillMs: LOGIN_REFILL_MS, burst: LOGIN_FAILURES_MAX, sourcesMax: LOGIN_ADDRESSES_MAX };

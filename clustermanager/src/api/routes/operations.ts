@@ -20,7 +20,7 @@ const resolve = createRoute({
   responses: responses(settlementSchema, 'what became of it'),
 });
 
-/** Serial operations that were under way when their answer was lost. */
+/** Resolves serial operations whose answer was lost. */
 export function registerOperations(api: Api, context: ApiContext): void {
   api.openapi(resolve, async (request) => {
     const { operationId } = request.req.valid('json');
