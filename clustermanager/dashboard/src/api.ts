@@ -1,6 +1,6 @@
 const TOKEN = 'memdb-token';
 
-/** A refusal, with the sentence for the person. */
+/** A failed request. Its message is meant for the user. */
 export class ApiFailure extends Error {
   readonly status: number;
   readonly code: string;
@@ -12,7 +12,7 @@ export class ApiFailure extends Error {
   }
 }
 
-/** The token of this tab: it goes when the tab is closed. */
+/** The token is stored per tab, and is gone when the tab closes. */
 export function storedToken(): string | undefined {
   return sessionStorage.getItem(TOKEN) ?? undefined;
 }
@@ -28,12 +28,12 @@ export async function call<Answer>(method: string, path: string, body?: object):
   const headers: Record<string, string> = {};
   if (token !== undefined) headers.Authorization = `Bearer ${token}`;
   if (body !== undefined) headers['Content-Type'] = 'application/json';
-  // Should anything on the way send it twice, it is done once.
+  // If a browser or proxy sends the request twice, it is still applied only once.
   if (method !== 'GET') headers['Idempotency-Key'] = crypto.getRandomValues(new Uint32Array(4)).join('-');
   let response: Response;
   try {
     const init = body === undefined ? { method, headers } : { method, headers, body: JSON.stringify(body) };
-    // Relative: a proxy may have the page below a path of its own.
+    // The URL is relative, since a proxy may serve the page below a path of its own.
     response = await fetch(`api/v1${path}`, init);
   } catch {
     throw new ApiFailure(0, 'unreachable', 'The manager does not answer.');

@@ -1,4 +1,4 @@
-/** What a line of a chart is drawn in, by kind of operation. */
+/** The CSS variable for the line of a kind of operation. */
 export function operationColor(kind: string): string {
   const known: Record<string, string> = {
     get: '--series-0',
@@ -17,7 +17,7 @@ export function operationColor(kind: string): string {
   return known[kind] ?? '--series-7';
 }
 
-/** The value of a colour of the theme that is shown now, for canvases. */
+/** The current value of a CSS variable, since a canvas cannot use variables. */
 export function cssColor(name: string): string {
   return getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 }

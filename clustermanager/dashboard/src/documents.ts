@@ -12,7 +12,7 @@ import type {
   sampleSchema,
 } from '@memdb/clustermanager/parts/api/schemas.js';
 
-/** What the REST API gives: the types of the schemas that it checks with. */
+/** The types of the REST API's responses, derived from its schemas. */
 export type Cluster = (typeof clusterSchema)['_output'];
 export type NodeDocument = (typeof nodeSchema)['_output'];
 export type Preview = (typeof previewSchema)['_output'];

@@ -1,6 +1,5 @@
 import { storedToken } from './api.js';
 
-/** What the page of a key hears of it. */
 export interface KeyListener {
   /** The key may have changed. No further call comes before the promise has settled. */
   onChange(): Promise<void>;
@@ -9,10 +8,10 @@ export interface KeyListener {
 }
 
 const RETRY_MS = 2000;
-/** A key that changes all the time is shown so often. */
+/** Minimum time between two updates of a key that changes constantly. */
 const SHOWN_EVERY_MS = 300;
 
-/** Follows one key by `/v1/watch` while the page is visible: a browser has six connections to a server for all its tabs. */
+/** Follows a key with `/v1/watch`. Only while the page is visible, since all tabs share six connections to a server. */
 export function followKey(name: string, isBase64url: boolean, listener: KeyListener): () => void {
   const query = new URLSearchParams({ key: name, from: 'now', ...(isBase64url ? { encoding: 'base64url' } : {}) });
   let stopper = new AbortController();
@@ -36,7 +35,7 @@ export function followKey(name: string, isBase64url: boolean, listener: KeyListe
   };
 }
 
-/** Resolves with why the events have ended. An EventSource would need the token of the administrator in its address. */
+/** Reads events and returns why they ended. Uses `fetch`, since an EventSource would put the admin token in its URL. */
 async function read(url: string, signal: AbortSignal, listener: KeyListener): Promise<string> {
   const response = await fetch(url, { headers: { Authorization: `Bearer ${storedToken()}` }, signal });
   if (!response.ok || response.body === null) return String((await response.json()).detail);
@@ -56,7 +55,7 @@ async function read(url: string, signal: AbortSignal, listener: KeyListener): Pr
   let before = '';
   for (let next = await reader.read(); !next.done; next = await reader.read()) {
     const text = before + next.value;
-    // The key may have changed before `synced` too. The end of a piece may be the beginning of a line.
+    // `synced` counts too, since the key may have changed before it. `before` catches lines split between chunks.
     isDue ||= /\nevent: (put|delete|synced)\n/.test(text);
     before = text.slice(-'\nevent: delete'.length);
     if (isDue && !isShowing) void show();

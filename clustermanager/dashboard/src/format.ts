@@ -33,7 +33,7 @@ export function showDuration(ms: number): string {
   return `${Math.floor(seconds / 86_400)} d ${Math.floor((seconds % 86_400) / 3600)} h`;
 }
 
-/** With the day, for what may be of yesterday. */
+/** Date and time, for moments that may not be today. */
 export function showDay(ms: number): string {
   return new Date(ms).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short', hour12: false });
 }
@@ -42,7 +42,7 @@ export function showTime(ms: number): string {
   return new Date(ms).toLocaleTimeString(undefined, { hour12: false });
 }
 
-/** Text of users as it is: characters that would act, such as those that turn the direction around, are shown by their code. */
+/** Shows stored text as it is, but escapes control characters, including those that reverse the writing direction. */
 export function showText(text: string): string {
   return text.replace(/(?!\n|\t)[\p{Cc}\p{Bidi_Control}]/gu, (character) => {
     return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;

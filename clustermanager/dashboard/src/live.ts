@@ -1,13 +1,12 @@
 import { storedToken } from './api.js';
 import type { Cluster, ClusterEvent, NodeDocument, Sample } from './documents.js';
 
-/** What the live feed tells. */
 export interface LiveListener {
   onState(cluster: Cluster, nodes: readonly NodeDocument[], sample: Sample | null): void;
-  /** `isAll`: these replace what was known. */
+  /** If `isAll` is true, these events replace all earlier ones. */
   onEvents(events: readonly ClusterEvent[], isAll: boolean): void;
   onConnection(isUp: boolean): void;
-  /** The token is good no more. */
+  /** The token has expired. */
   onExpired(): void;
 }
 
@@ -24,7 +23,7 @@ type Message =
 const RETRY_MS = 1000;
 const TOKEN_EXPIRED = 4401;
 
-/** Follows the live feed and comes back after the last event seen; returns what ends it. */
+/** Follows the live feed, and resumes after the last event when it reconnects. Returns a function that stops it. */
 export function follow(listener: LiveListener): () => void {
   let cursor: string | undefined;
   let socket: WebSocket | undefined;

@@ -1,22 +1,21 @@
-/** What a picture needs to know of a node to colour it. */
 export interface ZonedNode {
   readonly number: number;
-  /** Empty: none. */
+  /** Empty if the node has no zone. */
   readonly zone: string;
 }
 
-/** There are as many as one can tell apart; then they begin again. They are `--hue-0` and so on, of the theme. */
+/** The theme has this many distinguishable hues, `--hue-0` and so on. Further nodes or zones reuse them. */
 const HUES = 8;
-/** Of one hue, that one can tell apart. */
+/** Distinguishable shades of one hue. */
 const SHADES = 6;
-/** Percent of the text's colour that the strongest shade has: towards it alone, so that none is fainter than its hue. */
+/** Percentage of the text colour in the strongest shade. Mixing only towards the text colour never lowers contrast. */
 const STRONGEST = 50;
-/** And no more than this from one shade to the next: more than enough to tell them apart. */
+/** Largest step between two shades, in percent. */
 const STEP_MAX = 25;
 
 /**
- * Zones that nodes are in, in order; fewer than two say nothing, and then a picture goes by node. Nodes without a zone come
- * last: one that joins like that changes no other's colour.
+ * The sorted zones of the nodes; empty if there are fewer than two, in which case colours go by node. "No zone" comes
+ * last, so that a node that joins without one does not change the colours of the others.
  */
 export function zonesOf(nodes: readonly ZonedNode[]): readonly string[] {
   const named = [...new Set(nodes.map(({ zone }) => zone))].filter((zone) => zone !== '').sort();
@@ -24,14 +23,13 @@ export function zonesOf(nodes: readonly ZonedNode[]): readonly string[] {
   return zones.length < 2 ? [] : zones;
 }
 
-/** The colour of a zone. */
 export function zoneColor(zones: readonly string[], zone: string): string {
   return hue(Math.max(0, zones.indexOf(zone)));
 }
 
 /**
- * A colour for each node, as CSS takes it: with several zones a hue for each zone, and a shade of it for each of its nodes,
- * so that an arc shows at a glance whether its copies stand apart; with one zone, or none, a hue for each node by its number.
+ * A CSS colour for each node. With several zones, each zone has a hue and each of its nodes a shade of it, so the ring
+ * shows at a glance whether copies are in different zones. Otherwise each node has a hue by its number.
  */
 export function nodeColors(nodes: readonly ZonedNode[]): (number: number) => string {
   const zones = zonesOf(nodes);
@@ -48,7 +46,7 @@ function hue(at: number): string {
   return `var(--hue-${at % HUES})`;
 }
 
-/** The plain hue for the first, and stronger ones for those after it. */
+/** The first node of a zone gets the plain hue, later ones stronger shades. */
 function shade(color: string, place: number, count: number): string {
   const steps = Math.min(count, SHADES);
   if (steps === 1) return color;

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 
-/** What the page shows. It is the fragment of its address, so that it can be copied and opened again, and Back goes back. */
+/** The current view. It is kept in the URL's fragment, so that links and the Back button work. */
 export type Route =
   | { readonly view: 'cluster' }
   | { readonly view: 'node'; readonly node: string }
@@ -9,7 +9,7 @@ export type Route =
 
 const BASE64URL = '?encoding=base64url';
 
-/** Reads a fragment such as `#/keys/user%3A1`; what means nothing is the cluster. */
+/** Parses a fragment such as `#/keys/user%3A1`. An unknown one shows the cluster. */
 function parseRoute(fragment: string): Route {
   const isBase64url = fragment.endsWith(BASE64URL);
   const path = isBase64url ? fragment.slice(0, -BASE64URL.length) : fragment;
@@ -21,7 +21,7 @@ function parseRoute(fragment: string): Route {
   return { view: 'cluster' };
 }
 
-/** The fragment of an address; relative, whatever path the page is below. */
+/** The link to a route. It is only a fragment, and so works below any path. */
 export function addressOf(route: Route): string {
   switch (route.view) {
     case 'cluster':
@@ -39,7 +39,7 @@ export function goTo(route: Route): void {
   location.hash = addressOf(route);
 }
 
-/** The route that the address names, as it changes. */
+/** The current route; renders again when the URL changes. */
 export function useRoute(): Route {
   const [fragment, setFragment] = useState(location.hash);
   useEffect(() => {
@@ -50,7 +50,7 @@ export function useRoute(): Route {
   return parseRoute(fragment);
 }
 
-/** As it was typed by hand, maybe. */
+/** Keeps text with invalid percent-encoding as it is, since it may have been typed by hand. */
 function decode(text: string): string {
   try {
     return decodeURIComponent(text);

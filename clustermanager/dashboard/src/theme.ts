@@ -9,7 +9,7 @@ function initial(): Theme {
   return matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light';
 }
 
-/** The theme, and what changes it; as the system has it until the person chooses. */
+/** The theme and a function that toggles it. It follows the system until the user chooses one. */
 export function useTheme(): readonly [Theme, () => void] {
   const [theme, setTheme] = useState<Theme>(initial);
   useEffect(() => {
@@ -18,7 +18,7 @@ export function useTheme(): readonly [Theme, () => void] {
   const toggle = (): void => {
     const next = theme === 'dark' ? 'light' : 'dark';
     localStorage.setItem(STORED, next);
-    // Charts read their colours when they are made: the page has them first.
+    // Set before rendering, since charts read their colours from the page when they are created.
     document.documentElement.dataset.theme = next;
     setTheme(next);
   };

@@ -8,7 +8,7 @@ import { ConfirmDialog } from './confirm-dialog.js';
 
 type Pending = NonNullable<Cluster['pending']>;
 
-/** What is wrong, if anything is, and what is under way. */
+/** Shows the problems of the cluster, and the pending change. */
 export function Banner({ cluster, isUp }: { readonly cluster: Cluster | undefined; readonly isUp: boolean }) {
   if (!isUp) {
     return (
@@ -35,7 +35,7 @@ export function Banner({ cluster, isUp }: { readonly cluster: Cluster | undefine
   );
 }
 
-/** The change of owners that is pending: what it is, how far it is, and what can be done about it. */
+/** The pending change of owners, with its progress and buttons to pause or abort it. */
 function Change({ pending }: { readonly pending: Pending }) {
   const { isPaused, changes, partitionsMoving, copies, copiesDone, bytesTaken } = pending;
   const [problem, setProblem] = useState('');

@@ -7,7 +7,7 @@ import type { Theme } from '../theme.js';
 
 const HEIGHT = 220;
 const KINDS_SHOWN = 6;
-/** Of a scale; below all that is measured. */
+/** The smallest range of the y axis. It is below every measurable value. */
 const SCALE_MIN = 1e-6;
 
 interface Line {
@@ -23,13 +23,13 @@ interface ChartProps {
   readonly theme: Theme;
 }
 
-/** Operations a second, a line for each kind that happened lately. */
+/** Operations per second, with a line for each of the busiest kinds. */
 export function OperationsChart({ samples, theme }: ChartProps) {
   const kinds = busiest(samples);
   const lines = kinds.map((kind) => ({
     label: kind,
     color: operationColor(kind),
-    // Where no node told anything there is a gap, not a zero.
+    // A sample in which no node answered is a gap, not a zero.
     values: samples.map(({ operations, nodes }) => (Object.keys(nodes).length === 0 ? null : (operations[kind] ?? 0))),
   }));
   return (
@@ -40,7 +40,7 @@ export function OperationsChart({ samples, theme }: ChartProps) {
   );
 }
 
-/** Operations a second that one node answers. */
+/** Operations per second of one node. */
 export function NodeOperationsChart({ samples, theme, node }: ChartProps & { readonly node: number }) {
   const values = samples.map(({ nodes }) => nodes[node]?.operations ?? null);
   return (
@@ -100,7 +100,7 @@ function Chart({ times, lines, show, theme }: PlotProps) {
   const plot = useRef<uPlot>(undefined as unknown as uPlot);
   const isEmpty = lines.every(({ values }) => values.every((value) => value === null));
   const shape = lines.map(({ label, color }) => `${label}${color}`).join();
-  /** The sample that the pointer is at; the newest one without. */
+  /** The index of the sample under the pointer. Without one, the legend shows the newest values. */
   const [pointed, setPointed] = useState<number | null>(null);
   const data = [times, ...lines.map(({ values }) => values)] as unknown as uPlot.AlignedData;
   useEffect(() => {
@@ -164,7 +164,7 @@ function optionsFor(
     legend: { show: false },
     cursor: { y: false, points: { size: 7 } },
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
-    // On the right half of a label of time has room.
+    // The right padding leaves room for half of a time label.
     padding: [8, 28, 0, 0],
     scales: { y: { range: (_plot, _low, high) => [0, Math.max(high * 1.1, SCALE_MIN)] } },
     axes: [
@@ -178,7 +178,7 @@ function optionsFor(
         ...axis,
         size: 64,
         values: (_plot, splits) => {
-          // Where nothing happened there is only zero to name.
+          // If all values are zero, only the zero gets a label.
           const isFlat = isEmpty || (splits.at(-1) ?? 0) <= SCALE_MIN;
           return splits.map((value) => (value === 0 && !isEmpty ? '0' : isFlat ? '' : show(value)));
         },

@@ -4,19 +4,19 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 export interface ConfirmDialogProps {
   readonly title: string;
   readonly children: ComponentChildren;
-  /** Of the button that does it. */
+  /** The label of the confirming button. */
   readonly action: string;
   readonly onConfirm: () => Promise<void>;
   readonly onClose: () => void;
 }
 
-/** Asks before something is done; Escape and the first button do nothing. The focus goes back to where it was. */
+/** Asks for confirmation. Escape and Cancel close it, and the focus returns to where it was. */
 export function ConfirmDialog({ title, children, action, onConfirm, onClose }: ConfirmDialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [problem, setProblem] = useState('');
   const [isBusy, setIsBusy] = useState(false);
   useEffect(() => dialog.current?.showModal(), []);
-  // Only a dialog that is closed, and not just taken away, gives the focus back.
+  // The focus only returns if the dialog is closed, not if it is just unmounted.
   const close = (): void => dialog.current?.close();
   const confirm = async (): Promise<void> => {
     setIsBusy(true);

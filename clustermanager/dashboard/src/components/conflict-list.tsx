@@ -6,9 +6,9 @@ import { addressOf, type Route } from '../route.js';
 
 const SHOWN = 50;
 
-/** Writes that lost to one that had not seen them, and how much was mended. */
+/** Lists writes that lost to a concurrent one, and counts repairs. */
 export function ConflictList({ cluster }: { readonly cluster: Cluster | undefined }) {
-  // It changes when there is something new to ask for.
+  // The list is fetched again whenever this total changes.
   const total = cluster?.conflicts ?? 0;
   const isTold = cluster !== undefined && cluster.nodes.up > 0;
   const repairs = isTold ? cluster.repairs : undefined;
@@ -63,7 +63,7 @@ function routeTo(key: string, keyBase64: string | undefined): Route {
   return { view: 'key', key: inPath, isBase64url: true };
 }
 
-/** Where the two writes came in: a version carries the node that coordinated it. */
+/** Names the nodes that coordinated the two writes. */
 function waysText(winner: number, loser: number): string {
   return winner === loser ? `both by way of node ${winner}` : `by way of node ${winner}; the other by node ${loser}`;
 }

@@ -4,11 +4,11 @@ import type { Added, CounterDocument } from '../documents.js';
 
 export interface CounterEntryProps {
   readonly name: string;
-  /** Asks again when it changes. */
+  /** The counter is read again whenever this number changes. */
   readonly asked: number;
 }
 
-/** The value of a counter, and adding to it. Counters have names of their own, apart from keys. */
+/** Shows a counter, with buttons to add and subtract. Counters have a namespace apart from keys. */
 export function CounterEntry({ name, asked }: CounterEntryProps) {
   const [amount, setAmount] = useState('1');
   const [found, setFound] = useState<CounterDocument>();

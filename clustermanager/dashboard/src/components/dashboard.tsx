@@ -44,7 +44,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
     return follow({
       onConnection: (up) => {
         setIsUp(up);
-        // A refused WebSocket does not say why: ask in a way that does.
+        // A refused WebSocket gives no status, so a request finds out whether the token has expired.
         if (!up) call('GET', '/cluster').catch(expired);
       },
       onExpired: onLogout,

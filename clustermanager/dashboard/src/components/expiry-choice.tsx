@@ -1,6 +1,6 @@
 import { showDay, showDuration } from '../format.js';
 
-/** When a value that is stored is to expire: as the one before it, never, or after so many milliseconds. */
+/** The expiry of a new value: that of the current value, never, or a TTL in milliseconds. */
 export type Expiry = 'keep' | 'never' | `${number}`;
 
 const TIMES = [
@@ -11,13 +11,13 @@ const TIMES = [
 ] as const;
 
 export interface ExpiryChoiceProps {
-  /** Of the value that is there, as the API tells it. */
+  /** The expiry of the current value, as an ISO date. */
   readonly expiresAt: string | null | undefined;
   readonly chosen: Expiry;
   readonly onChoose: (chosen: Expiry) => void;
 }
 
-/** Says when the value expires, and lets choose what holds for the next one. */
+/** Shows when the value expires, and lets the user choose the expiry of the next one. */
 export function ExpiryChoice({ expiresAt, chosen, onChoose }: ExpiryChoiceProps) {
   return (
     <div class="expiry">
@@ -35,12 +35,12 @@ export function ExpiryChoice({ expiresAt, chosen, onChoose }: ExpiryChoiceProps)
   );
 }
 
-/** Editing a value keeps its time unless told otherwise. */
+/** The default choice: editing a value keeps its expiry. */
 export function usualExpiry(expiresAt: string | null | undefined): Expiry {
   return expiresAt == null ? 'never' : 'keep';
 }
 
-/** What a request that stores a value says of it. */
+/** The choice as fields of a request body. */
 export function expiryFields(chosen: Expiry): { readonly keepExpiry?: true; readonly ttlMs?: number } {
   if (chosen === 'keep') return { keepExpiry: true };
   return chosen === 'never' ? {} : { ttlMs: Number(chosen) };

@@ -8,21 +8,21 @@ import { type Expiry, ExpiryChoice, expiryFields, usualExpiry } from './expiry-c
 import { KeyReplicas } from './key-replicas.js';
 
 export interface KeyEntryProps {
-  /** As text, or in base64url where it is none. */
+  /** The key as text, or in base64url if it is not valid text. */
   readonly name: string;
   readonly isBase64url: boolean;
-  /** Asks again when it changes. */
+  /** The key is read again whenever this number changes. */
   readonly asked: number;
 }
 
-/** One key: what each replica holds, its value, and changes to it. It follows what others do to the key. */
+/** Shows one key with its replicas, lets the user edit it, and follows changes by other clients. */
 export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
   const [value, setValue] = useState('');
   const [found, setFound] = useState<Explanation>();
   const [problem, setProblem] = useState('');
   const [isDeleting, setIsDeleting] = useState(false);
   const [expiry, setExpiry] = useState<Expiry>('never');
-  /** Why the key is not followed, and whether it has changed under what is being typed. */
+  /** Why changes are not being followed; empty while they are. */
   const [unfollowed, setUnfollowed] = useState('');
   const [isOutdated, setIsOutdated] = useState(false);
   const isEdited = useRef(false);
@@ -47,7 +47,7 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
   };
   const look = async (): Promise<void> => show(await call<Explanation>('GET', path()));
   useEffect(() => void run(look), [asked]);
-  // What is being typed stays, and so does the version that "Store if unchanged" compares with.
+  // During an edit, keep the typed text and the version that "Store if unchanged" compares with.
   const onChange = async (): Promise<void> => {
     try {
       const now = await call<Explanation>('GET', path());

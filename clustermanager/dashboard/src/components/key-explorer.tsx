@@ -4,10 +4,10 @@ import { CounterEntry } from './counter-entry.js';
 import { KeyEntry } from './key-entry.js';
 import { NameForm } from './name-form.js';
 
-/** Where a key is, what each replica holds, and why one version wins; changes to it; and counters. */
+/** The card for looking up and changing a key or a counter. */
 export function KeyExplorer({ route }: { readonly route: Route }) {
   const [view, setView] = useState<'key' | 'counter'>('key');
-  /** Grows when what is shown is asked for again. */
+  /** Incremented to reload the key or counter that is already shown. */
   const [asked, setAsked] = useState(0);
   useEffect(() => {
     if (route.view === 'key' || route.view === 'counter') setView(route.view);
@@ -64,7 +64,7 @@ export function KeyExplorer({ route }: { readonly route: Route }) {
   );
 }
 
-/** A key that is no text is shown in base64url; asked for again as it stands there, it is the same one. */
+/** Whether the user has resubmitted a binary key in the base64url form in which it is shown. */
 function isShownInBase64url(route: Route, typed: string): boolean {
   return route.view === 'key' && route.isBase64url && route.key === typed;
 }

@@ -1,4 +1,3 @@
-/** The ring. */
 export function Logo() {
   return (
     <svg class="logo" viewBox="0 0 32 32" aria-hidden="true">

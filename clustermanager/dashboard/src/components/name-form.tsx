@@ -2,14 +2,14 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 
 export interface NameFormProps {
   readonly label: string;
-  /** On the button. */
+  /** The label of the button. */
   readonly action: string;
-  /** Empty: nothing was looked for yet. */
+  /** The name that is shown now; empty before the first search. */
   readonly name: string;
   readonly onSubmit: (name: string) => void;
 }
 
-/** Asks for the name of a key or a counter. Once one is shown the focus is here: another may follow. */
+/** Asks for the name of a key or counter. It keeps the focus after a search, since another may follow. */
 export function NameForm({ label, action, name, onSubmit }: NameFormProps) {
   const id = label.toLowerCase();
   const [typed, setTyped] = useState(name);

@@ -7,11 +7,11 @@ import { ConfirmDialog } from './confirm-dialog.js';
 export type ActionKind = 'kill' | 'stop' | 'leave' | 'remove' | 'replace';
 
 interface Words {
-  /** On the button. */
+  /** The label of the button that opens the dialog. */
   readonly verb: string;
-  /** Of the dialog; it names the node. */
+  /** The title of the dialog. */
   readonly question: (node: string) => string;
-  /** On the button that does it. */
+  /** The label of the confirming button. */
   readonly action: (node: string) => string;
   readonly path: string;
   readonly text: string;
@@ -51,7 +51,7 @@ const WORDS: Readonly<Record<ActionKind, Words>> = {
   ),
 };
 
-/** What can be done to a node in that state, the mildest first. */
+/** The actions for a node in that state, mildest first. */
 function actionsFor(state: string): readonly ActionKind[] {
   if (state === 'up' || state === 'starting') return ['leave', 'stop', 'kill'];
   if (state === 'draining') return ['kill'];
@@ -63,7 +63,7 @@ export interface NodeButtonsProps {
   readonly onWant: (kind: ActionKind) => void;
 }
 
-/** A button for each thing that can be done to a node now. */
+/** A button for each action that the node's state allows. */
 export function NodeButtons({ node, onWant }: NodeButtonsProps) {
   return (
     <>
@@ -88,7 +88,7 @@ export interface ActionDialogProps {
   readonly onClose: () => void;
 }
 
-/** Asks before anything is done to a node, by its name, and says what would move. */
+/** Asks for confirmation of an action on a node, with a preview of the data that would move. */
 export function ActionDialog({ kind, node, onClose }: ActionDialogProps) {
   const { question, action, path, text } = WORDS[kind];
   const name = `node ${node.number}`;

@@ -71,7 +71,7 @@ export function NodePage({ name, nodes, samples, events, theme }: NodePageProps)
   );
 }
 
-/** What is known, by name. Of a node that is away it is from its last answer. */
+/** Labels and values for the page. For a node that is down they come from its last answer. */
 function factsOf(node: NodeDocument): readonly (readonly [fact: string, value: string])[] {
   const { load, storage, heardAtMs, pid, generation } = node;
   const facts: readonly (readonly [string, string | undefined])[] = [

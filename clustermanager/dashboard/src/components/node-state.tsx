@@ -10,10 +10,10 @@ const TONES: Readonly<Record<string, string>> = {
   dead: 'critical',
 };
 
-/** What a node does that comes or goes says more than that it answers. */
+/** For a node that answers, joining or leaving is shown instead of its state. */
 const STANDINGS: Readonly<Record<string, string>> = { joining: 'joining', departing: 'leaving' };
 
-/** The state of a node, and since when it is in it. */
+/** The state of a node, and how long it has had it. */
 export function NodeState({ node }: { readonly node: NodeDocument }) {
   const { state, standing, reason, sinceMs, isSinceKnown, uptimeMs } = node;
   const duration = `${isSinceKnown ? '' : 'at least '}${showDuration(Date.now() - sinceMs)}`;

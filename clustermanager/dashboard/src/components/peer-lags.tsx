@@ -4,12 +4,12 @@ import { NodeSwatch } from './node-swatch.js';
 
 type Peer = NodeDocument['lag'][number];
 
-/** Peers whose lag has room in a row; of more, the worst ones are shown. */
+/** Most peers that fit into a row. If there are more, the worst are shown. */
 const PEERS_SHOWN = 4;
-/** So many records behind are worth a look. */
+/** A lag of more records is shown as a warning. */
 const LAG_RECORDS = 1000;
 
-/** How far other nodes are behind this one's writes: each by its colour, those that are worst off first when there are many. */
+/** How far each peer is behind this node's writes. */
 export function PeerLags({ peers }: { readonly peers: readonly Peer[] }) {
   if (peers.length === 0) return <>–</>;
   const isCrowded = peers.length > PEERS_SHOWN;

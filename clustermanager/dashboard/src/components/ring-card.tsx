@@ -20,7 +20,7 @@ const BAND = 13;
 const GAP = 3;
 const MARK = 3;
 
-/** The owners of the partitions as a picture: a band for each place of the preference lists, the first one outside. */
+/** Draws the owners of the partitions: one band per place in the preference lists, the first outermost. */
 export function RingCard({ ring, states }: RingCardProps) {
   const [pointed, setPointed] = useState<number>();
   return (
@@ -39,7 +39,7 @@ export function RingCard({ ring, states }: RingCardProps) {
   );
 }
 
-/** How the picture is read. */
+/** Explains the bands and marks of the picture. */
 function Marks() {
   return (
     <ul class="hint ring-key">
@@ -59,7 +59,7 @@ interface LegendProps {
   readonly states: ReadonlyMap<number, string>;
 }
 
-/** What each colour stands for: by zone, and in it by node; or by node alone. */
+/** The colours of the nodes, grouped by zone if there are several zones. */
 function Legend({ nodes, states }: LegendProps) {
   const zones = zonesOf(nodes);
   if (zones.length === 0) {
@@ -160,7 +160,7 @@ function RingPicture({ ring, states, pointed, onPoint }: PictureProps) {
         )),
       )}
       {[
-        // Each in a place of its own: a partition may lack an owner and move.
+        // Each mark has its own radius, since a partition can lack an owner and be moving at once.
         { arcs: lacking, tone: 'critical', radius: OUTER + GAP + MARK },
         { arcs: moving, tone: 'warning', radius: OUTER + GAP + 2 * MARK + 1 },
       ].map(({ arcs, tone, radius }) =>
@@ -212,7 +212,7 @@ function arcsOf(partitions: number, keyOf: (partition: number) => number): Arc[]
 }
 
 function arcPath({ first, count }: Arc, partitions: number, radius: number, width: number): string {
-  // A whole turn has no beginning and no end: it is drawn as nearly one.
+  // SVG cannot draw an arc whose ends coincide, so a full circle stops just short.
   const end = count === partitions ? first + count - 0.001 : first + count;
   const at = (partition: number, distance: number): string => {
     const angle = (partition / partitions) * 2 * Math.PI;

@@ -1,7 +1,7 @@
 import type { Cluster } from '../documents.js';
 import { showBytes, showCount, showRate } from '../format.js';
 
-/** The numbers that say how the cluster is. */
+/** The key figures of the cluster. */
 export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
   if (cluster === undefined) return <section class="tiles" aria-busy="true" />;
   const { health, nodes, replicas, replicationFactor, partitions, underReplicated, unavailable } = cluster;
@@ -22,7 +22,7 @@ export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
         label="Nodes up"
         unknown={untold}
         value={`${nodes.up} / ${nodes.total}`}
-        // One that joins is not up yet, and nothing is wrong.
+        // A joining node is not up yet, which is no reason for a warning.
         tone={nodes.up === nodes.total || health === 'ok' ? undefined : nodes.up === 0 ? 'critical' : 'warning'}
         note={`epoch ${cluster.epoch}`}
       />

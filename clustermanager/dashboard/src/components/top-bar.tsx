@@ -13,7 +13,7 @@ export interface TopBarProps {
   readonly onLogout: () => void;
 }
 
-/** Which cluster this is and how it is, and what belongs to the page itself. */
+/** The name and health of the cluster, and the buttons for theme and logout. */
 export function TopBar({ cluster, isUp, theme, onTheme, onLogout }: TopBarProps) {
   const { text, tone } = shownHealth(cluster, isUp);
   useEffect(() => {
@@ -49,12 +49,12 @@ export function TopBar({ cluster, isUp, theme, onTheme, onLogout }: TopBarProps)
 }
 
 function shownHealth(cluster: Cluster | undefined, isUp: boolean): { readonly text: string; readonly tone: string } {
-  // What was heard last says nothing about now.
+  // Without a connection the last known health may be out of date.
   if (!isUp) return { text: 'No connection', tone: 'critical' };
   return cluster === undefined ? { text: 'Connecting', tone: '' } : HEALTH[cluster.health];
 }
 
-/** A moon for the light theme, a sun for the dark one: what a press brings. */
+/** Shows the theme that a click switches to: a moon in the light theme, a sun in the dark one. */
 function ThemeIcon({ theme }: { readonly theme: Theme }) {
   const sun =
     'M12 2v2.5M12 19.5V22M4.9 4.9l1.8 1.8M17.3 17.3l1.8 1.8M2 12h2.5M19.5 12H22M4.9 19.1l1.8-1.8M17.3 6.7l1.8-1.8';
