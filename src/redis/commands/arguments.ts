@@ -1,3 +1,4 @@
+import { byteText } from '@memdb/protocol';
 import { RedisError } from './reply.js';
 
 /** The arguments of a command, without its name. */
@@ -8,17 +9,12 @@ export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
 
 const INTEGER = /^(?:0|-?[1-9][0-9]{0,18})$/;
-const INTEGER_MIN: bigint = -(2n ** 63n);
-const INTEGER_MAX: bigint = 2n ** 63n - 1n;
-
-/** An argument as text, byte by byte: options are ASCII. */
-export function textOf(argument: Uint8Array): string {
-  return Buffer.from(argument.buffer, argument.byteOffset, argument.length).toString('latin1');
-}
+export const INTEGER_MIN: bigint = -(2n ** 63n);
+export const INTEGER_MAX: bigint = 2n ** 63n - 1n;
 
 /** An option in upper case: options are case-insensitive. */
 export function optionOf(argument: Uint8Array): string {
-  return textOf(argument).toUpperCase();
+  return byteText(argument).toUpperCase();
 }
 
 const SHOWN_BYTES = 128;
@@ -31,7 +27,7 @@ export function shownOf(argument: Uint8Array): string {
 
 /** Parses a signed 64-bit integer. Throws RedisError with the text `problem`. */
 export function integerOf(argument: Uint8Array | undefined, problem: string = NOT_AN_INTEGER): bigint {
-  const text = argument === undefined ? '' : textOf(argument);
+  const text = argument === undefined ? '' : byteText(argument);
   const number = INTEGER.test(text) ? BigInt(text) : undefined;
   if (number === undefined || number < INTEGER_MIN || number > INTEGER_MAX) throw new RedisError(problem);
   return number;

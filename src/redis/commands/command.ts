@@ -70,10 +70,10 @@ export function onKey(
   name: string,
   arity: number,
   writes: boolean,
-  plan: (given: Arguments, context: CommandContext) => Plan,
+  plan: (given: Arguments, nowMs: number, name: string) => Plan,
 ): KeyCommand {
   const step = (given: Arguments, context: CommandContext): Step => ({
-    plans: [{ key: given[0], plan: plan(given, context) }],
+    plans: [{ key: given[0], plan: plan(given, context.nowMs, name) }],
     join: ([reply]) => reply,
   });
   return { kind: 'keys', name, arity, flags: writes ? WRITES : READS, keys: [1, 1, 1], step };

@@ -1,14 +1,15 @@
 import type { ChangeExpiry } from '@memdb/protocol';
 import {
   type Arguments,
+  INTEGER_MAX,
+  INTEGER_MIN,
   integerOf,
-  NOT_AN_INTEGER,
-  OptionReader,
+  type OptionReader,
   optionOf,
   shownOf,
   syntaxError,
 } from './arguments.js';
-import type { Looked, Plan } from './plan.js';
+import { DELETED, type Looked, oneIfApplied, type Plan, planChange } from './plan.js';
 import { RedisError, type Reply } from './reply.js';
 
 /** How an argument gives a deadline: in seconds or milliseconds, from now or as Unix time. */
@@ -28,8 +29,6 @@ const FORMS: ReadonlyMap<string, DeadlineForm> = new Map([
   ['EXAT', SECONDS_AT],
   ['PXAT', MILLISECONDS_AT],
 ]);
-const TIME_MAX: bigint = 2n ** 63n - 1n;
-const TIME_MIN: bigint = -(2n ** 63n);
 /** The latest time that a `Date` can hold. Later deadlines are reduced to it. */
 const DEADLINE_MS_MAX = 8.64e15;
 
@@ -61,7 +60,7 @@ export class ExpiryOption {
     if (this.#option === undefined) return undefined;
     const form = FORMS.get(this.#option);
     if (form === undefined) return { kind: this.#option === 'KEEPTTL' ? 'keep' : 'never' };
-    return expiryAt(lifetimeOf(this.#argument, form, nowMs, this.#command));
+    return { kind: 'at', ms: lifetimeOf(this.#argument, form, nowMs, this.#command), unlessSet: false };
   }
 }
 
@@ -72,10 +71,10 @@ function deadlineOf(
   nowMs: number,
   command: string,
 ): number {
-  const number = integerOf(argument, NOT_AN_INTEGER);
+  const number = integerOf(argument);
   const base = isAbsolute ? 0n : BigInt(Math.floor(nowMs));
   const ms = number * unitMs;
-  if (ms < TIME_MIN || ms + base > TIME_MAX) throw invalidExpiry(command);
+  if (ms < INTEGER_MIN || ms + base > INTEGER_MAX) throw invalidExpiry(command);
   return Math.min(Number(ms + base), DEADLINE_MS_MAX);
 }
 
@@ -86,16 +85,12 @@ export function lifetimeOf(
   nowMs: number,
   command: string,
 ): number {
-  if (integerOf(argument, NOT_AN_INTEGER) <= 0n) throw invalidExpiry(command);
+  if (integerOf(argument) <= 0n) throw invalidExpiry(command);
   return deadlineOf(argument, form, nowMs, command);
 }
 
 function invalidExpiry(command: string): RedisError {
   return new RedisError(`ERR invalid expire time in '${command}' command`);
-}
-
-function expiryAt(atMs: number, unlessSet = false): ChangeExpiry {
-  return { kind: 'at', ms: atMs, unlessSet };
 }
 
 /** EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT. */
@@ -104,16 +99,9 @@ export function planExpire(given: Arguments, form: DeadlineForm, nowMs: number, 
   const atMs = deadlineOf(given[1], form, nowMs, command);
   const isOver = atMs <= nowMs;
   if (conditions.size === 0) {
-    return {
-      kind: 'change',
-      change: {
-        condition: { kind: 'present' },
-        effect: { kind: isOver ? 'remove' : 'keep' },
-        expiry: isOver ? { kind: 'keep' } : expiryAt(atMs),
-        tells: 'nothing',
-      },
-      reply: ({ applied }) => (applied ? 1 : 0),
-    };
+    const effect = { kind: isOver ? 'remove' : 'keep' } as const;
+    const expiry: ChangeExpiry = isOver ? { kind: 'keep' } : { kind: 'at', ms: atMs, unlessSet: false };
+    return planChange({ condition: { kind: 'present' }, effect, expiry }, oneIfApplied);
   }
   return {
     kind: 'look',
@@ -127,18 +115,16 @@ export function planExpire(given: Arguments, form: DeadlineForm, nowMs: number, 
         (conditions.has('GT') && atMs <= heldMs) ||
         (conditions.has('LT') && atMs >= heldMs);
       if (isRefused) return { reply: 0 };
-      return { reply: 1, next: isOver ? { value: undefined, expiresAtMs: 0 } : { value, expiresAtMs: atMs } };
+      return { reply: 1, next: isOver ? DELETED : { value, expiresAtMs: atMs } };
     },
   };
 }
 
 function conditionsOf(given: Arguments): ReadonlySet<string> {
   const conditions = new Set<string>();
-  const options = new OptionReader(given, 2);
-  while (!options.isOver) {
-    const given = options.value();
-    const option = optionOf(given);
-    if (!['NX', 'XX', 'GT', 'LT'].includes(option)) throw new RedisError(`ERR Unsupported option ${shownOf(given)}`);
+  for (const argument of given.slice(2)) {
+    const option = optionOf(argument);
+    if (!['NX', 'XX', 'GT', 'LT'].includes(option)) throw new RedisError(`ERR Unsupported option ${shownOf(argument)}`);
     conditions.add(option);
   }
   if (conditions.has('NX') && conditions.size > 1) {

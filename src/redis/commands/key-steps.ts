@@ -1,10 +1,9 @@
-import type { KeyChange } from '@memdb/protocol';
+import { byteText, type KeyChange } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { Database } from './database.js';
 import { type KeyStep, KeyView } from './key-view.js';
 import type { NextContent } from './plan.js';
 import { RedisError } from './reply.js';
-import { nameOf } from './transaction.js';
 
 interface Waiting {
   readonly step: KeyStep<unknown>;
@@ -34,7 +33,7 @@ export class KeySteps {
   run<Result>(key: Uint8Array, content: KeyContent, step: KeyStep<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const one = { step, resolve, reject };
-      const waiting = this.#waiting.get(nameOf(key));
+      const waiting = this.#waiting.get(byteText(key));
       if (waiting === undefined) void this.#begin(key, content, one);
       else waiting.push(one);
     });
@@ -42,14 +41,14 @@ export class KeySteps {
 
   async #begin(key: Uint8Array, content: KeyContent, first: Waiting): Promise<void> {
     const waiting: Waiting[] = [];
-    this.#waiting.set(nameOf(key), waiting);
-    await this.#settle(key, [first], content);
-    while (waiting.length > 0) await this.#settle(key, waiting.splice(0, GROUP_MAX), undefined);
-    this.#waiting.delete(nameOf(key));
+    this.#waiting.set(byteText(key), waiting);
+    await this.#runGroup(key, [first], content);
+    while (waiting.length > 0) await this.#runGroup(key, waiting.splice(0, GROUP_MAX), undefined);
+    this.#waiting.delete(byteText(key));
   }
 
   /** Runs the steps in order, stores their combined result, and answers them. `known` saves the first read. */
-  async #settle(key: Uint8Array, group: readonly Waiting[], known: KeyContent | undefined): Promise<void> {
+  async #runGroup(key: Uint8Array, group: readonly Waiting[], known: KeyContent | undefined): Promise<void> {
     try {
       let content = known;
       for (let tries = 0; tries < TRIES_MAX; tries++) {

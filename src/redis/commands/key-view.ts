@@ -1,6 +1,6 @@
 import { applyChange, type KeyContent } from '../../model/apply-change.js';
 import { NOT_AN_INTEGER } from './arguments.js';
-import type { NextContent, Plan, ScriptPlan } from './plan.js';
+import { DELETED, type NextContent, type Plan, type ScriptPlan } from './plan.js';
 import { RedisError, type Reply } from './reply.js';
 import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
 
@@ -46,7 +46,7 @@ export class KeyView {
         return content.value === undefined ? 0 : 1;
       case 'delete':
         if (content.value === undefined) return 0;
-        this.#put({ value: undefined, expiresAtMs: 0 });
+        this.#put(DELETED);
         return 1;
       case 'read':
         return plan.reply(content);

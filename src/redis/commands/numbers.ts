@@ -1,36 +1,35 @@
-import type { ChangeExpiry, ChangeReply, KeyChange } from '@memdb/protocol';
-import { type Arguments, integerOf, NOT_A_FLOAT, OptionReader, syntaxError, textOf } from './arguments.js';
+import { byteText, type ChangeExpiry } from '@memdb/protocol';
+import {
+  type Arguments,
+  INTEGER_MAX,
+  INTEGER_MIN,
+  integerOf,
+  NOT_A_FLOAT,
+  OptionReader,
+  syntaxError,
+} from './arguments.js';
 import { add, type Decimal, decimalOf, decimalText, isLess, subtract } from './decimal.js';
 import { ExpiryOption } from './expiry.js';
-import type { Looked, Plan } from './plan.js';
-import { Fraction, RedisError, type Reply } from './reply.js';
-
-const LEAST: bigint = -(2n ** 63n);
-const MOST: bigint = 2n ** 63n - 1n;
+import { type Looked, type Plan, planChange } from './plan.js';
+import { Fraction, RedisError } from './reply.js';
 
 /** INCR, DECR and INCRBY. */
 export function planAdd(amount: bigint): Plan {
-  const change: KeyChange = {
-    condition: { kind: 'none' },
-    effect: { kind: 'add', amount, least: LEAST, most: MOST, saturates: false },
-    expiry: { kind: 'keep' },
-    tells: 'after',
-  };
-  const reply = ({ applied, value }: ChangeReply): Reply => {
+  const effect = { kind: 'add', amount, least: INTEGER_MIN, most: INTEGER_MAX, saturates: false } as const;
+  return planChange({ effect, tells: 'after' }, ({ applied, value }) => {
     if (!applied) throw new RedisError('ERR increment or decrement would overflow');
     return numberIn(value);
-  };
-  return { kind: 'change', change, reply };
+  });
 }
 
 /** DECRBY. The smallest integer cannot be negated in 64 bits. */
 export function planSubtract(amount: bigint): Plan {
-  if (amount === LEAST) throw new RedisError('ERR decrement would overflow');
+  if (amount === INTEGER_MIN) throw new RedisError('ERR decrement would overflow');
   return planAdd(-amount);
 }
 
 function numberIn(value: Uint8Array | undefined): bigint {
-  return value === undefined ? 0n : BigInt(textOf(value));
+  return value === undefined ? 0n : BigInt(byteText(value));
 }
 
 /** INCRBYFLOAT. */
@@ -47,7 +46,7 @@ export function planAddFraction([, amount]: Arguments): Plan {
 
 /** Parses a decimal number. Throws RedisError. */
 function fractionOf(argument: Uint8Array, problem: string = NOT_A_FLOAT): Decimal {
-  const number = decimalOf(textOf(argument));
+  const number = decimalOf(byteText(argument));
   if (number === undefined) throw new RedisError(problem);
   return number;
 }
@@ -114,22 +113,16 @@ function planBoundedInteger(asked: BoundedAdd, nowMs: number): Plan {
   const numberOf = (argument: Uint8Array | undefined, name: string, other: bigint): bigint =>
     argument === undefined ? other : integerOf(argument, `ERR ${name} is not an integer or out of range`);
   const amount = numberOf(asked.amount, 'Increment', 1n);
-  const least = numberOf(asked.least, 'LBOUND', LEAST);
-  const most = numberOf(asked.most, 'UBOUND', MOST);
+  const least = numberOf(asked.least, 'LBOUND', INTEGER_MIN);
+  const most = numberOf(asked.most, 'UBOUND', INTEGER_MAX);
   if (least > most) throw new RedisError(LEAST_ABOVE_MOST);
-  const change: KeyChange = {
-    condition: { kind: 'none' },
-    effect: { kind: 'add', amount, least, most, saturates: asked.saturates },
-    expiry: expiryOf(asked, nowMs),
-    tells: 'before',
-  };
-  const reply = ({ applied, value }: ChangeReply): Reply => {
+  const effect = { kind: 'add', amount, least, most, saturates: asked.saturates } as const;
+  return planChange({ effect, expiry: expiryOf(asked, nowMs), tells: 'before' }, ({ applied, value }) => {
     const before = numberIn(value);
     const sum = before + amount;
     const after = !applied ? before : sum < least ? least : sum > most ? most : sum;
     return [after, after - before];
-  };
-  return { kind: 'change', change, reply };
+  });
 }
 
 function planBoundedFraction(asked: BoundedAdd, nowMs: number): Plan {

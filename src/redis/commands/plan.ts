@@ -8,6 +8,8 @@ export interface NextContent {
   readonly expiresAtMs: number;
 }
 
+export const DELETED: NextContent = { value: undefined, expiresAtMs: 0 };
+
 /** What one command does to one key. The same plan can run against the cluster, in a transaction or in a script. */
 export type Plan =
   /** Sets or deletes the key unconditionally. */
@@ -38,3 +40,14 @@ export interface KeyPlan<Kind = Plan> {
   readonly key: Uint8Array;
   readonly plan: Kind;
 }
+
+/** A `change` plan. By default the change is unconditional, keeps the deadline, and returns no value. */
+export function planChange(
+  change: Partial<KeyChange> & Pick<KeyChange, 'effect'>,
+  reply: (changed: ChangeReply) => Reply,
+): Plan {
+  const defaults = { condition: { kind: 'none' }, expiry: { kind: 'keep' }, tells: 'nothing' } as const;
+  return { kind: 'change', change: { ...defaults, ...change }, reply };
+}
+
+export const oneIfApplied = ({ applied }: ChangeReply): Reply => (applied ? 1 : 0);

@@ -1,29 +1,18 @@
+/** A reply that consists of text. Its subclass decides how it is encoded. */
+class TextReply {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
 /** A simple string of the protocol, such as OK. */
-export class Status {
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-  }
-}
-
+export class Status extends TextReply {}
 /** Text for people, such as the reply to INFO: a verbatim string in RESP3, a bulk string in RESP2. */
-export class Report {
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-  }
-}
-
+export class Report extends TextReply {}
 /** A decimal number: a double in RESP3, a bulk string in RESP2. */
-export class Fraction {
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-  }
-}
+export class Fraction extends TextReply {}
 
 /** Pub/sub messages, sent one after the other: pushes in RESP3, arrays in RESP2. */
 export class Pushes {

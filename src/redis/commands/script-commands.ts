@@ -1,9 +1,11 @@
+import { byteText } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
-import { type Arguments, integerOf, optionOf, syntaxError, textOf } from './arguments.js';
+import { type Arguments, integerOf } from './arguments.js';
 import { type Command, type ScriptCommand, type ServerContext, subcommandOf } from './command.js';
 import type { Looked } from './plan.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import type { Script, Scripts } from './scripts.js';
+import { checkFlushMode, serverCommand } from './server-commands.js';
 import type { ScriptStep } from './transaction.js';
 
 const SEVERAL_KEYS =
@@ -37,7 +39,7 @@ function evaluation(
 const bySource = (source: Uint8Array, scripts: Scripts): Script => scripts.add(source);
 
 function bySha(sha: Uint8Array, scripts: Scripts): Script {
-  const script = scripts.find(textOf(sha).toLowerCase());
+  const script = scripts.find(byteText(sha).toLowerCase());
   if (script === undefined) throw new RedisError('NOSCRIPT No matching script. Please use EVAL.');
   return script;
 }
@@ -53,9 +55,9 @@ async function manage(given: Arguments, { scripts }: ServerContext): Promise<Rep
       return script.sha;
     }
     case 'EXISTS':
-      return [first, ...more].map((sha) => (scripts.find(textOf(sha).toLowerCase()) === undefined ? 0 : 1));
+      return [first, ...more].map((sha) => (scripts.find(byteText(sha).toLowerCase()) === undefined ? 0 : 1));
     default:
-      if (more.length > 0 || (first !== undefined && !['SYNC', 'ASYNC'].includes(optionOf(first)))) syntaxError();
+      checkFlushMode(given.slice(1));
       scripts.forgetAll();
       return OK;
   }
@@ -66,13 +68,5 @@ export const SCRIPT_COMMANDS: readonly Command[] = [
   evaluation('evalsha', false, bySha),
   evaluation('eval_ro', true, bySource),
   evaluation('evalsha_ro', true, bySha),
-  {
-    kind: 'server',
-    name: 'script',
-    arity: -2,
-    flags: ['noscript'],
-    keys: [0, 0, 0],
-    isAboutAllKeys: false,
-    run: manage,
-  },
+  serverCommand('script', -2, manage, 'noscript'),
 ];

@@ -1,5 +1,6 @@
+import { byteText } from '@memdb/protocol';
 import { allDone } from './all-done.js';
-import { type Arguments, integerOf, OptionReader, optionOf, syntaxError, textOf } from './arguments.js';
+import { type Arguments, integerOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
 import { type Command, onNoKey, type ServerCommand, type ServerContext, subcommandOf } from './command.js';
 import type { Database } from './database.js';
 import { literalPrefix, matchesGlob } from './glob.js';
@@ -13,8 +14,8 @@ const FLUSHED_AT_ONCE = 256;
 /** DBSIZE counts exactly up to this size. Above it, the reply is the node's estimate for all databases together. */
 const COUNTED_KEYS_MAX = 10_000;
 
-function server(name: string, arity: number, run: ServerCommand['run'], flags: readonly string[] = ['fast']): Command {
-  return { kind: 'server', name, arity, flags, keys: [0, 0, 0], isAboutAllKeys: false, run };
+export function serverCommand(name: string, arity: number, run: ServerCommand['run'], flag = 'fast'): Command {
+  return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: false, run };
 }
 
 function onAllKeys(name: string, arity: number, flag: string, run: ServerCommand['run']): Command {
@@ -25,7 +26,7 @@ function onAllKeys(name: string, arity: number, flag: string, run: ServerCommand
 export function serverCommands(commands: () => ReadonlyMap<string, Command>): readonly Command[] {
   return [
     onNoKey('ping', -1, ([text, ...more]) => {
-      if (more.length > 0) throw new RedisError("ERR wrong number of arguments for 'ping' command");
+      if (more.length > 0) throw wrongArity('ping');
       return text ?? new Status('PONG');
     }),
     onNoKey('echo', 2, ([text]) => text),
@@ -38,21 +39,21 @@ export function serverCommands(commands: () => ReadonlyMap<string, Command>): re
     onAllKeys('keys', 2, 'readonly', ([pattern], { database }) => allKeys(database, pattern)),
     onAllKeys('flushdb', -1, 'write', (given, { database }) => flush(given, database)),
     onAllKeys('flushall', -1, 'write', (given, { allDatabases }) => flush(given, allDatabases())),
-    server('wait', 3, ([copies, timeout]) => {
+    serverCommand('wait', 3, ([copies, timeout]) => {
       integerOf(copies);
       if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)
         throw new RedisError('ERR timeout is negative');
       // An acknowledged write is on a majority already; further copies are not counted.
       return 0;
     }),
-    server('info', -1, (given, context) => new Report(infoText(given, context))),
-    server('config', -2, config, ['admin']),
-    server('command', -1, (given) => describeCommands(given, commands())),
+    serverCommand('info', -1, (given, context) => new Report(infoText(given, context))),
+    serverCommand('config', -2, config, 'admin'),
+    serverCommand('command', -1, (given) => describeCommands(given, commands())),
   ];
 }
 
 async function scan(given: Arguments, { database }: ServerContext): Promise<Reply> {
-  const cursor = textOf(given[0]);
+  const cursor = byteText(given[0]);
   if (!CURSOR.test(cursor)) throw new RedisError('ERR invalid cursor');
   const options = new OptionReader(given, 1);
   let pattern: Uint8Array | undefined;
@@ -105,9 +106,14 @@ async function countKeys(_given: Arguments, { database, keyCount }: ServerContex
   return count;
 }
 
+/** The commands that flush accept SYNC or ASYNC, and ignore it. Throws RedisError for anything else. */
+export function checkFlushMode(given: Arguments): void {
+  if (given.length > 1 || (given.length === 1 && !['SYNC', 'ASYNC'].includes(optionOf(given[0])))) syntaxError();
+}
+
 /** Deletes every key that is there when it begins. */
 async function flush(given: Arguments, database: Database): Promise<Reply> {
-  if (given.length > 1 || (given.length === 1 && !['SYNC', 'ASYNC'].includes(optionOf(given[0])))) syntaxError();
+  checkFlushMode(given);
   for await (const keys of pagesOf(database, NO_BYTES)) {
     for (let at = 0; at < keys.length; at += FLUSHED_AT_ONCE) {
       await allDone(keys.slice(at, at + FLUSHED_AT_ONCE).map((key) => database.delete(key)));
@@ -143,13 +149,13 @@ function config(given: Arguments, { facts }: ServerContext): Reply {
   const [, ...patterns] = given;
   if (subcommand === 'SET') {
     // Programs enable notifications before they subscribe. Here notifications are always on.
-    const [name, value] = patterns.map(textOf);
+    const [name, value] = patterns.map(byteText);
     const isOn = name.toLowerCase() === 'notify-keyspace-events' && /^[AKEg$xelshztd]+$/.test(value);
     if (isOn && patterns.length === 2) return OK;
     throw new RedisError('ERR MemDB is configured in /etc/memdb, and settings of the cluster by memdb setting');
   }
   const isAsked = (name: string): boolean =>
-    patterns.some((pattern) => matchesGlob(Buffer.from(textOf(pattern).toLowerCase()), Buffer.from(name)));
+    patterns.some((pattern) => matchesGlob(Buffer.from(byteText(pattern).toLowerCase()), Buffer.from(name)));
   const hasLog = facts().get('Persistence')?.aof_enabled !== 0;
   return new Map([...SETTINGS, ['appendonly', hasLog ? 'yes' : 'no'] as const].filter(([name]) => isAsked(name)));
 }
@@ -167,7 +173,7 @@ function describeCommands(given: Arguments, commands: ReadonlyMap<string, Comman
     default:
       if (names.length === 0) return all.map(describe);
       return names.map((name) => {
-        const command = commands.get(textOf(name).toLowerCase());
+        const command = commands.get(byteText(name).toLowerCase());
         return command === undefined ? null : describe(command);
       });
   }

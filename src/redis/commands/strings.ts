@@ -1,23 +1,27 @@
-import { type ChangeCondition, type ChangeExpiry, type KeyChange, VALUE_BYTES_HARD_MAX } from '@memdb/protocol';
+import { type ChangeCondition, type ChangeExpiry, VALUE_BYTES_HARD_MAX } from '@memdb/protocol';
 import { recordBytes } from '../../model/record.js';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
 import { type DeadlineForm, ExpiryOption, lifetimeOf, planPersist } from './expiry.js';
-import type { Looked, NextContent, Plan } from './plan.js';
-import { OK, RedisError, Status } from './reply.js';
+import { DELETED, type Looked, type NextContent, oneIfApplied, type Plan, planChange } from './plan.js';
+import { OK, RedisError, type Reply, Status } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
 /** The hard limit for any cluster. Checked early, so that a node never builds a huge value only to refuse it. */
 export const STRING_BYTES_MAX: number = VALUE_BYTES_HARD_MAX;
 export const STRING_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
+type Valued = { readonly value: Uint8Array | undefined };
+const valueOrNil = ({ value }: Valued): Reply => value ?? null;
+const valueLength = ({ value }: Valued): Reply => value?.length ?? 0;
+
 export function planGet(): Plan {
-  return { kind: 'read', reply: ({ value }) => value ?? null };
+  return { kind: 'read', reply: valueOrNil };
 }
 
 /** Writing a value that has already expired deletes the key. */
 function nextOf(value: Uint8Array, expiresAtMs: number, nowMs: number): NextContent {
   const isOver = expiresAtMs !== 0 && expiresAtMs <= nowMs;
-  return isOver ? { value: undefined, expiresAtMs: 0 } : { value, expiresAtMs };
+  return isOver ? DELETED : { value, expiresAtMs };
 }
 
 /** SET with all its options. It is a plain write unless it has a condition, GET or KEEPTTL. */
@@ -87,24 +91,18 @@ export function planSetFor(given: Arguments, form: DeadlineForm, nowMs: number, 
 
 /** SETNX. */
 export function planSetNew([, value]: Arguments): Plan {
-  const change: KeyChange = {
-    condition: { kind: 'absent' },
-    effect: { kind: 'put', value },
-    expiry: { kind: 'never' },
-    tells: 'nothing',
-  };
-  return { kind: 'change', change, reply: ({ applied }) => (applied ? 1 : 0) };
+  const effect = { kind: 'put', value } as const;
+  return planChange({ condition: { kind: 'absent' }, effect, expiry: { kind: 'never' } }, oneIfApplied);
 }
 
-/** GETSET, and GETDEL where the value is undefined. */
-export function planSwap(value: Uint8Array | undefined): Plan {
-  const change: KeyChange = {
-    condition: { kind: value === undefined ? 'present' : 'none' },
-    effect: value === undefined ? { kind: 'remove' } : { kind: 'put', value },
-    expiry: { kind: 'never' },
-    tells: 'before',
-  };
-  return { kind: 'change', change, reply: ({ value: before }) => before ?? null };
+/** GETSET. */
+export function planSwap([, value]: Arguments): Plan {
+  return planChange({ effect: { kind: 'put', value }, expiry: { kind: 'never' }, tells: 'before' }, valueOrNil);
+}
+
+/** GETDEL. */
+export function planGetAndDelete(): Plan {
+  return planChange({ condition: { kind: 'present' }, effect: { kind: 'remove' }, tells: 'before' }, valueOrNil);
 }
 
 /** GETEX: a read, unless it names a deadline. */
@@ -116,28 +114,17 @@ export function planGetAndExpire(given: Arguments, nowMs: number): Plan {
   const expiry = lifetime.expiry(nowMs) ?? { kind: 'keep' };
   if (expiry.kind === 'never') return planPersist((value) => value ?? null);
   const isOver = expiry.kind === 'at' && expiry.ms <= nowMs;
-  const change: KeyChange = {
-    condition: { kind: 'present' },
-    effect: { kind: isOver ? 'remove' : 'keep' },
-    expiry,
-    tells: 'before',
-  };
-  return { kind: 'change', change, reply: ({ value }) => value ?? null };
+  const effect = { kind: isOver ? 'remove' : 'keep' } as const;
+  return planChange({ condition: { kind: 'present' }, effect, expiry, tells: 'before' }, valueOrNil);
 }
 
 /** APPEND replies with the new length. */
 export function planAppend([, tail]: Arguments): Plan {
-  const change: KeyChange = {
-    condition: { kind: 'none' },
-    effect: { kind: 'append', value: tail },
-    expiry: { kind: 'keep' },
-    tells: 'after',
-  };
-  return { kind: 'change', change, reply: ({ value }) => value?.length ?? 0 };
+  return planChange({ effect: { kind: 'append', value: tail }, tells: 'after' }, valueLength);
 }
 
 export function planLength(): Plan {
-  return { kind: 'read', reply: ({ value }) => value?.length ?? 0 };
+  return { kind: 'read', reply: valueLength };
 }
 
 /** GETRANGE: negative offsets count from the end, and the last offset is inclusive. */
@@ -188,9 +175,9 @@ export function planDeleteIf(given: Arguments): Plan {
 }
 
 export function deleteIf(condition: ChangeCondition): Plan {
-  const change: KeyChange = { condition, effect: { kind: 'remove' }, expiry: { kind: 'keep' }, tells: 'before' };
+  const change = { condition, effect: { kind: 'remove' }, tells: 'before' } as const;
   // An absent key satisfies IFNE, but does not count as deleted.
-  return { kind: 'change', change, reply: ({ applied, value }) => (applied && value !== undefined ? 1 : 0) };
+  return planChange(change, ({ applied, value }) => (applied && value !== undefined ? 1 : 0));
 }
 
 /** MEMORY USAGE: the bytes that the key's record takes on each owner. */

@@ -1,3 +1,4 @@
+import { byteText } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { allDone } from './all-done.js';
 import type { Database } from './database.js';
@@ -19,7 +20,7 @@ export interface ScriptStep {
 }
 
 /** A watched key, with its content at the time of WATCH. */
-export interface Watched {
+interface Watched {
   readonly key: Uint8Array;
   readonly content: KeyContent;
 }
@@ -32,18 +33,15 @@ export interface Watched {
 export async function transact(
   database: Database,
   steps: readonly ScriptStep[],
-  watched: readonly Watched[],
+  watched: Watched | undefined,
 ): Promise<readonly Reply[] | typeof NO_LIST> {
-  const keys = distinct([
-    ...steps.flatMap(({ plans }) => plans.map(({ key }) => key)),
-    ...watched.map(({ key }) => key),
-  ]);
-  const written = watched.length === 0 ? await writeBlindly(database, steps, keys) : undefined;
+  const keys = keysOf(steps, watched?.key);
+  const written = watched === undefined ? await writeBlindly(database, steps, keys) : undefined;
   if (written !== undefined) return written;
   if (keys.length !== 1) throw new RedisError(CROSS_SLOT);
   const [key] = keys;
   return database.step(key, async (view) => {
-    const hasChanged = watched.some(({ content }) => !view.isAsAt(content));
+    const hasChanged = watched !== undefined && !view.isAsAt(watched.content);
     return hasChanged ? NO_LIST : runSteps(steps, () => view);
   });
 }
@@ -56,12 +54,12 @@ async function writeBlindly(
 ): Promise<readonly Reply[] | undefined> {
   const counts = keys.length > 1 && countsOnly(steps);
   const contents = counts ? await allDone(keys.map((key) => database.get(key))) : [];
-  const views = new Map(keys.map((key, at) => [nameOf(key), new KeyView(contents[at])]));
-  const replies = await runSteps(steps, (key) => views.get(nameOf(key)));
+  const views = new Map(keys.map((key, at) => [byteText(key), new KeyView(contents[at])]));
+  const replies = await runSteps(steps, (key) => views.get(byteText(key)));
   if (replies.some((reply) => reply instanceof RedisError && reply.message === CROSS_SLOT)) return undefined;
   await allDone(
     keys.map(async (key) => {
-      const next = views.get(nameOf(key))?.next;
+      const next = views.get(byteText(key))?.next;
       if (next !== undefined) await write(database, key, next);
     }),
   );
@@ -96,16 +94,14 @@ async function runSteps(
   return replies;
 }
 
-function distinct(keys: readonly Uint8Array[]): Uint8Array[] {
-  return [...new Map(keys.map((key) => [nameOf(key), key])).values()];
+/** The distinct keys of a transaction, including the watched one. */
+export function keysOf(steps: readonly ScriptStep[], watched: Uint8Array | undefined): Uint8Array[] {
+  const keys = steps.flatMap(({ plans }) => plans.map(({ key }) => key));
+  if (watched !== undefined) keys.push(watched);
+  return [...new Map(keys.map((key) => [byteText(key), key])).values()];
 }
 
 /** Keeps only the last plan for each key. */
 export function lastOfEachKey(plans: readonly KeyPlan[]): readonly KeyPlan[] {
-  return [...new Map(plans.map((plan) => [nameOf(plan.key), plan])).values()];
-}
-
-/** A key as text that no other key has. */
-export function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
+  return [...new Map(plans.map((plan) => [byteText(plan.key), plan])).values()];
 }

@@ -1,5 +1,5 @@
+import { byteText } from '@memdb/protocol';
 import type { Plan, ScriptPlan } from '../commands/plan.js';
-import { nameOf } from '../commands/transaction.js';
 
 /** A key and its plan. Without a plan, the key belongs to a whole transaction. */
 interface Use {
@@ -26,7 +26,7 @@ export class BusyKeys {
   blocks(uses: readonly Use[]): boolean {
     if (this.#held.size === 0) return false;
     return uses.some((use) => {
-      const held = this.#held.get(nameOf(use.key));
+      const held = this.#held.get(byteText(use.key));
       return held !== undefined && !(held.areSteps && isStep(use));
     });
   }
@@ -36,14 +36,14 @@ export class BusyKeys {
     const looking = uses.filter((use) => use.plan === undefined || use.plan.kind === 'delete' || isStep(use));
     if (looking.length === 0) return replies;
     for (const use of looking) {
-      const held = this.#held.get(nameOf(use.key));
-      if (held === undefined) this.#held.set(nameOf(use.key), { count: 1, areSteps: isStep(use) });
+      const held = this.#held.get(byteText(use.key));
+      if (held === undefined) this.#held.set(byteText(use.key), { count: 1, areSteps: isStep(use) });
       else held.count++;
     }
     return replies.finally(() => {
       for (const { key } of looking) {
-        const held = this.#held.get(nameOf(key));
-        if (held !== undefined && --held.count === 0) this.#held.delete(nameOf(key));
+        const held = this.#held.get(byteText(key));
+        if (held !== undefined && --held.count === 0) this.#held.delete(byteText(key));
       }
     });
   }

@@ -1,10 +1,6 @@
-import type { LamportClock } from '../../model/lamport-clock.js';
-import type { Timers } from '../../ports/timers.js';
-import type { Address } from '../../ports/transport.js';
-import type { Turn } from '../../ports/turn.js';
-import type { Operations } from '../../server/operations.js';
+import { byteText } from '@memdb/protocol';
 import { allDone } from '../commands/all-done.js';
-import { type Arguments, textOf } from '../commands/arguments.js';
+import type { Arguments } from '../commands/arguments.js';
 import {
   type Command,
   checkArity,
@@ -14,28 +10,16 @@ import {
   unknownCommand,
 } from '../commands/command.js';
 import { execute } from '../commands/execute.js';
-import type { KeySteps } from '../commands/key-steps.js';
 import { RedisError, type Reply } from '../commands/reply.js';
 import { COMMANDS } from '../commands/table.js';
-import type { ScriptStep } from '../commands/transaction.js';
+import { keysOf } from '../commands/transaction.js';
 import { BusyKeys } from './busy-keys.js';
-import { ConnectionState } from './connection-state.js';
-import { type DatabaseOwner, NodeDatabase } from './node-database.js';
-import type { ClientKey } from './password.js';
+import type { ConnectionState } from './connection-state.js';
+import { type DatabaseSession, NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 import { TransactionQueue } from './transaction-queue.js';
 
-export interface RunnerContext extends Pick<ServerContext, 'scripts' | 'keyCount' | 'facts'> {
-  readonly operations: Operations;
-  readonly lamport: LamportClock;
-  readonly turn: Turn;
-  readonly timers: Timers;
-  readonly steps: () => KeySteps;
-  readonly clientKeys: () => readonly ClientKey[];
-  /** A line for each connection of this node. */
-  readonly describeClients: () => string;
-  readonly onAuthenticationFailed: () => void;
-}
+export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 'scripts' | 'keyCount' | 'facts'> {}
 
 /** The command has to wait for earlier ones. The caller offers it again later. */
 export const LATER: unique symbol = Symbol('later');
@@ -57,11 +41,6 @@ const WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
   'reset',
 ]);
 
-/** The connection, as its commands need it. */
-export interface RunnerOwner extends Omit<DatabaseOwner, 'prefix' | 'readLevel'>, Subscriber {
-  readonly session: object;
-}
-
 /**
  * Runs the commands of one connection concurrently. The exception is a command that reads a key and then writes it:
  * later commands on that key wait until it is done.
@@ -77,72 +56,33 @@ export class CommandRunner {
   /** A command about all keys, or one that subscribes, is under way. */
   #isAlone = false;
 
-  constructor(context: RunnerContext, owner: RunnerOwner, id: number, remote: Address) {
+  constructor(context: RunnerContext, session: DatabaseSession & Subscriber, state: ConnectionState) {
     this.#context = context;
-    const state = new ConnectionState(context, id, remote);
     this.#state = state;
-    const databaseOf = (prefix: () => Uint8Array | undefined): NodeDatabase => {
-      const databaseOwner: DatabaseOwner = {
-        get closed() {
-          return owner.closed;
-        },
-        get saturation() {
-          return owner.saturation;
-        },
-        get prefix() {
-          return prefix();
-        },
-        get readLevel() {
-          return state.readLevel;
-        },
-      };
-      return new NodeDatabase(context, databaseOwner, owner.session);
-    };
-    this.#database = databaseOf(() => state.prefix);
-    this.#allDatabases = () => databaseOf(() => undefined);
+    this.#database = new NodeDatabase(context, session, state);
+    this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined, readLevel: state.readLevel });
     this.#queue = new TransactionQueue(this.#database);
-    this.#subscriptions = new Subscriptions(this.#database, owner, context.timers);
-  }
-
-  get isAuthenticated(): boolean {
-    return this.#state.isAuthenticated;
-  }
-
-  /** The client said goodbye. */
-  get isEnding(): boolean {
-    return this.#state.isEnding;
-  }
-
-  /** Of the protocol: 2 or 3. */
-  get version(): number {
-    return this.#state.version;
-  }
-
-  get readLevel(): number {
-    return this.#state.readLevel;
-  }
-
-  get description(): string {
-    return this.#state.description;
+    this.#subscriptions = new Subscriptions(this.#database, session, context.timers);
   }
 
   /** Whether GET, SET, MGET and MSET may take the fast path of `RedisSession`, which bypasses this class. Hot. */
-  get takesPlain(): boolean {
-    const isIdle = this.#busy.isEmpty && !this.#letsWait() && !this.#queue.isOpen && !this.#onlyListens();
+  get allowsFastPath(): boolean {
+    const isIdle = this.#busy.isEmpty && !this.#mustWait() && !this.#queue.isOpen && !this.#isSubscriberOnly();
     return isIdle && this.#state.isAuthenticated && this.#state.prefix.length === 0;
   }
 
   /** `pending` is the number of earlier commands of the connection that are unanswered. */
   run(name: Uint8Array, given: Arguments, pending: number): Running {
-    if (this.#letsWait()) return LATER;
-    const word = textOf(name).toLowerCase();
+    if (this.#mustWait()) return LATER;
+    const word = byteText(name).toLowerCase();
     if (HTTP_WORDS.has(word)) return HTTP;
     try {
-      if (!this.isAuthenticated && !BEFORE_PASSWORD.has(word)) throw new RedisError('NOAUTH Authentication required.');
+      if (!this.#state.isAuthenticated && !BEFORE_PASSWORD.has(word))
+        throw new RedisError('NOAUTH Authentication required.');
       const command = COMMANDS.get(word);
       if (command === undefined) throw unknownCommand(name, given);
       checkArity(command, given);
-      if (this.#onlyListens()) {
+      if (this.#isSubscriberOnly()) {
         if (!WHILE_SUBSCRIBED.has(word)) throw notWhileSubscribed(word);
         if (word === 'ping' && given.length < 2) return ['pong', given[0] ?? ''];
       }
@@ -156,12 +96,12 @@ export class CommandRunner {
   }
 
   /** Hot. */
-  #letsWait(): boolean {
+  #mustWait(): boolean {
     return this.#isAlone || this.#database.isHeldUp;
   }
 
   /** Hot. */
-  #onlyListens(): boolean {
+  #isSubscriberOnly(): boolean {
     return this.#subscriptions.count !== 0 && this.#state.version === 2;
   }
 
@@ -209,8 +149,7 @@ export class CommandRunner {
         return this.#queue.unwatch();
       case 'exec': {
         const steps = this.#queue.steps(this.#serverContext());
-        const plans = steps.flatMap((step: ScriptStep) => step.plans);
-        const keys = [...plans, ...this.#queue.watchedKeys].map(({ key }) => ({ key }));
+        const keys = keysOf(steps, this.#queue.watchedKey).map((key) => ({ key }));
         if (this.#busy.blocks(keys)) return LATER;
         return this.#busy.hold(keys, this.#queue.run(steps));
       }

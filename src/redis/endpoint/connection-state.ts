@@ -1,15 +1,7 @@
-import { Consistency } from '@memdb/protocol';
+import { byteText, Consistency } from '@memdb/protocol';
 import { RELEASE } from '../../model/release.js';
 import type { Address } from '../../ports/transport.js';
-import {
-  type Arguments,
-  integerOf,
-  OptionReader,
-  optionOf,
-  shownOf,
-  syntaxError,
-  textOf,
-} from '../commands/arguments.js';
+import { type Arguments, integerOf, OptionReader, optionOf, shownOf, syntaxError } from '../commands/arguments.js';
 import { subcommandOf } from '../commands/command.js';
 import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
 import { prefixOfDatabase } from './node-database.js';
@@ -105,15 +97,15 @@ export class ConnectionState {
   #authenticate(given: Arguments): Reply {
     if (given.length > 2) syntaxError();
     const [user, password] = given.length === 2 ? given : [undefined, given[0]];
-    this.#prove(user, password);
+    this.#logIn(user, password);
     return OK;
   }
 
-  #prove(user: Uint8Array | undefined, password: Uint8Array): void {
+  #logIn(user: Uint8Array | undefined, password: Uint8Array): void {
     const keys = this.#context.clientKeys();
-    const id = user === undefined ? ANY_USER : textOf(user);
+    const id = user === undefined ? ANY_USER : byteText(user);
     const isAny = id === ANY_USER && !keys.some((key) => key.id === ANY_USER);
-    const key = keyOfPassword(keys, isAny ? undefined : id, textOf(password));
+    const key = keyOfPassword(keys, isAny ? undefined : id, byteText(password));
     if (key === undefined) {
       this.#context.onAuthenticationFailed();
       throw new RedisError(WRONG_PASSWORD);
@@ -132,8 +124,8 @@ export class ConnectionState {
     while (!options.isOver) {
       const given = options.value();
       const option = optionOf(given);
-      if (option === 'AUTH' && options.left >= 2) this.#prove(options.value(), options.value());
-      else if (option === 'SETNAME' && options.left >= 1) name = soundName(options.value(), 'Client names');
+      if (option === 'AUTH' && options.left >= 2) this.#logIn(options.value(), options.value());
+      else if (option === 'SETNAME' && options.left >= 1) name = checkedName(options.value(), 'Client names');
       else throw new RedisError(`ERR Syntax error in HELLO option '${shownOf(given)}'`);
     }
     if (!this.isAuthenticated) throw new RedisError(LOGIN_FIRST);
@@ -158,13 +150,13 @@ export class ConnectionState {
       case 'GETNAME':
         return this.#name === '' ? null : this.#name;
       case 'SETNAME':
-        this.#name = soundName(option, 'Client names');
+        this.#name = checkedName(option, 'Client names');
         return OK;
       case 'SETINFO': {
-        const text = soundName(value, textOf(option).toLowerCase());
+        const text = checkedName(value, byteText(option).toLowerCase());
         if (optionOf(option) === 'LIB-NAME') this.#library = text;
         else if (optionOf(option) === 'LIB-VER') this.#libraryVersion = text;
-        else throw new RedisError(`ERR Unrecognized option '${textOf(option)}'`);
+        else throw new RedisError(`ERR Unrecognized option '${byteText(option)}'`);
         return OK;
       }
       case 'INFO':
@@ -175,8 +167,8 @@ export class ConnectionState {
   }
 }
 
-function soundName(given: Uint8Array, what: string): string {
-  const text = textOf(given);
+function checkedName(given: Uint8Array, what: string): string {
+  const text = byteText(given);
   if (!NAME.test(text)) throw new RedisError(`ERR ${what} cannot contain spaces, newlines or special characters.`);
   return text;
 }

@@ -1,4 +1,5 @@
 import {
+  byteText,
   type ChangeReply,
   Consistency,
   decodeChangeReply,
@@ -37,7 +38,6 @@ import type { Database, KeyPage } from '../commands/database.js';
 import type { KeySteps } from '../commands/key-steps.js';
 import type { KeyStep } from '../commands/key-view.js';
 import { RedisError } from '../commands/reply.js';
-import { nameOf } from '../commands/transaction.js';
 import { HeldCalls } from './held-calls.js';
 
 export interface NodeDatabaseOptions {
@@ -50,9 +50,13 @@ export interface NodeDatabaseOptions {
 }
 
 /** The connection that a database belongs to. */
-export interface DatabaseOwner {
+export interface DatabaseSession {
   readonly closed: boolean;
   readonly saturation: ReplyError | undefined;
+}
+
+/** The settings that SELECT and READONLY change. They are read anew for each call. */
+export interface DatabaseSelection {
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   readonly prefix: Uint8Array | undefined;
   /** The `Consistency` of reads. */
@@ -65,6 +69,16 @@ interface Call {
   readonly reject: (error: Error) => void;
 }
 
+type Decoder = (bytes: Uint8Array, view: DataView, body: number, end: number, flags: number) => unknown;
+
+/** How a reply frame is read, by opcode. `set` and `delete` have no result. */
+const DECODERS: Readonly<Partial<Record<number, Decoder>>> = {
+  [Opcode.get]: contentOf,
+  [Opcode.contains]: (_bytes, _view, _body, _end, flags) => (flags & Flag.absent) === 0,
+  [Opcode.change]: decodeChangeReply,
+  [Opcode.scan]: decodeScanReply,
+  [Opcode.watch]: decodeWatchReply,
+};
 const NO_BYTES = new Uint8Array(0);
 const DEADLINE_BYTES = 8;
 /** Most operations that one `NodeDatabase`, or one MGET or MSET, has under way. */
@@ -78,8 +92,8 @@ export class NodeDatabase implements Database, ReplyTarget {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   inflight = 0;
   dirty = false;
-  readonly session: object;
-  readonly #owner: DatabaseOwner;
+  readonly session: DatabaseSession;
+  readonly #selection: DatabaseSelection;
   readonly #options: NodeDatabaseOptions;
   readonly #request: Request = new Request();
   readonly #calls: Map<number, Call> = new Map();
@@ -88,10 +102,9 @@ export class NodeDatabase implements Database, ReplyTarget {
   readonly #held: HeldCalls;
   #correlation = 0;
 
-  /** `session`: what the operations of the connection come through. */
-  constructor(options: NodeDatabaseOptions, owner: DatabaseOwner, session: object) {
+  constructor(options: NodeDatabaseOptions, session: DatabaseSession, selection: DatabaseSelection) {
     this.#options = options;
-    this.#owner = owner;
+    this.#selection = selection;
     this.session = session;
     this.#held = new HeldCalls(options.timers, options.turn, () => options.operations.deadlineOf(0));
   }
@@ -102,19 +115,19 @@ export class NodeDatabase implements Database, ReplyTarget {
   }
 
   get closed(): boolean {
-    return this.#owner.closed;
+    return this.session.closed;
   }
 
   get saturation(): ReplyError | undefined {
-    return this.#owner.saturation;
+    return this.session.saturation;
   }
 
   get(key: Uint8Array): Promise<KeyContent> {
-    return this.#onKey(Opcode.get, this.#owner.readLevel, key, NO_BYTES, 0);
+    return this.#onKey(Opcode.get, this.#selection.readLevel, key, NO_BYTES, 0);
   }
 
   has(key: Uint8Array): Promise<boolean> {
-    return this.#onKey(Opcode.contains, this.#owner.readLevel, key, NO_BYTES, 0);
+    return this.#onKey(Opcode.contains, this.#selection.readLevel, key, NO_BYTES, 0);
   }
 
   async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
@@ -132,10 +145,10 @@ export class NodeDatabase implements Database, ReplyTarget {
 
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
     const value = encodeKeyChange(change);
-    return this.#callInTurn(Opcode.change, key.length + value.length, (request) => {
+    return this.#callWhenRoom(Opcode.change, key.length + value.length, (request) => {
       this.#options.operations.runSerially(request, {
         namespace: Namespace.key,
-        key: this.#nameOf(key),
+        key: this.#prefixed(key),
         ttlMs: 0,
         id: undefined,
         isRepeated: false,
@@ -146,8 +159,8 @@ export class NodeDatabase implements Database, ReplyTarget {
   }
 
   async step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
-    const stored = this.#nameOf(key);
-    const name = nameOf(stored);
+    const stored = this.#prefixed(key);
+    const name = byteText(stored);
     // The read follows the connection's earlier writes. Steps that arrive meanwhile share it, and so keep their order.
     const looking = this.#looking.get(name) ?? this.get(key).finally(() => this.#looking.delete(name));
     this.#looking.set(name, looking);
@@ -159,7 +172,7 @@ export class NodeDatabase implements Database, ReplyTarget {
     const keys: Uint8Array[] = [];
     let place = { partition: Math.floor(cursor / POSITIONS), position: cursor % POSITIONS, after: NO_BYTES };
     for (;;) {
-      const page = await this.#scanPage(encodeScanRequest(place, this.#nameOf(prefix)));
+      const page = await this.#scanPage(encodeScanRequest(place, this.#prefixed(prefix)));
       for (const key of page.keys) if (this.#isOwn(key)) keys.push(key.subarray(own.length));
       if (page.next === undefined) return { keys, next: 0 };
       const { partition, position, after } = page.next;
@@ -178,12 +191,12 @@ export class NodeDatabase implements Database, ReplyTarget {
   }
 
   get #prefix(): Uint8Array {
-    return this.#owner.prefix ?? NO_BYTES;
+    return this.#selection.prefix ?? NO_BYTES;
   }
 
   /** A scan of database 0 finds the keys of all others too. */
   #isOwn(key: Uint8Array): boolean {
-    return this.#owner.prefix?.length !== 0 || databaseOfKey(key).database === 0;
+    return this.#selection.prefix?.length !== 0 || databaseOfKey(key).database === 0;
   }
 
   #scanPage(body: Uint8Array): Promise<ScanReply> {
@@ -201,11 +214,8 @@ export class NodeDatabase implements Database, ReplyTarget {
   ): Promise<Result> {
     const prefix = this.#prefix;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
-    return this.#callInTurn(opcode, isWrite ? prefix.length + key.length + value.length : undefined, (request) => {
-      const bytes = new Uint8Array(prefix.length + key.length + value.length);
-      bytes.set(prefix);
-      bytes.set(key, prefix.length);
-      bytes.set(value, prefix.length + key.length);
+    return this.#callWhenRoom(opcode, isWrite ? prefix.length + key.length + value.length : undefined, (request) => {
+      const bytes = joined(prefix, key, value);
       request.consistency = level;
       request.ttlMs = expiresAtMs === 0 ? 0 : Math.max(1, Math.ceil(expiresAtMs - this.#options.turn.beginMs));
       request.tellsDeadline = opcode === Opcode.get;
@@ -221,7 +231,7 @@ export class NodeDatabase implements Database, ReplyTarget {
   }
 
   /** Queues the call while the node has no room, or earlier calls wait. `written`: bytes, or undefined for a read. */
-  #callInTurn<Result>(opcode: number, written: number | undefined, run: (request: Request) => void): Promise<Result> {
+  #callWhenRoom<Result>(opcode: number, written: number | undefined, run: (request: Request) => void): Promise<Result> {
     const { operations } = this.#options;
     const isHeldUp = (): boolean =>
       this.inflight >= KEYS_AT_ONCE || (written !== undefined && operations.isHeldUp(this.inflight + 1, written));
@@ -266,39 +276,12 @@ export class NodeDatabase implements Database, ReplyTarget {
     this.#calls.delete(correlation);
     const flags = frameFlags(view, start);
     const body = start + FRAME_HEADER_BYTES;
-    if ((flags & Flag.error) !== 0) {
-      call.reject(decodeErrorBody(bytes, view, body, end));
-      return;
-    }
-    const resolve = call.resolve as (result: unknown) => void;
-    switch (call.opcode) {
-      case Opcode.get:
-        resolve(contentOf(bytes, view, body, end, flags));
-        return;
-      case Opcode.contains:
-        resolve((flags & Flag.absent) === 0);
-        return;
-      case Opcode.change:
-        resolve(decodeChangeReply(bytes, view, body, end));
-        return;
-      case Opcode.scan:
-        resolve(decodeScanReply(bytes, view, body, end));
-        return;
-      case Opcode.watch:
-        resolve(decodeWatchReply(bytes, view, body, end));
-        return;
-      default:
-        resolve(undefined);
-    }
+    if ((flags & Flag.error) !== 0) call.reject(decodeErrorBody(bytes, view, body, end));
+    else call.resolve(DECODERS[call.opcode]?.(bytes, view, body, end, flags) as never);
   }
 
-  #nameOf(key: Uint8Array): Uint8Array {
-    const prefix = this.#prefix;
-    if (prefix.length === 0) return key;
-    const name = new Uint8Array(prefix.length + key.length);
-    name.set(prefix);
-    name.set(key, prefix.length);
-    return name;
+  #prefixed(key: Uint8Array): Uint8Array {
+    return this.#prefix.length === 0 ? key : joined(this.#prefix, key, NO_BYTES);
   }
 }
 
@@ -318,6 +301,14 @@ export function databaseOfKey(key: Uint8Array): { readonly database: number; rea
   return isMarked
     ? { database: key[DATABASE_MARK.length], key: key.subarray(DATABASE_MARK.length + 1) }
     : { database: 0, key };
+}
+
+function joined(prefix: Uint8Array, key: Uint8Array, value: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(prefix.length + key.length + value.length);
+  bytes.set(prefix);
+  bytes.set(key, prefix.length);
+  bytes.set(value, prefix.length + key.length);
+  return bytes;
 }
 
 function contentOf(bytes: Uint8Array, view: DataView, body: number, end: number, flags: number): KeyContent {

@@ -7,11 +7,12 @@ import type { ScriptRequest, ScriptResult } from '../lua/script.js';
 import { ScriptLibrary } from '../lua/script-library.js';
 import { ScriptQueue } from '../lua/script-queue.js';
 import type { RunnerContext } from './command-runner.js';
-import { type DatabaseOwner, NodeDatabase } from './node-database.js';
+import { type DatabaseSelection, type DatabaseSession, NodeDatabase } from './node-database.js';
+import type { ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
 
-export interface RedisServerOptions
-  extends Omit<RunnerContext, 'scripts' | 'steps' | 'describeClients' | 'onAuthenticationFailed'> {
+export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'steps'> {
+  readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
   readonly telemetry: Telemetry;
   readonly startScripts: StartThread<ScriptRequest, ScriptResult>;
@@ -20,7 +21,7 @@ export interface RedisServerOptions
 }
 
 /** `KeySteps` serves all connections, so its operations must not belong to one that could close meanwhile. */
-const NODE: DatabaseOwner = {
+const NODE: DatabaseSession & DatabaseSelection = {
   closed: false,
   saturation: undefined,
   prefix: new Uint8Array(0),

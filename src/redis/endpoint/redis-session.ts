@@ -1,4 +1,5 @@
 import {
+  byteText,
   Consistency,
   copyBytes,
   decodeErrorBody,
@@ -19,10 +20,11 @@ import type { LogLevel, Telemetry } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
-import { type Arguments, textOf } from '../commands/arguments.js';
+import type { Arguments } from '../commands/arguments.js';
 import { OK, type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { COMMANDS } from '../commands/table.js';
 import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
+import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { GatheredReplies } from './gathered-replies.js';
 import { KEYS_AT_ONCE } from './node-database.js';
@@ -31,7 +33,7 @@ import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
 import { beginBulk, writeError, writeNil, writeReply } from './resp-writer.js';
 
-export interface RedisSessionContext extends RunnerContext {
+export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   readonly telemetry: Telemetry;
   /** Most unanswered requests of one connection. */
   readonly inflightMax: () => number;
@@ -40,8 +42,7 @@ export interface RedisSessionContext extends RunnerContext {
 
 const MiB: number = 1024 * 1024;
 const LIMITS: RespLimits = { argumentsMax: MiB, argumentBytesMax: 64 * MiB, requestBytesMax: 128 * MiB };
-/** The limits before authentication. */
-const FIRST_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, requestBytesMax: 4096 };
+const UNAUTHENTICATED_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, requestBytesMax: 4096 };
 /**
  * Approximate limit for the bytes of a connection's unanswered commands, each counted as at least `COMMAND_BYTES_MIN`.
  * It is below the load at which an owner refuses writes (`WriteLoad`).
@@ -83,6 +84,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly #reader: RespReader;
   readonly #order: ReplyOrder = new ReplyOrder();
   readonly #gathered: GatheredReplies = new GatheredReplies((number, reply) => this.#reply(number, reply));
+  readonly #state: ConnectionState;
   readonly #runner: CommandRunner;
   readonly #request: Request = new Request();
   #isFlushDue = false;
@@ -102,9 +104,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.id = id;
     this.#connection = connection;
     this.#context = context;
-    this.#runner = new CommandRunner(context, this, id, connection.remote);
+    this.#state = new ConnectionState(context, id, connection.remote);
+    this.#runner = new CommandRunner(context, this, this.#state);
     this.#reader = new RespReader({
-      limits: () => (this.#runner.isAuthenticated ? LIMITS : FIRST_LIMITS),
+      limits: () => (this.#state.isAuthenticated ? LIMITS : UNAUTHENTICATED_LIMITS),
       onRequest: (request) => {
         this.#isWaiting = !this.#onRequest(request);
         return !this.#isWaiting;
@@ -117,11 +120,11 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   get isAuthenticated(): boolean {
-    return this.#runner.isAuthenticated;
+    return this.#state.isAuthenticated;
   }
 
   get description(): string {
-    return this.#runner.description;
+    return this.#state.description;
   }
 
   get pending(): number {
@@ -172,7 +175,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   push(messages: Pushes): Promise<void> {
     if (this.closed) return Promise.resolve();
-    writeReply(this.#order.out, messages, this.#runner.version);
+    writeReply(this.#order.out, messages, this.#state.version);
     this.#flushSoon();
     return new Promise((resolve) => this.#pushing.push(resolve));
   }
@@ -265,13 +268,13 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (Math.max(pending, this.inflight) >= this.#context.inflightMax() || this.#isPaused) return false;
     if (pending >= OWN_COMMANDS && this.#context.operations.serialUnderWay >= SERIAL_MAX) return false;
     if (this.out.end + this.#order.earlyBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
-    if (this.#runner.takesPlain && this.#tookShortWay(request, bytes)) return true;
+    if (this.#runner.allowsFastPath && this.#tryFastPath(request, bytes)) return true;
     const [name, ...given] = Array.from({ length: count }, (_, index) => request.argument(index));
     return this.#run(name, given);
   }
 
   /** False if the command is not a plain one, or has to wait for the node to have room. Hot. */
-  #tookShortWay(request: RespRequest, bytes: number): boolean {
+  #tryFastPath(request: RespRequest, bytes: number): boolean {
     const { operations } = this.#context;
     const ttlMs = plainTtlMs(request);
     if (ttlMs !== NOT_PLAIN) {
@@ -298,7 +301,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
       return true;
     }
     const number = this.#order.begin();
-    if (this.#runner.isEnding) {
+    if (this.#state.isEnding) {
       this.#reader.stop();
       this.#isEnding = true;
     }
@@ -313,7 +316,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   #refusal(name: Uint8Array, error: unknown): RedisError {
     if (error instanceof RedisError) return error;
-    const isRead = COMMANDS.get(textOf(name).toLowerCase())?.flags.includes('readonly') === true;
+    const isRead = COMMANDS.get(byteText(name).toLowerCase())?.flags.includes('readonly') === true;
     if (error instanceof MemDbError) return new RedisError(errorText(error, !isRead));
     // A bug in MemDB. It is logged rather than thrown, so that one command cannot end the node.
     const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
@@ -323,7 +326,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   #reply(number: number, reply: Reply): void {
     if (this.closed) return;
-    writeReply(this.#order.outOf(number), reply, this.#runner.version);
+    writeReply(this.#order.outOf(number), reply, this.#state.version);
     this.#order.done(number);
     this.#flushSoon();
   }
@@ -346,7 +349,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     request.target = this;
     request.opcode = isSet ? Opcode.set : Opcode.get;
     request.correlation = correlation;
-    request.consistency = isSet ? Consistency.quorum : this.#runner.readLevel;
+    request.consistency = isSet ? Consistency.quorum : this.#state.readLevel;
     request.ttlMs = ttlMs;
     request.deadlineMs = operations.deadlineOf(0);
     // Redis clients send no token, so assume that the client has seen every stamp that this node has.
@@ -374,7 +377,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const isSet = frameOpcode(view, start) === Opcode.set;
     if ((flags & Flag.error) !== 0) writeError(out, errorText(decodeErrorBody(bytes, view, body, end), isSet));
     else if (isSet) out.appendText(OK_LINE);
-    else if ((flags & Flag.absent) !== 0) writeNil(out, this.#runner.version);
+    else if ((flags & Flag.absent) !== 0) writeNil(out, this.#state.version);
     else {
       const valueStart = body + STAMP_BYTES;
       const length = end - valueStart;

@@ -37,8 +37,8 @@ export class TransactionQueue {
     return this.#queued !== undefined;
   }
 
-  get watchedKeys(): readonly { readonly key: Uint8Array }[] {
-    return this.#watch === undefined ? [] : [this.#watch];
+  get watchedKey(): Uint8Array | undefined {
+    return this.#watch?.key;
   }
 
   /** Returns its error, as `watch` does, because a thrown error would abort the open transaction. */
@@ -105,8 +105,7 @@ export class TransactionQueue {
   async run(steps: readonly ScriptStep[]): Promise<Reply> {
     const watch = this.#watch;
     this.close();
-    const watched = watch === undefined ? [] : [{ key: watch.key, content: await watch.content }];
-    return transact(this.#database, steps, watched);
+    return transact(this.#database, steps, watch && { key: watch.key, content: await watch.content });
   }
 }
 

@@ -1,3 +1,4 @@
+import { INTEGER_MIN } from '../commands/arguments.js';
 import type { LuaProgram, Pointer } from './lua-program.js';
 import type { ScriptValue } from './script.js';
 
@@ -8,7 +9,6 @@ const TAKEN_BYTES_MAX: number = 64 * 1024 * 1024;
 /** Approximate memory overhead of one value. */
 const VALUE_BYTES = 64;
 export const LENGTH_BYTES = 4;
-const INTEGER_LEAST: bigint = -(2n ** 63n);
 
 /** Moves values between JavaScript and the stack of a running Lua function. Failures are raised as Lua errors. */
 export class LuaStack {
@@ -124,5 +124,5 @@ export class LuaStack {
 function wholeNumber(value: number): number | bigint {
   const whole = Math.trunc(value);
   if (Number.isSafeInteger(whole)) return whole + 0;
-  return Math.abs(value) < 2 ** 63 ? BigInt(whole) : INTEGER_LEAST;
+  return Math.abs(value) < 2 ** 63 ? BigInt(whole) : INTEGER_MIN;
 }

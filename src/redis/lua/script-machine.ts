@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
+import { KeyView } from '../commands/key-view.js';
 import { type LuaProgram, PAGE_BYTES, type Pointer, startLua } from './lua-program.js';
 import { LENGTH_BYTES, LuaStack } from './lua-stack.js';
 import { PRELUDE } from './prelude.js';
+import { redisCall } from './redis-call.js';
 import { type ScriptLog, type ScriptRequest, type ScriptResult, type ScriptValue, toScript } from './script.js';
-import { ScriptKey } from './script-key.js';
 
 /** LUA_ERRRUN (lua.h): a runtime error, which has passed through the error handler. */
 const ERROR_RUN = 2;
@@ -19,7 +20,7 @@ export class ScriptMachine {
   readonly #stack: Pointer;
   readonly #start: readonly MemoryPart[];
   #request: ScriptRequest | undefined;
-  #key: ScriptKey | undefined;
+  #view: KeyView = new KeyView(undefined);
   #reply: ScriptValue = null;
   #logs: ScriptLog[] = [];
 
@@ -52,14 +53,14 @@ export class ScriptMachine {
     for (const { start, bytes } of this.#start) memory.set(bytes, start);
     lua.stackRestore(this.#stack);
     this.#request = request;
-    this.#key = request.call && new ScriptKey(request.call, request.content);
+    this.#view = new KeyView(request.content);
     this.#reply = null;
     this.#logs = [];
     // The prelude has left its error handler at stack index 2, and the function that runs a script on top.
     const status = lua.lua_pcall(this.#state, 0, 0, 2);
     // Other errors, such as lack of memory, bypass the handler and so lack the prefix.
     const reply = status === 0 ? this.#reply : { err: `${status === ERROR_RUN ? '' : 'ERR '}${this.#problem()}` };
-    return { reply, next: this.#key?.next, logs: this.#logs };
+    return { reply, next: this.#view.next, logs: this.#logs };
   }
 
   #problem(): string {
@@ -95,7 +96,8 @@ export class ScriptMachine {
 
   readonly #command = (stack: LuaStack, state: Pointer): number => {
     const given = Array.from({ length: this.#lua.lua_gettop(state) }, (_, index) => stack.bytesAt(index + 1));
-    stack.push(toScript(this.#key?.command(given) ?? null));
+    const call = this.#request?.call;
+    stack.push(call === undefined ? null : toScript(redisCall(given, call, this.#view)));
     return 1;
   };
 
