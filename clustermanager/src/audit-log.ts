@@ -1,4 +1,4 @@
-import type { EventLog, Severity } from './live/event-log.js';
+import type { EventLog } from './live/event-log.js';
 import type { LogFields, ManagerTelemetry } from './options.js';
 
 /** The person or program that sent a request. */
@@ -34,7 +34,7 @@ export class AuditLog {
       return;
     }
     const target = node === undefined ? '' : ` node ${node}`;
-    const severity: Severity = outcome === 'done' ? 'warning' : 'info';
+    const severity = outcome === 'done' ? 'warning' : 'info';
     const ending = outcome === 'done' ? '' : `: ${outcome}`;
     this.#events.add('action', severity, `${actor.name} asked for ${action}${target}${ending}.`, node);
   }

@@ -3,7 +3,7 @@ import { bodyLimit } from 'hono/body-limit';
 import { bearerToken, type Principal, type TokenRole } from '../auth/tokens.js';
 import type { ApiContext } from './context.js';
 import type { ApiEnvironment } from './environment.js';
-import { ApiError } from './problem.js';
+import { ApiError, badRequest } from './problem.js';
 
 /**
  * The sender of a request. Throws unless it has a bearer token of one of these roles. Cookies are never accepted,
@@ -43,7 +43,7 @@ export function checkPath(url: string): void {
     decodeURIComponent(new URL(url).pathname);
   } catch {
     const advice = 'Keys that are no text go into it with encoding=base64url.';
-    throw new ApiError(400, 'bad-request', `The path must be UTF-8, percent-encoded. ${advice}`);
+    throw badRequest(`The path must be UTF-8, percent-encoded. ${advice}`);
   }
 }
 

@@ -5,7 +5,7 @@ import {
   IDEMPOTENT_ANSWERS_MAX,
   IDEMPOTENT_BYTES_MAX,
 } from '../limits.js';
-import { ApiError } from './problem.js';
+import { ApiError, badRequest } from './problem.js';
 
 interface Kept {
   readonly request: string;
@@ -49,11 +49,7 @@ export class IdempotentAnswers {
    */
   answer(who: string, key: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
     if (key.length === 0 || key.length > IDEMPOTENCY_KEY_CHARACTERS_MAX) {
-      throw new ApiError(
-        400,
-        'bad-request',
-        `An idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS_MAX} characters.`,
-      );
+      throw badRequest(`An idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS_MAX} characters.`);
     }
     this.#forgetOld();
     const name = createHash('sha256').update(`${who}\n${key}`).digest('base64');

@@ -1,5 +1,5 @@
 import type { z } from '@hono/zod-openapi';
-import { ApiError } from './problem.js';
+import { badRequest } from './problem.js';
 import type { keyParameter, keyQuery } from './schemas.js';
 
 /** The key that a path names. Throws ApiError. */
@@ -11,7 +11,7 @@ export function keyOf(
   const bytes = Buffer.from(key, 'base64url');
   // Node.js skips what it cannot decode.
   if (bytes.length === 0 || bytes.toString('base64url') !== key.replace(/={1,2}$/, '')) {
-    throw new ApiError(400, 'bad-request', `The key ${JSON.stringify(key)} is not base64url.`);
+    throw badRequest(`The key ${JSON.stringify(key)} is not base64url.`);
   }
   return new Uint8Array(bytes);
 }

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import type { ApiEnvironment } from './environment.js';
 
 /** Errors in the format of RFC 9457, with the codes of the protocol and a few of the manager's own. */
-export const problemSchema: z.ZodType<Problem> = z
+export const problemSchema = z
   .object({
     type: z.string().describe('urn:memdb:error:CODE'),
     title: z.string().describe('the code'),
@@ -23,17 +23,7 @@ export const problemSchema: z.ZodType<Problem> = z
   })
   .meta({ id: 'Problem' });
 
-export interface Problem {
-  readonly type: string;
-  readonly title: string;
-  readonly status: number;
-  readonly detail: string;
-  readonly code: string;
-  readonly outcome: 'not-applied' | 'unknown';
-  readonly retryable: boolean;
-  readonly node?: number | string | undefined;
-  readonly operationId?: string | undefined;
-}
+export type Problem = z.infer<typeof problemSchema>;
 
 /** A failure of a request to the manager itself. */
 export class ApiError extends Error {
@@ -48,6 +38,10 @@ export class ApiError extends Error {
     this.code = code;
     this.headers = headers;
   }
+}
+
+export function badRequest(message: string): ApiError {
+  return new ApiError(400, 'bad-request', message);
 }
 
 /** The HTTP status for each error code of a node or the client. None is 500, which means a bug in the manager. */
@@ -102,11 +96,7 @@ export function problemOf(error: unknown): { readonly problem: Problem; readonly
   }
   if (error instanceof MemDbError) {
     const { code, message, outcome, retryable, node, operationId } = error;
-    const problem = {
-      ...make(statuses[code], code, message, outcome, retryable),
-      ...(node === undefined ? {} : { node }),
-      ...(operationId === undefined ? {} : { operationId }),
-    };
+    const problem = { ...make(statuses[code], code, message, outcome, retryable), node, operationId };
     return { problem, headers: {} };
   }
   return { problem: make(500, 'internal', 'The manager failed; its log says why.', 'unknown', false), headers: {} };

@@ -1,7 +1,43 @@
-import { z } from '@hono/zod-openapi';
+import { createRoute, OpenAPIHono, type RouteConfig, z } from '@hono/zod-openapi';
 import type { MiddlewareHandler } from 'hono';
-import type { ApiEnvironment } from './environment.js';
-import { ApiError, problemSchema } from './problem.js';
+import type { Api, ApiEnvironment } from './environment.js';
+import { type ApiError, badRequest, problemSchema } from './problem.js';
+
+/** A router that validates each request against the schemas of its route. */
+export function newApi(): Api {
+  return new OpenAPIHono<ApiEnvironment>({
+    defaultHook: (result) => {
+      if (!result.success) throw misfit(result.error);
+    },
+  });
+}
+
+/** A 400 that names the first validation error. */
+function misfit({ issues }: Pick<z.ZodError, 'issues'>): ApiError {
+  // Unknown fields come first, since a "missing" field is often just misspelt.
+  const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0];
+  const place = issue?.path.join('.') ?? '';
+  const message = `${place === '' ? 'The request' : place}: ${issue?.message ?? 'is malformed'}.`;
+  return badRequest(message);
+}
+
+/** Validates by hand, for routes without the framework's middleware. Throws ApiError. */
+export function checked<Schema extends z.ZodType>(schema: Schema, given: unknown): z.infer<Schema> {
+  const result = schema.safeParse(given);
+  if (result.success) return result.data;
+  throw misfit(result.error);
+}
+
+/** Describes a route. Unless `config` says otherwise, it needs a bearer token and takes no options. */
+export function route<Path extends string, Config extends Omit<RouteConfig, 'path'> & { path: Path }>(config: Config) {
+  const defaults: Partial<RouteConfig> = { security: [{ bearer: [] }], request: { query: noQuery } };
+  return createRoute<Path, Config>({ ...defaults, ...config });
+}
+
+/** A required body in JSON. */
+export function jsonBody<Schema extends z.ZodType>(schema: Schema) {
+  return { content: { 'application/json': { schema } }, required: true } as const;
+}
 
 /** An object schema that refuses unknown fields. If typos were ignored, `gracefull=true` would kill a node at once. */
 export function exact<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
@@ -22,7 +58,7 @@ export const noBody: MiddlewareHandler<ApiEnvironment> = async ({ req }, next) =
   const body = (await req.text()).trim();
   // Some programs send an empty object with every POST.
   if (body !== '' && body !== '{}') {
-    throw new ApiError(400, 'bad-request', `${req.method} ${req.path} takes no body; options belong into the query.`);
+    throw badRequest(`${req.method} ${req.path} takes no body; options belong into the query.`);
   }
   await next();
 };
@@ -48,6 +84,3 @@ const rawContent = { 'application/octet-stream': { schema: { type: 'string', for
 export const rawBody = { content: rawContent, required: true } as const;
 export const rawResponse = { description: 'the value', content: rawContent } as const;
 export const emptyResponse = { description: 'it is done' } as const;
-
-/** The `security` of routes that need a bearer token. */
-export const bearer = [{ bearer: [] }];

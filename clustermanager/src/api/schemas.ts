@@ -252,16 +252,10 @@ export const keyQuery = exact({
 /** A value in a request. Exactly one of the two fields is given. */
 const givenShape = { value: z.string().optional(), valueBase64: z.base64().optional() };
 
-const ONE_VALUE = { message: 'give value or valueBase64, one of them' };
+export const ONE_VALUE = { message: 'give value or valueBase64, one of them' };
 
-function hasOneValue({
-  value,
-  valueBase64,
-}: {
-  value?: string | undefined;
-  valueBase64?: string | undefined;
-}): boolean {
-  return (value === undefined) !== (valueBase64 === undefined);
+export function hasOneValue(given: { value?: string | undefined; valueBase64?: string | undefined }): boolean {
+  return (given.value === undefined) !== (given.valueBase64 === undefined);
 }
 
 /** When a value that is stored expires. */

@@ -1,22 +1,7 @@
-/** Allows `burst` events at once, and one more for each `refillMs` that passes. */
-class Bucket {
-  #tokens: number;
-  #atMs: number;
-
-  constructor(burst: number, nowMs: number) {
-    this.#tokens = burst;
-    this.#atMs = nowMs;
-  }
-
-  refill(burst: number, refillMs: number, nowMs: number): number {
-    this.#tokens = Math.min(burst, this.#tokens + (nowMs - this.#atMs) / refillMs);
-    this.#atMs = nowMs;
-    return this.#tokens;
-  }
-
-  take(): void {
-    this.#tokens = Math.max(0, this.#tokens - 1);
-  }
+interface Bucket {
+  /** Failures that were still allowed at `atMs`. */
+  readonly tokens: number;
+  readonly atMs: number;
 }
 
 export interface RateLimitOptions {
@@ -38,20 +23,22 @@ export class RateLimit {
 
   /** Milliseconds until this source may try again; 0: now. `nowMs` is monotonic. */
   waitMs(source: string, nowMs: number): number {
-    const { burst, refillMs } = this.#options;
-    const tokens = this.#buckets.get(source)?.refill(burst, refillMs, nowMs) ?? burst;
-    return tokens >= 1 ? 0 : Math.ceil((1 - tokens) * refillMs);
+    const tokens = this.#tokens(source, nowMs);
+    return tokens >= 1 ? 0 : Math.ceil((1 - tokens) * this.#options.refillMs);
   }
 
   fail(source: string, nowMs: number): void {
-    const { burst, refillMs, sourcesMax } = this.#options;
-    const bucket = this.#buckets.get(source) ?? new Bucket(burst, nowMs);
-    bucket.refill(burst, refillMs, nowMs);
-    bucket.take();
+    const bucket = { tokens: Math.max(0, this.#tokens(source, nowMs) - 1), atMs: nowMs };
     this.#buckets.delete(source);
     this.#buckets.set(source, bucket);
-    if (this.#buckets.size <= sourcesMax) return;
+    if (this.#buckets.size <= this.#options.sourcesMax) return;
     const [oldest = ''] = this.#buckets.keys();
     this.#buckets.delete(oldest);
+  }
+
+  #tokens(source: string, nowMs: number): number {
+    const { burst, refillMs } = this.#options;
+    const bucket = this.#buckets.get(source);
+    return bucket === undefined ? burst : Math.min(burst, bucket.tokens + (nowMs - bucket.atMs) / refillMs);
   }
 }

@@ -1,6 +1,6 @@
 import { type Client, connect, MemDbError } from '@memdb/client';
 import type { ManagerOptions, SharedKey } from '../options.js';
-import type { World } from '../platform/world.js';
+import { type World, waitFor } from '../platform/world.js';
 
 /** Timeout of one attempt to reach the first node. */
 const CONNECT_TIMEOUT_MS = 3000;
@@ -55,13 +55,7 @@ export class ClusterLink {
 
   /** Like `open`, but waits up to an operation's timeout, since nodes and managers often start together. */
   async opened(): Promise<Client> {
-    if (this.#client !== undefined) return this.#client;
-    let stop = (): void => {};
-    const late = new Promise<void>((resolve) => {
-      stop = this.#world.after(OPERATION_TIMEOUT_MS, resolve);
-    });
-    await Promise.race([this.#first, late]);
-    stop();
+    if (this.#client === undefined) await waitFor(this.#world, this.#first, OPERATION_TIMEOUT_MS);
     return this.open;
   }
 

@@ -4,6 +4,7 @@ import type { z } from 'zod';
 import type { clusterSchema, nodeSchema, ringSchema } from '../api/schemas.js';
 import { changeText } from './change-text.js';
 import { healthOf, isServing } from './health.js';
+import type { NodeStatus } from './node-report.js';
 import type { NodeView } from './node-view.js';
 import type { Watcher } from './watcher.js';
 
@@ -28,12 +29,12 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
   const operations = Object.values(rates.latest?.operations ?? {});
   const copies = sum((node) => node.status?.storage?.keys);
   // The shares of the live nodes give the average number of live copies of a key.
-  const shares = topology === undefined ? new Map<number, number>() : sharesOf(topology);
+  const shares = sharesOf(topology);
   const liveShare = live.reduce((total, { number }) => total + (shares.get(number) ?? 0), 0);
   const copiesOfKey = liveShare * (topology?.replicas ?? 1);
   return {
     name,
-    ...(topology === undefined ? {} : { id: formatUuid(topology.clusterId) }),
+    id: topology && formatUuid(topology.clusterId),
     epoch: topology?.epoch ?? 0,
     health,
     reasons: [...reasons],
@@ -83,7 +84,7 @@ function describePending({ topology, nodes }: Watcher): Cluster['pending'] {
 
 /** `GET /nodes`. */
 export function describeNodes(watcher: Watcher, nowMs: number): NodeDocument[] {
-  const shares = watcher.topology === undefined ? new Map<number, number>() : sharesOf(watcher.topology);
+  const shares = sharesOf(watcher.topology);
   const rates = watcher.rates.latest?.nodes ?? {};
   const { nodes } = watcher;
   const numbers = new Set(nodes.map(({ number }) => number));
@@ -95,11 +96,9 @@ export function describeNodes(watcher: Watcher, nowMs: number): NodeDocument[] {
 }
 
 function describeNode(node: NodeView, share: number, operationsPerSecond: number, nowMs: number): NodeDocument {
-  const { status, metrics: _metrics, reason, heardAtMs, unheardBy, ...facts } = node;
+  const { status, metrics: _metrics, unheardBy, ...facts } = node;
   return {
     ...facts,
-    ...(reason === undefined ? {} : { reason }),
-    ...(heardAtMs === undefined ? {} : { heardAtMs }),
     unheardBy: [...unheardBy],
     share,
     ...(status === undefined ? { lag: [] } : describeStatus(status, isServing(node), operationsPerSecond, nowMs)),
@@ -107,60 +106,34 @@ function describeNode(node: NodeView, share: number, operationsPerSecond: number
 }
 
 function describeStatus(
-  status: NonNullable<NodeView['status']>,
+  status: NodeStatus,
   isLive: boolean,
   operationsPerSecond: number,
   nowMs: number,
 ): Pick<NodeDocument, 'version' | 'generation' | 'pid' | 'uptimeMs' | 'epoch' | 'load' | 'storage' | 'lag'> {
-  const { storage, release, pid, startedAtMs, residentBytes, cpuSeconds, eventLoopDelaySeconds } = status;
-  const load = { operationsPerSecond, connections: status.connections, pending: status.pending };
+  const { storage, startedAtMs, connections, pending, residentBytes, cpuSeconds, eventLoopDelaySeconds } = status;
+  const load = { operationsPerSecond, connections, pending, residentBytes, cpuSeconds, eventLoopDelaySeconds };
+  const peers = isLive ? status.members.filter(({ number }) => number !== status.number) : [];
   return {
     generation: status.generation,
     epoch: status.epoch,
-    ...(release === undefined ? {} : { version: release }),
-    ...(pid === undefined ? {} : { pid }),
-    ...(startedAtMs === undefined || !isLive ? {} : { uptimeMs: Math.max(0, nowMs - startedAtMs) }),
-    ...(isLive
-      ? {
-          load: {
-            ...load,
-            ...(residentBytes === undefined ? {} : { residentBytes }),
-            ...(cpuSeconds === undefined ? {} : { cpuSeconds }),
-            ...(eventLoopDelaySeconds === undefined ? {} : { eventLoopDelaySeconds }),
-          },
-        }
-      : {}),
-    ...(storage === undefined
-      ? {}
-      : {
-          storage: {
-            keys: storage.keys,
-            tombstones: storage.tombstones,
-            liveBytes: storage.liveBytes,
-            deadBytes: storage.deadBytes,
-            accountedBytes: storage.accountedBytes,
-            diskBytes: storage.logBytesOnDisk,
-            segments: storage.segments,
-            unsyncedRecords: Math.max(0, status.lastLsn - status.durableLsn),
-          },
-        }),
-    lag: isLive ? status.members.filter(({ number }) => number !== status.number).map(describeLag) : [],
-  };
-}
-
-function describeLag({
-  number,
-  reachable,
-  state,
-  stream,
-  lagRecords,
-}: NonNullable<NodeView['status']>['members'][number]): NodeDocument['lag'][number] {
-  return {
-    number,
-    reachable,
-    ...(state === undefined ? {} : { state }),
-    ...(stream === undefined ? {} : { stream }),
-    ...(lagRecords === undefined ? {} : { lagRecords }),
+    version: status.release,
+    pid: status.pid,
+    uptimeMs: isLive && startedAtMs !== undefined ? Math.max(0, nowMs - startedAtMs) : undefined,
+    load: isLive ? load : undefined,
+    storage: storage && {
+      keys: storage.keys,
+      tombstones: storage.tombstones,
+      liveBytes: storage.liveBytes,
+      deadBytes: storage.deadBytes,
+      accountedBytes: storage.accountedBytes,
+      diskBytes: storage.logBytesOnDisk,
+      segments: storage.segments,
+      unsyncedRecords: Math.max(0, status.lastLsn - status.durableLsn),
+    },
+    lag: peers.map(({ number, reachable, state, stream, lagRecords }) => {
+      return { number, reachable, state, stream, lagRecords };
+    }),
   };
 }
 
@@ -186,21 +159,22 @@ export function describeRing({ topology, nodes }: Watcher): Ring | undefined {
 }
 
 /** For each partition, the numbers of its owners in order of preference. */
-export function preferenceLists(owners: Uint16Array, replicas: number): number[][] {
+function preferenceLists(owners: Uint16Array, replicas: number): number[][] {
   const lists: number[][] = [];
   for (let at = 0; at < owners.length; at += replicas) lists.push([...owners.subarray(at, at + replicas)]);
   return lists;
 }
 
 /** By node number: the share of all replicas that it owns, 0 to 1. */
-export function sharesOf({ owners }: ClusterTopology): ReadonlyMap<number, number> {
+function sharesOf(topology: ClusterTopology | undefined): ReadonlyMap<number, number> {
+  const owners = topology?.owners ?? [];
   const counts = new Map<number, number>();
   for (const owner of owners) counts.set(owner, (counts.get(owner) ?? 0) + 1);
   return new Map([...counts].map(([owner, count]) => [owner, count / owners.length]));
 }
 
 /** The number of partitions that gain an owner through the pending change. */
-export function partitionsMoving({ owners, replicas, pending }: ClusterTopology): number {
+function partitionsMoving({ owners, replicas, pending }: ClusterTopology): number {
   if (pending === undefined) return 0;
   const now = preferenceLists(owners, replicas);
   const next = preferenceLists(pending.owners, pending.replicas);

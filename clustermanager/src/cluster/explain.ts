@@ -1,4 +1,4 @@
-import type { Client, OwnerConsensus, OwnerVersion } from '@memdb/client';
+import type { Client, OwnerVersion } from '@memdb/client';
 import type { z } from 'zod';
 import type { explanationSchema } from '../api/schemas.js';
 import type { NodeView } from './node-view.js';
@@ -12,33 +12,29 @@ const TIMEOUT_MS = 1500;
 /** Where a key is, which version each owner holds, and why the newest wins; reading repairs what is stale. */
 export async function explainKey(client: Client, nodes: readonly NodeView[], key: Uint8Array): Promise<Explanation> {
   const { bytes, stamp, expiresAt, owners, ...facts } = await client.explain(key, { timeoutMs: TIMEOUT_MS });
-  const replica = ({
-    node,
-    place,
-    holds,
-    stamp: own,
-    bytes: value,
-    error,
-    consensus,
-  }: OwnerVersion): Explanation['replicas'][0] => ({
-    ...{ node, place, holds, state: nodes.find(({ number }) => number === node)?.state ?? 'unreachable' },
-    ...(own === undefined ? {} : { found: value !== undefined, stamp: { ...own } }),
-    ...(own === undefined || own.node === 0 ? {} : { writtenBy: own.node }),
-    ...showValue(value),
-    ...(consensus === undefined ? {} : { consensus: describeConsensus(consensus) }),
-    ...(error === undefined ? {} : { error: error.message }),
-  });
   return {
     ...showKey(key),
     ...facts,
     found: bytes !== undefined,
     ...showValue(bytes),
-    ...(bytes === undefined ? {} : { expiresAt: expiresAt?.toISOString() ?? null }),
-    stamp: { ...stamp },
-    replicas: owners.map(replica),
+    expiresAt: bytes && (expiresAt?.toISOString() ?? null),
+    stamp,
+    replicas: owners.map((owner) => describeReplica(owner, nodes)),
   };
 }
 
-function describeConsensus({ promised, accepted, isVote }: OwnerConsensus): Explanation['replicas'][0]['consensus'] {
-  return { promised: { ...promised }, accepted: accepted === undefined ? null : { ...accepted }, isVote };
+function describeReplica(owner: OwnerVersion, nodes: readonly NodeView[]): Explanation['replicas'][0] {
+  const { node, place, holds, stamp, bytes, error, consensus } = owner;
+  return {
+    node,
+    place,
+    holds,
+    state: nodes.find(({ number }) => number === node)?.state ?? 'unreachable',
+    found: stamp && bytes !== undefined,
+    stamp,
+    writtenBy: stamp?.node === 0 ? undefined : stamp?.node,
+    ...showValue(bytes),
+    consensus: consensus && { ...consensus, accepted: consensus.accepted ?? null },
+    error: error?.message,
+  };
 }

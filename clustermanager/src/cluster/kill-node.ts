@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import type { killedSchema } from '../api/schemas.js';
 import { NOTICE_MS, NOTICE_POLL_MS } from '../limits.js';
 import type { World } from '../platform/world.js';
-import { parseStatus } from './node-report.js';
+import { statusSchema } from './node-report.js';
 import type { NodeView } from './node-view.js';
 
 type Killed = z.infer<typeof killedSchema>;
@@ -68,7 +68,7 @@ function cannotBeAsked({ number, address, state, reason }: NodeView, cause: MemD
 /** Whether node `asked` does not hear node `number`. */
 async function misses(client: Client, asked: number, number: number): Promise<boolean> {
   try {
-    const { members } = parseStatus(await client.admin.status(asked, { timeoutMs: ASK_TIMEOUT_MS }));
+    const { members } = statusSchema.parse(await client.admin.status(asked, { timeoutMs: ASK_TIMEOUT_MS }));
     return members.some((member) => member.number === number && !member.reachable);
   } catch {
     return false;

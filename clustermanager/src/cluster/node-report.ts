@@ -24,7 +24,7 @@ const storageSchema = z.looseObject({
   segments: z.number(),
 });
 
-const statusSchema = z.looseObject({
+export const statusSchema = z.looseObject({
   uuid: z.string(),
   number: z.number(),
   generation: z.number(),
@@ -46,7 +46,7 @@ const statusSchema = z.looseObject({
   pending: z.number(),
 });
 
-const metricsSchema = z.object({
+export const metricsSchema = z.object({
   /** By name and labels, as in `operations_total{consistency="one",operation="get"}`. */
   counters: z.record(z.string(), z.number()),
   gauges: z.record(z.string(), z.number()),
@@ -58,13 +58,3 @@ const metricsSchema = z.object({
 
 export type NodeStatus = z.infer<typeof statusSchema>;
 export type NodeMetrics = z.infer<typeof metricsSchema>;
-
-/** Throws ZodError for a reply of another shape. */
-export function parseStatus(status: unknown): NodeStatus {
-  return statusSchema.parse(status);
-}
-
-/** Throws ZodError for a reply of another shape. */
-export function parseMetrics(metrics: unknown): NodeMetrics {
-  return metricsSchema.parse(metrics);
-}

@@ -119,41 +119,23 @@ function sentenceOf(why: string): string {
   return `${why.slice(0, 1).toUpperCase()}${why.slice(1)}.`;
 }
 
-function conclude(
-  answer: Answer,
-  { heardBy, suspectedBy, unheardBy }: Opinions,
-): { readonly state: NodeState; readonly reason: string | undefined } {
+function conclude(answer: Answer, { heardBy, suspectedBy, unheardBy }: Opinions): Judgement {
   if (answer.kind === 'answered') {
     const { phase, ready } = answer.status;
     if (phase === 'draining') return { state: 'draining', reason: 'it finishes what it accepted' };
     if (ready !== true) return { state: 'starting', reason: ready };
     return { state: 'up', reason: undefined };
   }
+  const reasonBy = (numbers: readonly number[], singular: string, plural: string): string =>
+    numbers.length === 1
+      ? `${answer.reason} Node ${numbers[0]} ${singular}.`
+      : `${answer.reason} Nodes ${numbers.slice(0, -1).join(', ')} and ${numbers.at(-1)} ${plural}.`;
   if (unheardBy.length > heardBy.length) {
-    return { state: 'dead', reason: `${answer.reason} ${namesOf(unheardBy)} not hear from it.` };
+    return { state: 'dead', reason: reasonBy(unheardBy, 'does not hear from it', 'do not hear from it') };
   }
-  if (suspectedBy.length > 0) return { state: 'suspect', reason: `${answer.reason} ${suspects(suspectedBy)}` };
-  if (heardBy.length > 0) {
-    return {
-      state: 'unreachable',
-      reason: `${answer.reason} ${heardBy.length === 1 ? `Node ${heardBy[0]} still hears it.` : `${listOf(heardBy)} still hear it.`}`,
-    };
-  }
+  if (suspectedBy.length > 0) return { state: 'suspect', reason: reasonBy(suspectedBy, 'suspects it', 'suspect it') };
+  if (heardBy.length > 0) return { state: 'unreachable', reason: reasonBy(heardBy, 'still hears it', 'still hear it') };
   return { state: 'unreachable', reason: `${answer.reason} No other node can be asked about it.` };
-}
-
-function suspects(numbers: readonly number[]): string {
-  return numbers.length === 1 ? `Node ${numbers[0]} suspects it.` : `${listOf(numbers)} suspect it.`;
-}
-
-/** "Node 2 does" or "Nodes 1 and 2 do". */
-function namesOf(numbers: readonly number[]): string {
-  return numbers.length === 1 ? `Node ${numbers[0]} does` : `${listOf(numbers)} do`;
-}
-
-/** "Nodes 1, 2 and 3". */
-function listOf(numbers: readonly number[]): string {
-  return `Nodes ${numbers.slice(0, -1).join(', ')} and ${numbers.at(-1)}`;
 }
 
 /** When the state that was just judged began. `before` is the previous view of the node. */

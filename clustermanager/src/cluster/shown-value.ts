@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { SHOWN_VALUE_BYTES_MAX } from '../limits.js';
 
 export interface ShownValue {
@@ -10,8 +11,7 @@ export interface ShownValue {
 /** A key for JSON: as text, and also in base64 if it is not valid UTF-8. */
 export function showKey(key: Uint8Array): { readonly key: string; readonly keyBase64?: string } {
   const text = Buffer.from(key).toString();
-  const isText = Buffer.from(text).equals(key);
-  return isText ? { key: text } : { key: text, keyBase64: Buffer.from(key).toString('base64') };
+  return isUtf8(key) ? { key: text } : { key: text, keyBase64: Buffer.from(key).toString('base64') };
 }
 
 /**

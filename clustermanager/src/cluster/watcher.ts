@@ -1,12 +1,21 @@
 import { type Client, type ClusterTopology, MemDbError, type NodeEvent } from '@memdb/client';
 import { POLL_MS, STATUS_TIMEOUT_MS } from '../limits.js';
-import type { EventLog } from '../live/event-log.js';
+import type { EventLog, Severity } from '../live/event-log.js';
 import type { World } from '../platform/world.js';
 import { describeChange } from './change-text.js';
 import type { ClusterLink } from './cluster-link.js';
-import { type NodeMetrics, parseMetrics, parseStatus } from './node-report.js';
-import { type Answer, isForgotten, judge, type NodeView, opinionsOf, sinceOf } from './node-view.js';
+import { metricsSchema, type NodeMetrics, statusSchema } from './node-report.js';
+import { type Answer, isForgotten, judge, type NodeState, type NodeView, opinionsOf, sinceOf } from './node-view.js';
 import { Rates } from './rates.js';
+
+const SEVERITIES: Readonly<Record<NodeState, Severity>> = {
+  up: 'good',
+  starting: 'info',
+  draining: 'info',
+  unreachable: 'warning',
+  suspect: 'warning',
+  dead: 'critical',
+};
 
 export interface WatcherOptions {
   readonly link: ClusterLink;
@@ -105,16 +114,12 @@ export class Watcher {
       const before = this.#topology;
       if (before !== undefined && topology.epoch <= before.epoch) return;
       this.#topology = topology;
-      if (before !== undefined) this.#tellEpoch(before, topology);
+      if (before === undefined) return;
+      const { kind, severity, message } = describeChange(before, topology);
+      this.#options.events.add(kind, severity, message);
     } catch {
       // No node answered. The known topology stays, and the next poll asks again.
     }
-  }
-
-  #tellEpoch(before: ClusterTopology, after: ClusterTopology): void {
-    const { events } = this.#options;
-    const { kind, severity, message } = describeChange(before, after);
-    events.add(kind, severity, message);
   }
 
   #take(answers: ReadonlyMap<number, Answer>): void {
@@ -151,41 +156,33 @@ export class Watcher {
     if (before !== undefined && isRestart && after.state === 'up') {
       events.add('node-restarted', 'good', `${name} was started again and serves.`, after.number);
     } else if (before?.state !== after.state && (before !== undefined || after.state !== 'up')) {
-      const severity = { up: 'good', dead: 'critical', unreachable: 'warning', suspect: 'warning' } as const;
-      const text =
-        after.reason === undefined ? `${name} is ${after.state}.` : `${name} is ${after.state}: ${after.reason}`;
-      const known = after.state in severity ? severity[after.state as keyof typeof severity] : 'info';
-      events.add(`node-${after.state}`, known, text, after.number);
+      const ending = after.reason === undefined ? '.' : `: ${after.reason}`;
+      events.add(`node-${after.state}`, SEVERITIES[after.state], `${name} is ${after.state}${ending}`, after.number);
     }
   }
 
   async #ask(client: Client, number: number): Promise<Answer> {
     const reason = this.#cutOff.get(number);
-    return reason === undefined ? await ask(client, number) : { kind: 'silent', reason };
-  }
-}
-
-async function ask(client: Client, number: number): Promise<Answer> {
-  try {
-    const options = { timeoutMs: STATUS_TIMEOUT_MS };
-    const [status, metrics] = await Promise.all([
-      client.admin.status(number, options),
-      client.admin.metrics(number, options),
-    ]);
-    return { kind: 'answered', status: parseStatus(status), metrics: parseMetrics(metrics) };
-  } catch (error) {
-    return { kind: 'silent', reason: reasonOf(error) };
+    if (reason !== undefined) return { kind: 'silent', reason };
+    try {
+      const options = { timeoutMs: STATUS_TIMEOUT_MS };
+      const [status, metrics] = await Promise.all([
+        client.admin.status(number, options),
+        client.admin.metrics(number, options),
+      ]);
+      return { kind: 'answered', status: statusSchema.parse(status), metrics: metricsSchema.parse(metrics) };
+    } catch (error) {
+      return { kind: 'silent', reason: reasonOf(error) };
+    }
   }
 }
 
 function reasonOf(error: unknown): string {
-  // An `unavailable` without a node means that the client has no connection to the node that was asked.
-  if (error instanceof MemDbError && error.code === 'unavailable' && error.node === undefined) {
-    return 'This manager cannot connect to it.';
+  if (!(error instanceof MemDbError)) {
+    return 'It answered what this manager does not understand; upgrade the older of the two.';
   }
-  // The client's message is about the outcome of the request, which does not matter for a poll.
-  if (error instanceof MemDbError && error.code === 'timeout')
-    return `It did not answer within ${STATUS_TIMEOUT_MS} ms.`;
-  if (error instanceof MemDbError) return error.message;
-  return 'It answered what this manager does not understand; upgrade the older of the two.';
+  // An `unavailable` without a node means that the client has no connection to the node that was asked.
+  if (error.code === 'unavailable' && error.node === undefined) return 'This manager cannot connect to it.';
+  // The client's message for a timeout is about the outcome of the request, which does not matter for a poll.
+  return error.code === 'timeout' ? `It did not answer within ${STATUS_TIMEOUT_MS} ms.` : error.message;
 }

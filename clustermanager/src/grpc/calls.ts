@@ -6,10 +6,11 @@ import {
   type Interceptor,
 } from '@connectrpc/connect';
 import type { UniversalHandler, UniversalServerRequest, UniversalServerResponse } from '@connectrpc/connect/protocol';
+import { checkLength } from '../api/data/bodies.js';
 import type { DataContext } from '../api/data/data-context.js';
 import type { Exchange } from '../api/environment.js';
 import { principalOf } from '../api/guards.js';
-import { ApiError, problemOf } from '../api/problem.js';
+import { problemOf } from '../api/problem.js';
 import { BODY_BYTES_MAX, LONG_BYTES_MIN } from '../limits.js';
 import { type Caller, callerKey } from './caller.js';
 import { callError } from './failures.js';
@@ -65,9 +66,7 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
         let bytes = 0;
         for (let next = await source.next(); next.done !== true; next = await source.next()) {
           bytes += next.value.length;
-          if (bytes > bytesMax) {
-            throw new ApiError(413, 'body-too-large', `This request has at most ${bytesMax} bytes (limits.max_value).`);
-          }
+          checkLength(bytes, bytesMax);
           context.room.hold(exchange, next.value.length);
           yield next.value;
         }

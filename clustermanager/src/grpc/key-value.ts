@@ -6,7 +6,7 @@ import type { Change, ConsistencyLevel, OperationOptions, Stamp } from '@memdb/c
 import { answerAdd } from '../api/data/add.js';
 import { type DataContext, openData } from '../api/data/data-context.js';
 import { listKeys } from '../api/data/key-list.js';
-import { ApiError, dataProblemOf, type Problem } from '../api/problem.js';
+import { badRequest, dataProblemOf, type Problem } from '../api/problem.js';
 import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import { callerKey } from './caller.js';
 import { errorOf, failureOf } from './failures.js';
@@ -108,24 +108,18 @@ function limitOf(call: HandlerContext): OperationOptions {
   return leftMs === undefined ? {} : { timeoutMs: Math.max(1, Math.min(Math.ceil(leftMs), CALL_TIMEOUT_MS_MAX)) };
 }
 
+const LEVELS: Readonly<Record<number, ConsistencyLevel>> = {
+  [Consistency.UNSPECIFIED]: 'quorum',
+  [Consistency.ONE]: 'one',
+  [Consistency.QUORUM]: 'quorum',
+  [Consistency.ALL]: 'all',
+  [Consistency.SERIAL]: 'serial',
+};
+
 function levelOf(consistency: Consistency): ConsistencyLevel {
-  switch (consistency) {
-    case Consistency.ONE:
-      return 'one';
-    case Consistency.UNSPECIFIED:
-    case Consistency.QUORUM:
-      return 'quorum';
-    case Consistency.ALL:
-      return 'all';
-    case Consistency.SERIAL:
-      return 'serial';
-    default:
-      throw new ApiError(
-        400,
-        'bad-request',
-        `There is no consistency ${consistency}: memdb.proto has those that there are.`,
-      );
-  }
+  const level = LEVELS[consistency];
+  if (level !== undefined) return level;
+  throw badRequest(`There is no consistency ${consistency}; memdb.proto lists the valid ones.`);
 }
 
 function changeOf({ condition, effect, expiry }: ChangeRequest): Change {
@@ -183,5 +177,5 @@ function failureFrom(error: unknown): Failure {
 
 function checkCount(name: string, count: number): void {
   if (count >= 1 && count <= BATCH_OPERATIONS_MAX) return;
-  throw new ApiError(400, 'bad-request', `${name}: a call has 1 to ${BATCH_OPERATIONS_MAX} of them, not ${count}.`);
+  throw badRequest(`${name}: a call has 1 to ${BATCH_OPERATIONS_MAX} of them, not ${count}.`);
 }

@@ -8,6 +8,7 @@ import type { UpgradeRequest, UpgradeSocket } from '../platform/http-listener.js
 /** The only subprotocol. A client may offer a second one that carries its token. */
 const PROTOCOL = 'memdb.live.v1';
 const PATH = '/live';
+const ANY_ORIGIN = 'http://manager';
 /** A close code from the range for applications. The viewer has to log in again. */
 const TOKEN_EXPIRED = 4401;
 
@@ -24,12 +25,12 @@ interface Viewer {
  * slowly is dropped, and can reconnect with its cursor.
  */
 export class LiveFeed {
-  readonly #context: Omit<ApiContext, 'audit' | 'idempotent'>;
+  readonly #context: ApiContext;
   readonly #server: WebSocketServer;
   readonly #viewers: Map<WebSocket, Viewer> = new Map();
   readonly #stopListening: () => void;
 
-  constructor(context: Omit<ApiContext, 'audit' | 'idempotent'>) {
+  constructor(context: ApiContext) {
     this.#context = context;
     this.#server = new WebSocketServer({
       noServer: true,
@@ -38,7 +39,7 @@ export class LiveFeed {
       perMessageDeflate: false,
       handleProtocols: () => PROTOCOL,
     });
-    this.#stopListening = context.events.listen((event) => this.#broadcast({ type: 'event', event }));
+    this.#stopListening = context.events.listen((event) => this.#send(this.#viewers.keys(), { type: 'event', event }));
   }
 
   get viewers(): number {
@@ -52,7 +53,8 @@ export class LiveFeed {
   onUpgrade(request: UpgradeRequest, socket: UpgradeSocket, head: Buffer): void {
     // Without this listener a peer that resets its connection would end the whole process.
     socket.on('error', () => socket.destroy());
-    const url = parseUrl(request.url ?? '/', 'http://manager');
+    const target = request.url ?? '/';
+    const url = URL.canParse(target, ANY_ORIGIN) ? new URL(target, ANY_ORIGIN) : undefined;
     if (url === undefined) refuse(socket, '400 Bad Request');
     else if (url.pathname !== PATH && url.pathname !== `/api/v1${PATH}`) refuse(socket, '404 Not Found');
     else if (this.viewers >= VIEWERS_MAX) refuse(socket, '503 Service Unavailable');
@@ -76,7 +78,7 @@ export class LiveFeed {
       else if (nowMs - heardAtMs > VIEWER_SILENCE_MS) viewer.terminate();
       else viewer.ping();
     }
-    if (this.viewers > 0) this.#broadcast(this.#state());
+    if (this.viewers > 0) this.#send(this.#viewers.keys(), this.#state());
   }
 
   close(): void {
@@ -108,9 +110,9 @@ export class LiveFeed {
     viewer.on('close', () => this.#viewers.delete(viewer));
     viewer.on('error', () => viewer.terminate());
     const missed = after === null ? undefined : events.after(after);
-    const isComplete = missed !== undefined;
-    this.#send(viewer, { type: 'hello', cursor: events.cursor, complete: isComplete, events: missed ?? events.recent });
-    this.#send(viewer, this.#state());
+    const complete = missed !== undefined;
+    this.#send([viewer], { type: 'hello', cursor: events.cursor, complete, events: missed ?? events.recent });
+    this.#send([viewer], this.#state());
   }
 
   #state(): object {
@@ -124,26 +126,12 @@ export class LiveFeed {
     };
   }
 
-  #broadcast(message: object): void {
+  #send(viewers: Iterable<WebSocket>, message: object): void {
     const text = JSON.stringify(message);
-    for (const viewer of this.#viewers.keys()) this.#sendText(viewer, text);
-  }
-
-  #send(viewer: WebSocket, message: object): void {
-    this.#sendText(viewer, JSON.stringify(message));
-  }
-
-  #sendText(viewer: WebSocket, text: string): void {
-    if (viewer.bufferedAmount > VIEWER_BYTES_MAX) viewer.terminate();
-    else viewer.send(text);
-  }
-}
-
-function parseUrl(text: string, base?: string): URL | undefined {
-  try {
-    return new URL(text, base);
-  } catch {
-    return undefined;
+    for (const viewer of viewers) {
+      if (viewer.bufferedAmount > VIEWER_BYTES_MAX) viewer.terminate();
+      else viewer.send(text);
+    }
   }
 }
 

@@ -24,6 +24,7 @@ import {
 } from '../limits.js';
 import type { ManagerOptions } from '../options.js';
 import { ArrivalWatch } from './arrival-watch.js';
+import { bind } from './http-listener.js';
 
 /** Node.js refuses calls above this. It is high so that the budget of `Room` is reached first. */
 const SESSION_MEGABYTES_MAX = 1000;
@@ -90,23 +91,14 @@ export class GrpcListener {
     return this.#address;
   }
 
-  /** As that of `HttpListener`. */
+  /** See `HttpListener.setTls`. */
   setTls(tls: { readonly cert: string; readonly key: string }): void {
     if (!('setSecureContext' in this.#server)) throw new Error('this listener was started without TLS');
     this.#server.setSecureContext(tls);
   }
 
-  /** Rejects when the address cannot be bound. Port 0: any that is free. */
-  listen({ host, port }: Address): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#server.once('error', reject);
-      this.#server.listen(port, host, () => {
-        this.#server.off('error', reject);
-        const bound = this.#server.address();
-        this.#address = { host, port: typeof bound === 'object' && bound !== null ? bound.port : port };
-        resolve();
-      });
-    });
+  async listen(address: Address): Promise<void> {
+    this.#address = await bind(this.#server, address);
   }
 
   /** Gives calls under way a moment to finish, since a client may take a call that was cut off for not applied. */

@@ -1,5 +1,7 @@
+import { once } from 'node:events';
 import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
+import type { AddressInfo, Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
 import type { Address } from '@memdb/client';
@@ -71,25 +73,14 @@ export class HttpListener {
     this.#server.on('upgrade', onUpgrade);
   }
 
-  /**
-   * Connections from now on are shown this certificate; those that are open keep theirs. Throws when it does not fit its key;
-   * the one before stays in use then.
-   */
+  /** Sets the certificate for new connections. Throws, and keeps the old one, if it does not match its key. */
   setTls(tls: { readonly cert: string; readonly key: string }): void {
     if (!('setSecureContext' in this.#server)) throw new Error('this listener was started without TLS');
     this.#server.setSecureContext(tls);
   }
 
-  /** Resolves with the bound address (port 0 is replaced); rejects when it cannot be bound. */
-  listen({ host, port }: Address): Promise<Address> {
-    return new Promise((resolve, reject) => {
-      this.#server.once('error', reject);
-      this.#server.listen(port, host, () => {
-        this.#server.off('error', reject);
-        const bound = this.#server.address();
-        resolve({ host, port: typeof bound === 'object' && bound !== null ? bound.port : port });
-      });
-    });
+  listen(address: Address): Promise<Address> {
+    return bind(this.#server, address);
   }
 
   close(): Promise<void> {
@@ -99,4 +90,10 @@ export class HttpListener {
       this.#server.closeAllConnections();
     });
   }
+}
+
+/** Starts to listen. Resolves with the bound address (port 0 is replaced); rejects if it cannot be bound. */
+export async function bind(server: NetServer, { host, port }: Address): Promise<Address> {
+  await once(server.listen(port, host), 'listening');
+  return { host, port: (server.address() as AddressInfo).port };
 }

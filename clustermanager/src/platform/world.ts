@@ -24,3 +24,11 @@ export function realWorld(): World {
     nonce: () => randomBytes(8).toString('hex'),
   };
 }
+
+/** Waits for a promise, but no longer than `ms`. Rejects if the promise rejects in that time. */
+export function waitFor(world: World, promise: Promise<unknown>, ms: number): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const cancel = world.after(ms, () => resolve(undefined));
+    void promise.then(resolve, reject).finally(cancel);
+  });
+}

@@ -1,4 +1,3 @@
-import { createRoute } from '@hono/zod-openapi';
 import { MemDbError, type OperationOptions } from '@memdb/client';
 import { ADD_TIMEOUT_MS } from '../../limits.js';
 import { answerOnce, failureAnswer } from '../action.js';
@@ -6,7 +5,7 @@ import type { Api } from '../environment.js';
 import type { Answer } from '../idempotency.js';
 import { keyOf } from '../key-parameter.js';
 import { dataProblemOf } from '../problem.js';
-import { bearer, failures, rawResponse } from '../route-parts.js';
+import { failures, rawResponse, route } from '../route-parts.js';
 import { idempotencyHeader, keyParameter, keyQuery } from '../schemas.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, openData } from './data-context.js';
@@ -17,7 +16,6 @@ const add = {
   path: '/v1/kv/{key{[^]+}}/add',
   operationId: 'addToValue',
   summary: 'Adds to a value that is a whole number, exactly once with an Idempotency-Key; an absent one counts as 0',
-  security: bearer,
   request: {
     params: keyParameter,
     query: keyQuery,
@@ -28,7 +26,7 @@ const add = {
 } as const;
 
 export function registerAdd(api: Api, context: DataContext): void {
-  api.openapi(createRoute({ ...add, middleware: limitJson(context) }), async (request) => {
+  api.openapi(route({ ...add, middleware: limitJson(context) }), async (request) => {
     const key = keyOf(request.req.valid('param'), request.req.valid('query'));
     const { amount = 1 } = request.req.valid('json');
     const isExact = request.req.header('Idempotency-Key') !== undefined;

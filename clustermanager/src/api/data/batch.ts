@@ -1,8 +1,9 @@
-import { createRoute, type z } from '@hono/zod-openapi';
+import { isUtf8 } from 'node:buffer';
+import type { z } from '@hono/zod-openapi';
 import type { ReadOptions } from '@memdb/client';
 import type { Api } from '../environment.js';
 import { dataProblemOf } from '../problem.js';
-import { bearer, noQuery, responses } from '../route-parts.js';
+import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, openData } from './data-context.js';
 import { type BatchOperation, batchResultsSchema, batchSchema, lifetimeOf } from './data-schemas.js';
@@ -17,13 +18,12 @@ const batch = {
   path: '/v1/batch',
   operationId: 'runBatch',
   summary: 'Many operations at once, in their order on each key; each has a result of its own, and some may fail',
-  security: bearer,
-  request: { query: noQuery, body: { content: { 'application/json': { schema: batchSchema } }, required: true } },
+  request: { query: noQuery, body: jsonBody(batchSchema) },
   responses: responses(batchResultsSchema, 'a result for each operation, in their order'),
 } as const;
 
 export function registerBatch(api: Api, context: DataContext): void {
-  api.openapi(createRoute({ ...batch, middleware: limitJson(context) }), async (request) => {
+  api.openapi(route({ ...batch, middleware: limitJson(context) }), async (request) => {
     const { operations, consistency = 'quorum' } = request.req.valid('json');
     const room = new ReplyRoom(context.room, request.env?.outgoing);
     const resultOf = (operation: BatchOperation, key: Uint8Array): Promise<BatchResult> =>
@@ -75,6 +75,5 @@ async function run(
 
 function inJson(bytes: Uint8Array): Pick<BatchResult, 'value' | 'valueBase64'> {
   const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const text = value.toString();
-  return Buffer.from(text).equals(value) ? { value: text } : { valueBase64: value.toString('base64') };
+  return isUtf8(value) ? { value: value.toString() } : { valueBase64: value.toString('base64') };
 }

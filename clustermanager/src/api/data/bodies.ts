@@ -1,7 +1,7 @@
 import type { MiddlewareHandler } from 'hono';
 import { BODY_BYTES_MAX, LONG_BYTES_MIN } from '../../limits.js';
 import type { ApiEnvironment } from '../environment.js';
-import { ApiError } from '../problem.js';
+import { ApiError, badRequest } from '../problem.js';
 import type { DataContext, DataRequest } from './data-context.js';
 
 /** Limits the body of routes that take a raw value. */
@@ -68,12 +68,12 @@ async function gather({ req, env }: DataRequest, room: DataContext['room'], byte
   req.raw.headers.set('Content-Length', `${bytes}`);
 }
 
-function checkLength(bytes: number, bytesMax: number): void {
+export function checkLength(bytes: number, bytesMax: number): void {
   if (bytes <= bytesMax) return;
   throw new ApiError(413, 'body-too-large', `This request has at most ${bytesMax} bytes (limits.max_value).`);
 }
 
 /** Throws the error for a body that could not be read to its end. */
 export function endedEarly(): never {
-  throw new ApiError(400, 'bad-request', 'The connection ended before the body was there.');
+  throw badRequest('The connection ended before the body was there.');
 }

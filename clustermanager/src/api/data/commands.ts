@@ -1,11 +1,11 @@
-import { createRoute, z } from '@hono/zod-openapi';
+import { z } from '@hono/zod-openapi';
 import { MemDbError } from '@memdb/client';
 import { describeCluster } from '../../cluster/describe.js';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
 import type { CommandReply, CommandRunner, CommandWords } from '../../options.js';
 import type { Api } from '../environment.js';
-import { ApiError, dataProblemOf } from '../problem.js';
-import { bearer, noQuery, responses } from '../route-parts.js';
+import { badRequest, dataProblemOf } from '../problem.js';
+import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
 import { ReplyRoom } from './reply-room.js';
@@ -29,20 +29,18 @@ const commandsSchema = z
 const resultSchema = z.object({ result: z.unknown().openapi({ description: 'of any type' }) }).openapi('CommandResult');
 const resultsSchema = z.array(z.object({ result: z.unknown().optional(), error: z.string().optional() }));
 
-const shared = { method: 'post', security: bearer } as const;
-
 const one = {
-  ...shared,
+  method: 'post',
   path: '/',
   operationId: 'runCommand',
   summary: 'Runs a command of Redis, as clients of Upstash send it',
-  request: { query: noQuery, body: { content: { 'application/json': { schema: commandSchema } }, required: true } },
+  request: { query: noQuery, body: jsonBody(commandSchema) },
   responses: responses(resultSchema, 'what the command answers'),
 } as const;
 
 const many = {
-  ...shared,
-  request: { query: noQuery, body: { content: { 'application/json': { schema: commandsSchema } }, required: true } },
+  method: 'post',
+  request: { query: noQuery, body: jsonBody(commandsSchema) },
   responses: responses(resultsSchema, 'a result or an error for each'),
 } as const;
 
@@ -62,7 +60,7 @@ export function registerCommands(api: Api, context: DataContext): void {
     return runner;
   };
 
-  api.openapi(createRoute({ ...one, middleware: limit }), async (request) => {
+  api.openapi(route({ ...one, middleware: limit }), async (request) => {
     const room = new ReplyRoom(context.room, request.env?.outgoing);
     const [reply = null] = await (await commands()).run([wordsOf(request.req.valid('json'))], room);
     if (reply instanceof Error) return refuse(request, reply) as never;
@@ -70,7 +68,7 @@ export function registerCommands(api: Api, context: DataContext): void {
   });
 
   const pipeline = { path: '/pipeline', operationId: 'runCommands', summary: 'Runs many commands of Redis' } as const;
-  api.openapi(createRoute({ ...many, ...pipeline, middleware: limit }), async (request) => {
+  api.openapi(route({ ...many, ...pipeline, middleware: limit }), async (request) => {
     const room = new ReplyRoom(context.room, request.env?.outgoing);
     const replies = await (await commands()).run(request.req.valid('json').map(wordsOf), room);
     return room.answer(resultsOf(replies, isEncoded(request))) as never;
@@ -81,7 +79,7 @@ export function registerCommands(api: Api, context: DataContext): void {
     operationId: 'runTransaction',
     summary: 'Runs commands of Redis in one step, on one key; commands that only write may have several',
   } as const;
-  api.openapi(createRoute({ ...many, ...transaction, middleware: limit }), async (request) => {
+  api.openapi(route({ ...many, ...transaction, middleware: limit }), async (request) => {
     const room = new ReplyRoom(context.room, request.env?.outgoing);
     const replies = await (await commands()).transact(request.req.valid('json').map(wordsOf), room);
     if (replies instanceof Error) return refuse(request, replies) as never;
@@ -118,7 +116,7 @@ function inJson(reply: CommandReply, isBase64: boolean): unknown {
 
 function refuse(request: DataRequest, refusal: Error): Response {
   const { cause, message } = refusal;
-  const error = cause instanceof MemDbError ? cause : new ApiError(400, 'bad-request', message);
+  const error = cause instanceof MemDbError ? cause : badRequest(message);
   const { problem, headers } = dataProblemOf(error);
   return request.body(JSON.stringify({ error: message, ...problem }), problem.status as 400, {
     'Content-Type': 'application/problem+json',

@@ -1,7 +1,9 @@
+import { universalServerRequestFromFetch, universalServerResponseToFetch } from '@connectrpc/connect/protocol';
 import type { MiddlewareHandler } from 'hono';
+import { createCalls } from '../../grpc/calls.js';
 import type { Api, ApiEnvironment } from '../environment.js';
 import { authenticate, checkPath } from '../guards.js';
-import { newApi } from '../new-api.js';
+import { newApi } from '../route-parts.js';
 import { registerAdd } from './add.js';
 import { registerBatch } from './batch.js';
 import { registerCommands } from './commands.js';
@@ -43,4 +45,15 @@ export function addData(app: Api, context: DataContext, before: readonly Middlew
   }
   app.use(WATCH_PATH, ...before);
   registerWatch(app, context);
+}
+
+/** Serves the gRPC calls over HTTP/1.1, as gRPC-web (for browsers) and Connect. `before` runs before each call. */
+export function addCalls(app: Api, context: DataContext, before: readonly MiddlewareHandler<ApiEnvironment>[]): void {
+  for (const [path, call] of createCalls(context, { grpc: false })) {
+    app.use(path, ...before);
+    app.post(path, async (request) => {
+      const asked = universalServerRequestFromFetch(request.req.raw, { httpVersion: '1.1' });
+      return universalServerResponseToFetch(await call(asked, request.env?.outgoing));
+    });
+  }
 }

@@ -1,7 +1,7 @@
 import { z } from '@hono/zod-openapi';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
 import { exact } from '../route-parts.js';
-import { keyQuery } from '../schemas.js';
+import { hasOneValue, keyQuery, ONE_VALUE } from '../schemas.js';
 
 /** The schemas of the data routes. */
 
@@ -100,10 +100,7 @@ const batchOperationSchema = z
     exact({ do: z.literal('delete'), ...batchKey }),
   ])
   .refine(hasOneKey, ONE_KEY)
-  .refine(
-    (operation) => operation.do !== 'set' || (operation.value === undefined) !== (operation.valueBase64 === undefined),
-    { message: 'give value or valueBase64, one of them' },
-  );
+  .refine((operation) => operation.do !== 'set' || hasOneValue(operation), ONE_VALUE);
 
 export type BatchOperation = z.infer<typeof batchOperationSchema>;
 

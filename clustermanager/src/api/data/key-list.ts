@@ -1,19 +1,18 @@
-import { createRoute } from '@hono/zod-openapi';
+import { isUtf8 } from 'node:buffer';
 import type { ScanPlace } from '@memdb/protocol';
 import { LIST_KEYS_MIN, LIST_MS_MAX } from '../../limits.js';
 import type { Api } from '../environment.js';
-import { ApiError } from '../problem.js';
-import { bearer, responses } from '../route-parts.js';
+import { badRequest } from '../problem.js';
+import { responses, route } from '../route-parts.js';
 import { type DataContext, openData } from './data-context.js';
 import { listQuery, listSchema } from './data-schemas.js';
 import { PRIVATE } from './values.js';
 
-const list = createRoute({
+const list = route({
   method: 'get',
   path: '/v1/kv',
   operationId: 'listKeys',
   summary: 'A page of keys, in no particular order',
-  security: bearer,
   request: { query: listQuery },
   responses: responses(listSchema, 'a thousand keys or more, unless there are fewer or the search takes long'),
 });
@@ -25,8 +24,7 @@ export function registerKeyList(api: Api, context: DataContext): void {
     const keys: string[] = [];
     const keysBase64url: string[] = [];
     for (const key of page.keys) {
-      const text = Buffer.from(key).toString();
-      if (Buffer.from(text).equals(key)) keys.push(text);
+      if (isUtf8(key)) keys.push(Buffer.from(key).toString());
       else keysBase64url.push(Buffer.from(key).toString('base64url'));
     }
     return request.json({ keys, keysBase64url, cursor: page.cursor ?? null }, 200, PRIVATE);
@@ -61,7 +59,7 @@ function cursorOf({ partition, position, after }: ScanPlace): string {
 
 function placeOf(cursor: string): ScanPlace {
   const [, partition, position, after = ''] = CURSOR.exec(cursor) ?? [];
-  if (partition === undefined) throw new ApiError(400, 'bad-request', 'cursor is not one that a page came with.');
+  if (partition === undefined) throw badRequest('cursor is not one that a page came with.');
   return {
     partition: Number(partition),
     position: Number(position),

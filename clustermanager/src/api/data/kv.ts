@@ -1,9 +1,8 @@
-import { createRoute, type z } from '@hono/zod-openapi';
+import type { z } from '@hono/zod-openapi';
 import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
-import { misfit } from '../new-api.js';
-import { ApiError } from '../problem.js';
-import { bearer, emptyResponse, failures, rawBody, rawResponse } from '../route-parts.js';
+import { ApiError, badRequest } from '../problem.js';
+import { checked, emptyResponse, failures, rawBody, rawResponse, route } from '../route-parts.js';
 import { keyParameter } from '../schemas.js';
 import { endedEarly, limitValue } from './bodies.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
@@ -15,38 +14,35 @@ import { conditionOf, etagOf } from './versions.js';
 const PATH = '/v1/kv/{key{[^]+}}';
 const SHORT_PATH = '/key/{key{[^]+}}';
 
-const read = createRoute({
+const read = route({
   method: 'get',
   path: PATH,
   operationId: 'getValue',
   summary: 'The value of a key, as it is',
-  security: bearer,
   request: { params: keyParameter, query: readQuery, headers: readHeaders },
   responses: { 200: rawResponse, 304: { description: 'the client has this version' }, ...failures },
 });
 
-const remove = createRoute({
+const remove = route({
   method: 'delete',
   path: PATH,
   operationId: 'deleteValue',
   summary: 'Deletes a key',
-  security: bearer,
   request: { params: keyParameter, query: readQuery, headers: writeHeaders },
   responses: { 204: emptyResponse, ...failures },
 });
 
-const put = createRoute({
+const put = route({
   method: 'put',
   path: PATH,
   operationId: 'putValue',
   summary: 'Stores the body as the value of a key',
-  security: bearer,
   request: { params: keyParameter, query: writeQuery, headers: writeHeaders, body: rawBody },
   responses: { 204: emptyResponse, ...failures },
 });
 
-const shortRead = createRoute({ ...read, path: SHORT_PATH, operationId: 'getKey' });
-const shortRemove = createRoute({ ...remove, path: SHORT_PATH, operationId: 'removeKey' });
+const shortRead = route({ ...read, path: SHORT_PATH, operationId: 'getKey' });
+const shortRemove = route({ ...remove, path: SHORT_PATH, operationId: 'removeKey' });
 
 /** GET, PUT and DELETE of a key: the most frequent requests. */
 export function registerKv(api: Api, context: DataContext): void {
@@ -94,15 +90,9 @@ export function registerKv(api: Api, context: DataContext): void {
  * Validates the key and the query of a request. Other routes leave this to the framework's middleware, which would
  * cost a sixth of the time of a short request.
  */
-function asked<Schema extends typeof readQuery | typeof writeQuery>(schema: Schema, { req }: DataRequest) {
-  const query = checked<z.infer<Schema>>(schema, req.query());
-  return { ...query, key: keyOf(checked<z.infer<typeof keyParameter>>(keyParameter, req.param()), query) };
-}
-
-function checked<Result>(schema: z.ZodType, given: unknown): Result {
-  const result = schema.safeParse(given);
-  if (result.success) return result.data as Result;
-  throw misfit(result.error);
+function asked<Query extends z.infer<typeof readQuery>>(schema: z.ZodType<Query>, { req }: DataRequest) {
+  const query = checked(schema, req.query());
+  return { ...query, key: keyOf(checked(keyParameter, req.param()), query) };
 }
 
 function conditionFailed(): ApiError {
@@ -115,5 +105,5 @@ function conditionFailed(): ApiError {
 
 function checkSerial(consistency: string | undefined): void {
   if (consistency === undefined || consistency === 'serial') return;
-  throw new ApiError(400, 'bad-request', 'A condition is decided at consistency serial; leave out the other one.');
+  throw badRequest('A condition is decided at consistency serial; leave out the other one.');
 }

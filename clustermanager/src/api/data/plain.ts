@@ -1,7 +1,6 @@
-import { createRoute } from '@hono/zod-openapi';
 import type { Api } from '../environment.js';
-import { ApiError } from '../problem.js';
-import { bearer, emptyResponse, failures, noQuery, rawResponse } from '../route-parts.js';
+import { ApiError, badRequest } from '../problem.js';
+import { emptyResponse, failures, jsonBody, noQuery, rawResponse, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, openData } from './data-context.js';
 import { createSchema, lifetimeOf, namedKeySchema, pairSchema } from './data-schemas.js';
@@ -15,17 +14,15 @@ const set = {
   path: '/set',
   operationId: 'set',
   summary: 'Stores a value',
-  security: bearer,
-  request: { query: noQuery, body: { content: { 'application/json': { schema: pairSchema } }, required: true } },
+  request: { query: noQuery, body: jsonBody(pairSchema) },
   responses: { 204: emptyResponse, ...failures },
 } as const;
 
-const get = createRoute({
+const get = route({
   method: 'get',
   path: '/get',
   operationId: 'get',
   summary: 'The value of a key, as it is',
-  security: bearer,
   request: { query: namedKeySchema },
   responses: { 200: rawResponse, ...failures },
 });
@@ -33,7 +30,6 @@ const get = createRoute({
 const removal = {
   path: '/delete',
   summary: 'Deletes a key, which the query or the body names',
-  security: bearer,
   request: { query: namedKeySchema, body: { content: { 'application/json': { schema: namedKeySchema } } } },
   responses: { 204: emptyResponse, ...failures },
 } as const;
@@ -43,8 +39,7 @@ const create = {
   path: '/key',
   operationId: 'createKey',
   summary: 'Stores a value under a key that has none',
-  security: bearer,
-  request: { query: noQuery, body: { content: { 'application/json': { schema: createSchema } }, required: true } },
+  request: { query: noQuery, body: jsonBody(createSchema) },
   responses: { 201: { description: 'it is stored' }, ...failures },
 } as const;
 
@@ -52,7 +47,7 @@ const create = {
 export function registerPlain(api: Api, context: DataContext): void {
   const limit = limitJson(context);
 
-  api.openapi(createRoute({ ...set, middleware: limit }), async (request) => {
+  api.openapi(route({ ...set, middleware: limit }), async (request) => {
     const { key, value, ttl } = request.req.valid('json');
     await (await openData(context)).set(key, textOf(value), lifetimeOf(ttl));
     return done() as never;
@@ -66,13 +61,13 @@ export function registerPlain(api: Api, context: DataContext): void {
     ['post', 'delete'],
     ['delete', 'deleteNamed'],
   ] as const) {
-    api.openapi(createRoute({ ...removal, method, operationId, middleware: limit }), async (request) => {
+    api.openapi(route({ ...removal, method, operationId, middleware: limit }), async (request) => {
       await deleteKey(context, named(request.req.valid('query').key ?? request.req.valid('json').key), {});
       return done() as never;
     });
   }
 
-  api.openapi(createRoute({ ...create, middleware: limit }), async (request) => {
+  api.openapi(route({ ...create, middleware: limit }), async (request) => {
     const [[key, value] = ['', '']] = Object.entries(request.req.valid('json'));
     const { applied } = await (await openData(context)).change(key, { if: 'absent', then: { set: textOf(value) } });
     if (!applied) throw new ApiError(409, 'key-exists', 'The key has a value already; POST /set replaces it.');
@@ -85,5 +80,5 @@ export function registerPlain(api: Api, context: DataContext): void {
 
 function named(key: string | undefined): string {
   if (key !== undefined) return key;
-  throw new ApiError(400, 'bad-request', 'Name the key: ?key=user:1, or {"key":"user:1"} as the body.');
+  throw badRequest('Name the key: ?key=user:1, or {"key":"user:1"} as the body.');
 }

@@ -1,5 +1,5 @@
 import type { ReadOptions, Version } from '@memdb/client';
-import { ApiError } from '../problem.js';
+import { ApiError, badRequest } from '../problem.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
 import { etagOf, hasVersion } from './versions.js';
 
@@ -47,6 +47,6 @@ export function textOf(value: unknown): string {
   if (typeof value === 'string') return value;
   return JSON.stringify(value, (_name, part: unknown) => {
     if (typeof part !== 'number' || Math.abs(part) <= Number.MAX_SAFE_INTEGER) return part;
-    throw new ApiError(400, 'bad-request', 'A number beyond 2^53 loses digits in JSON: send it as text, in quotes.');
+    throw badRequest('A number beyond 2^53 loses digits in JSON: send it as text, in quotes.');
   });
 }

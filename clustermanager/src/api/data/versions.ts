@@ -1,5 +1,5 @@
 import type { Change, Stamp } from '@memdb/client';
-import { ApiError } from '../problem.js';
+import { badRequest } from '../problem.js';
 
 /** The ETag of a version is its stamp, which is unique for the key. */
 export function etagOf({ counter, node }: Stamp): string {
@@ -12,23 +12,23 @@ const ETAG = /^\s*(?:W\/)?"?(\d{1,16})-(\d{1,5})"?\s*$/;
 /** The condition that `If-Match` and `If-None-Match` put on a write; undefined without one. Throws ApiError. */
 export function conditionOf(ifMatch: string | undefined, ifNoneMatch: string | undefined): Change['if'] {
   if (ifMatch !== undefined && ifNoneMatch !== undefined) {
-    throw new ApiError(400, 'bad-request', 'Give If-Match or If-None-Match, not both.');
+    throw badRequest('Give If-Match or If-None-Match, not both.');
   }
   if (ifNoneMatch !== undefined) {
     if (ifNoneMatch.trim() === '*') return 'absent';
-    throw new ApiError(400, 'bad-request', 'If-None-Match of a write is *: only if the key has no value.');
+    throw badRequest('If-None-Match of a write is *: only if the key has no value.');
   }
   if (ifMatch === undefined) return undefined;
   if (ifMatch.trim() === '*') return 'present';
   const [, counter, node] = ETAG.exec(ifMatch) ?? [];
   if (counter !== undefined) return { stamp: { counter: Number(counter), node: Number(node) } };
-  throw new ApiError(400, 'bad-request', 'If-Match is *, or one ETag that GET has answered with.');
+  throw badRequest('If-Match is *, or one ETag that GET has answered with.');
 }
 
 /** Throws ApiError if a request has a condition. For write routes that would otherwise ignore it. */
 export function refuseConditions(headers: Headers): void {
   if (!headers.has('If-Match') && !headers.has('If-None-Match')) return;
-  throw new ApiError(400, 'bad-request', 'If-Match and If-None-Match are for PUT and DELETE of /v1/kv/{key}.');
+  throw badRequest('If-Match and If-None-Match are for PUT and DELETE of /v1/kv/{key}.');
 }
 
 /** Whether `If-None-Match` lists this ETag, or is `*`. */

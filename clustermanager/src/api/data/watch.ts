@@ -1,12 +1,12 @@
-import { createRoute, z } from '@hono/zod-openapi';
+import { z } from '@hono/zod-openapi';
 import { jsonOfEvent, type WatchEvent } from '@memdb/client';
 import { WATCH_BEGIN_MS } from '../../limits.js';
+import { waitFor } from '../../platform/world.js';
 import type { Api } from '../environment.js';
 import { principalOf } from '../guards.js';
 import { keyOf } from '../key-parameter.js';
-import { misfit } from '../new-api.js';
-import { ApiError, dataProblemOf } from '../problem.js';
-import { bearer, exact, failures } from '../route-parts.js';
+import { ApiError, badRequest, dataProblemOf } from '../problem.js';
+import { checked, exact, failures, route } from '../route-parts.js';
 import { keyQuery } from '../schemas.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
 import { PRIVATE } from './values.js';
@@ -23,12 +23,11 @@ const query = exact({
 
 export const WATCH_PATH = '/v1/watch';
 
-const route = createRoute({
+const watchRoute = route({
   method: 'get',
   path: WATCH_PATH,
   operationId: 'watch',
   summary: 'The keys that there are, and then each change, as server-sent events',
-  security: bearer,
   request: { query },
   responses: {
     200: {
@@ -45,16 +44,14 @@ const OPENING = 'retry: 1000\n\n';
 
 /** The change feed as server-sent events. Only this route accepts a token in its URL, so it has its own guard. */
 export function registerWatch(api: Api, context: DataContext): void {
-  api.openAPIRegistry.registerPath(route);
+  api.openAPIRegistry.registerPath(watchRoute);
   api.get(WATCH_PATH, async (request) => {
     request.set('kind', 'data');
-    const { expiresAtMs } = followerOf(request, context);
-    const parsed = query.safeParse(request.req.query());
-    if (!parsed.success) throw misfit(parsed.error);
-    const { key, prefix = key ?? '', from, counters } = parsed.data;
-    if (key !== undefined && parsed.data.prefix !== undefined)
-      throw new ApiError(400, 'bad-request', 'Give prefix or key, not both.');
-    const wanted = Buffer.from(prefix === '' ? '' : keyOf({ key: prefix }, parsed.data));
+    const { expiresAtMs } = authenticateWatch(request, context);
+    const asked = checked(query, request.req.query());
+    const { key, prefix = key ?? '', from, counters } = asked;
+    if (key !== undefined && asked.prefix !== undefined) throw badRequest('Give prefix or key, not both.');
+    const wanted = Buffer.from(prefix === '' ? '' : keyOf({ key: prefix }, asked));
     const options = {
       prefix: wanted,
       from: request.req.header('Last-Event-ID') || from,
@@ -71,7 +68,9 @@ export function registerWatch(api: Api, context: DataContext): void {
       return done ? undefined : `${value.filter(isWanted).map(textOf).join('')}id: ${watch.token}\n\n`;
     };
     const first = nextText();
-    await refusalOf(first, context);
+    // A watch that the cluster refuses at once fails here. An unreachable cluster is waited for after a status of 200,
+    // since an EventSource never reconnects after any other status.
+    await waitFor(context.world, first, WATCH_BEGIN_MS);
     return new Response(
       streamOf(first, nextText, () => watch.return()),
       { headers: HEADERS },
@@ -79,8 +78,8 @@ export function registerWatch(api: Api, context: DataContext): void {
   });
 }
 
-/** Authenticates the request. Admin tokens are refused in the URL, since URLs end up in logs. Throws ApiError. */
-function followerOf({ req }: DataRequest, context: DataContext): ReturnType<typeof principalOf> {
+/** Admin tokens are refused in the URL, since URLs end up in logs. Throws ApiError. */
+function authenticateWatch({ req }: DataRequest, context: DataContext): ReturnType<typeof principalOf> {
   const token = req.query('token');
   if (token === undefined) return principalOf(req.header('Authorization'), context, ['client', 'admin']);
   const principal = context.tokens.verify(token, context.world.wallMs());
@@ -89,18 +88,6 @@ function followerOf({ req }: DataRequest, context: DataContext): ReturnType<type
   throw principal === undefined
     ? new ApiError(401, 'not-authenticated', advice)
     : new ApiError(403, 'not-permitted', advice);
-}
-
-/**
- * Rejects if the cluster refuses the watch at once. An unreachable cluster is waited for after a status of 200, since
- * an EventSource never reconnects after any other status.
- */
-async function refusalOf(first: Promise<unknown>, { world }: DataContext): Promise<void> {
-  let stop = (): void => {};
-  const late = new Promise<void>((resolve) => {
-    stop = world.after(WATCH_BEGIN_MS, resolve);
-  });
-  await Promise.race([first, late]).finally(() => stop());
 }
 
 function textOf(event: WatchEvent): string {

@@ -1,12 +1,12 @@
-import { createRoute, type z } from '@hono/zod-openapi';
+import type { z } from '@hono/zod-openapi';
 import type { Client, ClusterChange } from '@memdb/client';
 import { listConflicts } from '../../cluster/conflicts.js';
 import type { NodeView } from '../../cluster/node-view.js';
 import { type Action, runAction } from '../action.js';
 import type { ApiContext } from '../context.js';
 import type { Api } from '../environment.js';
-import { ApiError } from '../problem.js';
-import { bearer, noBody, noQuery, responses } from '../route-parts.js';
+import { ApiError, badRequest } from '../problem.js';
+import { noBody, noQuery, responses, route } from '../route-parts.js';
 import {
   askedSchema,
   conflictsSchema,
@@ -31,17 +31,16 @@ export function registerChanges(api: Api, context: ApiContext): void {
     registerNodeChange(api, context, 'post', `/${kind}`, kind);
   registerNodeChange(api, context, 'delete', '', 'leave');
   for (const kind of ['pause', 'resume', 'abort'] as const) {
-    const route = createRoute({
+    const controlRoute = route({
       method: 'post',
       path: `/topology/${kind}`,
       operationId: `${kind}Change`,
       summary: `The change that is pending: ${kind}`,
-      security: bearer,
       middleware: noBody,
       request: { query: noQuery, headers: idempotencyHeader },
       responses: responses(askedSchema, 'it was asked for'),
     });
-    api.openapi(route, async (request) => {
+    api.openapi(controlRoute, async (request) => {
       return (await runAction(request, context, { name: kind, act: () => ask(context, { kind }) })) as never;
     });
   }
@@ -56,17 +55,16 @@ function registerNodeChange(
   suffix: string,
   kind: NodeAction,
 ): void {
-  const route = createRoute({
+  const changeRoute = route({
     method,
     path: `/nodes/{id}${suffix}`,
     operationId: method === 'delete' ? 'deleteNode' : `${kind}Node`,
     summary: summaries[kind],
-    security: bearer,
     middleware: noBody,
     request: { params: nodeParameter, query: noQuery, headers: idempotencyHeader },
     responses: responses(askedSchema, 'it was asked for'),
   });
-  api.openapi(route, async (request) => {
+  api.openapi(changeRoute, async (request) => {
     const { id } = request.req.valid('param');
     return (await runAction(request, context, () => changeOfNode(context, kind, nodeNamed(context, id)))) as never;
   });
@@ -82,16 +80,15 @@ function changeOfNode(context: ApiContext, kind: NodeAction, { number: node, add
 }
 
 function registerPreview(api: Api, context: ApiContext): void {
-  const route = createRoute({
+  const previewRoute = route({
     method: 'get',
     path: '/topology/preview',
     operationId: 'previewChange',
     summary: 'What a change would move, in bytes, and which partitions would be without a quorum',
-    security: bearer,
     request: { query: previewQuery },
     responses: responses(previewSchema, 'the preview'),
   });
-  api.openapi(route, async (request) => {
+  api.openapi(previewRoute, async (request) => {
     const change = changeOf(request.req.valid('query'), context);
     // Passed on unchanged, since the nodes may be newer than this manager.
     return request.json((await context.link.open.admin.preview(change)) as z.infer<typeof previewSchema>, 200);
@@ -99,26 +96,24 @@ function registerPreview(api: Api, context: ApiContext): void {
 }
 
 function registerConflictList(api: Api, { link, watcher }: ApiContext): void {
-  const route = createRoute({
+  const conflictsRoute = route({
     method: 'get',
     path: '/conflicts',
     operationId: 'listConflicts',
     summary: 'Writes that lost to one that had not seen them, with both values',
-    security: bearer,
-    request: { query: noQuery },
     responses: responses(conflictsSchema, 'those that the nodes remember, the newest first'),
   });
-  api.openapi(route, async (request) => request.json(await listConflicts(link.open, watcher.nodes), 200));
+  api.openapi(conflictsRoute, async (request) => request.json(await listConflicts(link.open, watcher.nodes), 200));
 }
 
 async function ask({ link, watcher }: ApiContext, change: ClusterChange): Promise<object> {
-  if (change.kind === 'abort' && watcher.topology?.pending === undefined) await forget(link.open, watcher.nodes);
+  if (change.kind === 'abort' && watcher.topology?.pending === undefined) await abortWaiting(link.open, watcher.nodes);
   else await link.open.admin.change(change);
   return { asked: change.kind, epoch: watcher.topology?.epoch ?? 0 };
 }
 
 /** With no change pending, an abort cancels the changes that wait to begin. Any node may hold one. */
-async function forget(client: Client, nodes: readonly NodeView[]): Promise<void> {
+async function abortWaiting(client: Client, nodes: readonly NodeView[]): Promise<void> {
   const asked = nodes.filter(({ state }) => state !== 'dead');
   const answers = await Promise.allSettled(
     asked.map(({ number }) => client.admin.change({ kind: 'abort' }, { node: number })),
@@ -130,7 +125,7 @@ async function forget(client: Client, nodes: readonly NodeView[]): Promise<void>
 
 function changeOf(query: z.infer<typeof previewQuery>, context: ApiContext): ClusterChange {
   const node = (): number => {
-    if (query.node === undefined) throw new ApiError(400, 'bad-request', `kind=${query.kind} needs node=`);
+    if (query.node === undefined) throw badRequest(`kind=${query.kind} needs node=`);
     return nodeNamed(context, query.node).number;
   };
   switch (query.kind) {
@@ -139,10 +134,10 @@ function changeOf(query: z.infer<typeof previewQuery>, context: ApiContext): Clu
     case 'replace':
       return { kind: query.kind, node: node() };
     case 'weigh':
-      if (query.weight === undefined) throw new ApiError(400, 'bad-request', 'kind=weigh needs weight=');
+      if (query.weight === undefined) throw badRequest('kind=weigh needs weight=');
       return { kind: 'weigh', node: node(), weight: query.weight };
     case 'replicate':
-      if (query.replicas === undefined) throw new ApiError(400, 'bad-request', 'kind=replicate needs replicas=');
+      if (query.replicas === undefined) throw badRequest('kind=replicate needs replicas=');
       return { kind: 'replicate', replicationFactor: query.replicas };
   }
 }

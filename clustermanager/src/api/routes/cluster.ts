@@ -1,49 +1,40 @@
-import { createRoute } from '@hono/zod-openapi';
 import { describeCluster, describeRing } from '../../cluster/describe.js';
 import { POLL_MS } from '../../limits.js';
 import type { ApiContext } from '../context.js';
 import type { Api } from '../environment.js';
 import { ApiError } from '../problem.js';
-import { bearer, noQuery, responses } from '../route-parts.js';
+import { responses, route } from '../route-parts.js';
 import { clusterSchema, eventsSchema, ringSchema, summarySchema } from '../schemas.js';
 
-const cluster = createRoute({
+const cluster = route({
   method: 'get',
   path: '/cluster',
   operationId: 'getCluster',
   summary: 'How the cluster is',
-  security: bearer,
-  request: { query: noQuery },
   responses: responses(clusterSchema, 'name, epoch, sizes, health, pending change'),
 });
 
-const ring = createRoute({
+const ring = route({
   method: 'get',
   path: '/ring',
   operationId: 'getRing',
   summary: 'Who owns what',
-  security: bearer,
-  request: { query: noQuery },
   responses: responses(ringSchema, 'partitions and their preference lists'),
 });
 
-const summary = createRoute({
+const summary = route({
   method: 'get',
   path: '/metrics/summary',
   operationId: 'getMetricsSummary',
   summary: 'What the charts draw: the last five minutes',
-  security: bearer,
-  request: { query: noQuery },
   responses: responses(summarySchema, 'a sample each second'),
 });
 
-const events = createRoute({
+const events = route({
   method: 'get',
   path: '/events',
   operationId: 'listEvents',
   summary: 'What happened lately',
-  security: bearer,
-  request: { query: noQuery },
   responses: responses(eventsSchema, 'the last events, oldest first'),
 });
 

@@ -1,8 +1,7 @@
-import { createRoute } from '@hono/zod-openapi';
 import { auditKey, runAction } from '../action.js';
 import { type ApiContext, dataLink } from '../context.js';
 import type { Api } from '../environment.js';
-import { bearer, noQuery, responses } from '../route-parts.js';
+import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import {
   addedSchema,
   amountSchema,
@@ -12,28 +11,21 @@ import {
   idempotencyHeader,
 } from '../schemas.js';
 
-const get = createRoute({
+const get = route({
   method: 'get',
   path: '/counters/{name}',
   operationId: 'getCounter',
   summary: 'The value of a counter, merged from a majority; 0 when nobody added to it',
-  security: bearer,
   request: { params: counterParameter, query: counterQuery },
   responses: responses(counterSchema, 'the value'),
 });
 
-const add = createRoute({
+const add = route({
   method: 'post',
   path: '/counters/{name}/add',
   operationId: 'addToCounter',
   summary: 'Adds to a counter, at quorum unless said otherwise; a negative amount subtracts. serial: exactly once',
-  security: bearer,
-  request: {
-    params: counterParameter,
-    query: noQuery,
-    headers: idempotencyHeader,
-    body: { content: { 'application/json': { schema: amountSchema } }, required: true },
-  },
+  request: { params: counterParameter, query: noQuery, headers: idempotencyHeader, body: jsonBody(amountSchema) },
   responses: responses(addedSchema, 'it was added'),
 });
 
@@ -50,7 +42,7 @@ export function registerCounters(api: Api, context: ApiContext): void {
     const amount = BigInt(text);
     const act = async (): Promise<object> => {
       const value = await dataLink(context).open.counter(name).add(amount, { consistency });
-      return { name, added: `${amount}`, ...(value === undefined ? {} : { value: `${value}` }) };
+      return { name, added: `${amount}`, value: value?.toString() };
     };
     const fields = auditKey(new Uint8Array(Buffer.from(name)));
     const action = consistency === 'serial' ? 'serial counter add' : 'counter add';

@@ -1,4 +1,4 @@
-import { createRoute, type z } from '@hono/zod-openapi';
+import type { z } from '@hono/zod-openapi';
 import { explainKey } from '../../cluster/explain.js';
 import { showKey, showValue } from '../../cluster/shown-value.js';
 import { VALUE_BYTES_MAX } from '../../limits.js';
@@ -7,7 +7,7 @@ import { type ApiContext, dataLink } from '../context.js';
 import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { ApiError } from '../problem.js';
-import { bearer, noBody, responses } from '../route-parts.js';
+import { jsonBody, noBody, responses, route } from '../route-parts.js';
 import {
   casSchema,
   comparisonSchema,
@@ -22,52 +22,40 @@ import {
 
 const request = { params: keyParameter, query: keyQuery };
 
-const explain = createRoute({
+const explain = route({
   method: 'get',
   path: '/keys/{key}',
   operationId: 'explainKey',
   summary: 'Where a key is, which version each replica holds, and why one of them wins',
-  security: bearer,
   request,
   responses: responses(explanationSchema, 'the explanation'),
 });
 
-const put = createRoute({
+const put = route({
   method: 'put',
   path: '/keys/{key}',
   operationId: 'setKey',
   summary: 'Stores a value at quorum',
-  security: bearer,
-  request: {
-    ...request,
-    headers: idempotencyHeader,
-    body: { content: { 'application/json': { schema: putSchema } }, required: true },
-  },
+  request: { ...request, headers: idempotencyHeader, body: jsonBody(putSchema) },
   responses: responses(storedSchema, 'it is stored'),
 });
 
-const remove = createRoute({
+const remove = route({
   method: 'delete',
   path: '/keys/{key}',
   operationId: 'deleteKey',
   summary: 'Deletes a key at quorum',
-  security: bearer,
   middleware: noBody,
   request: { ...request, headers: idempotencyHeader },
   responses: responses(storedSchema, 'it is deleted'),
 });
 
-const compare = createRoute({
+const compare = route({
   method: 'post',
   path: '/keys/{key}/cas',
   operationId: 'compareAndSet',
   summary: 'Sets a key to a value, or deletes it, if it has the expected one now; the key is serial from then on',
-  security: bearer,
-  request: {
-    ...request,
-    headers: idempotencyHeader,
-    body: { content: { 'application/json': { schema: casSchema } }, required: true },
-  },
+  request: { ...request, headers: idempotencyHeader, body: jsonBody(casSchema) },
   responses: responses(comparisonSchema, 'whether it was applied, and what the key held otherwise'),
 });
 

@@ -1,4 +1,3 @@
-import { createRoute } from '@hono/zod-openapi';
 import { matchKey } from '../../auth/match-key.js';
 import { RateLimit } from '../../auth/rate-limit.js';
 import {
@@ -11,17 +10,17 @@ import {
 import type { ApiContext } from '../context.js';
 import type { Api } from '../environment.js';
 import { ApiError } from '../problem.js';
-import { noQuery, responses } from '../route-parts.js';
+import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { loginSchema, tokenSchema } from '../schemas.js';
 
-const route = createRoute({
+const login = route({
   method: 'post',
   path: '/login',
   operationId: 'login',
   summary: 'A short-lived bearer token for an admin key, or one that opens data alone for a client key',
   // This is the route that issues tokens.
   security: [],
-  request: { query: noQuery, body: { content: { 'application/json': { schema: loginSchema } }, required: true } },
+  request: { query: noQuery, body: jsonBody(loginSchema) },
   responses: responses(tokenSchema, 'the token'),
 });
 
@@ -34,7 +33,7 @@ export function registerLogin(api: Api, { options, world, tokens, audit }: ApiCo
   const failures = telemetry.counter('manager_login_failures_total', 'Logins with a wrong key.');
   const limited = telemetry.counter('manager_logins_limited_total', 'Logins refused because too many had failed.');
 
-  api.openapi(route, (context) => {
+  api.openapi(login, (context) => {
     const address = context.env?.incoming?.socket.remoteAddress ?? '';
     const nowMs = world.monotonicMs();
     const waitMs = Math.max(perAddress.waitMs(address, nowMs), together.waitMs('', nowMs));

@@ -1,4 +1,3 @@
-import { createRoute } from '@hono/zod-openapi';
 import { describeNodes } from '../../cluster/describe.js';
 import { isServing } from '../../cluster/health.js';
 import { killNode } from '../../cluster/kill-node.js';
@@ -7,35 +6,31 @@ import { runAction } from '../action.js';
 import type { ApiContext } from '../context.js';
 import type { Api } from '../environment.js';
 import { ApiError } from '../problem.js';
-import { bearer, noBody, noQuery, responses } from '../route-parts.js';
+import { noBody, noQuery, responses, route } from '../route-parts.js';
 import { idempotencyHeader, killedSchema, killQuery, nodeParameter, nodeSchema, nodesSchema } from '../schemas.js';
 
-const list = createRoute({
+const list = route({
   method: 'get',
   path: '/nodes',
   operationId: 'listNodes',
   summary: 'All nodes, dead and unreachable ones too, with since when and why',
-  security: bearer,
-  request: { query: noQuery },
   responses: responses(nodesSchema, 'in the order of their numbers'),
 });
 
-const one = createRoute({
+const one = route({
   method: 'get',
   path: '/nodes/{id}',
   operationId: 'getNode',
   summary: 'One node',
-  security: bearer,
   request: { params: nodeParameter, query: noQuery },
   responses: responses(nodeSchema, 'the node'),
 });
 
-const kill = createRoute({
+const kill = route({
   method: 'post',
   path: '/nodes/{id}/kill',
   operationId: 'killNode',
   summary: 'Ends the process of a node at once; what it owns stays its own',
-  security: bearer,
   middleware: noBody,
   request: { params: nodeParameter, query: killQuery, headers: idempotencyHeader },
   responses: responses(killedSchema, 'when it ended, and when the cluster noticed'),

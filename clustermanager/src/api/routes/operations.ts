@@ -1,22 +1,16 @@
-import { createRoute } from '@hono/zod-openapi';
 import { runAction } from '../action.js';
 import type { ApiContext } from '../context.js';
 import type { Api } from '../environment.js';
-import { bearer, noQuery, responses } from '../route-parts.js';
+import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { idempotencyHeader, resolveSchema, settlementSchema } from '../schemas.js';
 
-const resolve = createRoute({
+const resolve = route({
   method: 'post',
   path: '/operations/resolve',
   operationId: 'resolveOperation',
   summary:
     'What became of a cas or a serial add whose outcome was unknown; not-applied is final: no late copy has an effect',
-  security: bearer,
-  request: {
-    query: noQuery,
-    headers: idempotencyHeader,
-    body: { content: { 'application/json': { schema: resolveSchema } }, required: true },
-  },
+  request: { query: noQuery, headers: idempotencyHeader, body: jsonBody(resolveSchema) },
   responses: responses(settlementSchema, 'what became of it'),
 });
 
