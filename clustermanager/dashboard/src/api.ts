@@ -3,13 +3,15 @@ const TOKEN = 'memdb-token';
 /** A failed request. Its message is meant for the user. */
 export class ApiFailure extends Error {
   readonly status: number;
-  readonly code: string;
 
-  constructor(status: number, code: string, message: string) {
+  constructor(status: number, message: string) {
     super(message);
     this.status = status;
-    this.code = code;
   }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 /** The token is stored per tab, and is gone when the tab closes. */
@@ -36,9 +38,9 @@ export async function call<Answer>(method: string, path: string, body?: object):
     // The URL is relative, since a proxy may serve the page below a path of its own.
     response = await fetch(`api/v1${path}`, init);
   } catch {
-    throw new ApiFailure(0, 'unreachable', 'The manager does not answer.');
+    throw new ApiFailure(0, 'The manager does not answer.');
   }
   const answer = await response.json();
   if (response.ok) return answer as Answer;
-  throw new ApiFailure(response.status, String(answer.code), String(answer.detail));
+  throw new ApiFailure(response.status, String(answer.detail));
 }

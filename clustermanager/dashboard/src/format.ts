@@ -25,6 +25,15 @@ export function showSeconds(seconds: number): string {
   return `${Math.round(seconds * 1e6)} µs`;
 }
 
+/** A fraction from 0 to 1 as a percentage. */
+export function showShare(share: number): string {
+  return `${(share * 100).toFixed(1)} %`;
+}
+
+export function showIfKnown(value: number | undefined, show: (value: number) => string): string | undefined {
+  return value === undefined ? undefined : show(value);
+}
+
 export function showDuration(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   if (seconds < 60) return `${seconds} s`;

@@ -1,10 +1,11 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { call } from '../api.js';
+import { call, messageOf } from '../api.js';
 import type { Cluster } from '../documents.js';
 import { showBytes } from '../format.js';
 import { HEALTH } from '../health.js';
 import { ConfirmDialog } from './confirm-dialog.js';
+import { Problem } from './problem.js';
 
 type Pending = NonNullable<Cluster['pending']>;
 
@@ -43,7 +44,7 @@ function Change({ pending }: { readonly pending: Pending }) {
   const ask = (verb: 'pause' | 'resume'): void => {
     call('POST', `/topology/${verb}`).then(
       () => setProblem(''),
-      (error: unknown) => setProblem(error instanceof Error ? error.message : String(error)),
+      (error: unknown) => setProblem(messageOf(error)),
     );
   };
   const abort = async (): Promise<void> => {
@@ -69,11 +70,7 @@ function Change({ pending }: { readonly pending: Pending }) {
         <progress max={Math.max(1, copies)} value={copiesDone} aria-label="Copies complete" />
         <span class="number">{progress}</span>
       </div>
-      {problem === '' ? null : (
-        <p class="problem" role="alert">
-          {problem}
-        </p>
-      )}
+      <Problem text={problem} />
       {isAborting ? (
         <ConfirmDialog
           title="Abort the change?"

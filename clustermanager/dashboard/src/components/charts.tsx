@@ -1,6 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import { cssColor, operationColor } from '../colors.js';
 import type { Sample } from '../documents.js';
 import { showRate, showSeconds, showTime } from '../format.js';
 import type { Theme } from '../theme.js';
@@ -9,6 +8,22 @@ const HEIGHT = 220;
 const KINDS_SHOWN = 6;
 /** The smallest range of the y axis. It is below every measurable value. */
 const SCALE_MIN = 1e-6;
+
+/** The kinds of operation in the order of their colours, `--series-0` and so on. Other kinds share that of `scan`. */
+const SERIES = [
+  'get',
+  'set',
+  'delete',
+  'quorumGet',
+  'getMany',
+  'setMany',
+  'contains',
+  'scan',
+  'counterAdd',
+  'counterGet',
+  'cas',
+  'resolve',
+];
 
 interface Line {
   readonly label: string;
@@ -23,37 +38,29 @@ interface ChartProps {
   readonly theme: Theme;
 }
 
-/** Operations per second, with a line for each of the busiest kinds. */
-export function OperationsChart({ samples, theme }: ChartProps) {
-  const kinds = busiest(samples);
-  const lines = kinds.map((kind) => ({
-    label: kind,
-    color: operationColor(kind),
-    // A sample in which no node answered is a gap, not a zero.
-    values: samples.map(({ operations, nodes }) => (Object.keys(nodes).length === 0 ? null : (operations[kind] ?? 0))),
-  }));
+/** Operations per second: of one node, or of the cluster with a line for each of the busiest kinds. */
+export function OperationsChart({ samples, theme, node }: ChartProps & { readonly node?: number }) {
+  const lines =
+    node === undefined ? busiest(samples).map((kind) => kindLine(samples, kind)) : [nodeLine(samples, node)];
   return (
     <section class="card" aria-labelledby="operations-title">
       <h2 id="operations-title">Operations per second</h2>
-      <Chart times={samples.map(({ atMs }) => atMs / 1000)} lines={lines} show={showRate} theme={theme} />
+      <Chart samples={samples} lines={lines} show={showRate} theme={theme} />
     </section>
   );
 }
 
-/** Operations per second of one node. */
-export function NodeOperationsChart({ samples, theme, node }: ChartProps & { readonly node: number }) {
-  const values = samples.map(({ nodes }) => nodes[node]?.operations ?? null);
-  return (
-    <section class="card" aria-labelledby="operations-title">
-      <h2 id="operations-title">Operations per second</h2>
-      <Chart
-        times={samples.map(({ atMs }) => atMs / 1000)}
-        lines={[{ label: `node ${node}`, color: '--series-0', values }]}
-        show={showRate}
-        theme={theme}
-      />
-    </section>
+function kindLine(samples: readonly Sample[], kind: string): Line {
+  // A sample in which no node answered is a gap, not a zero.
+  const values = samples.map(({ operations, nodes }) =>
+    Object.keys(nodes).length === 0 ? null : (operations[kind] ?? 0),
   );
+  return { label: kind, color: operationColor(kind), values };
+}
+
+function nodeLine(samples: readonly Sample[], node: number): Line {
+  const values = samples.map(({ nodes }) => nodes[node]?.operations ?? null);
+  return { label: `node ${node}`, color: '--series-0', values };
 }
 
 /** How long operations of one kind take. */
@@ -82,20 +89,19 @@ export function LatencyChart({ samples, theme }: ChartProps) {
           ))}
         </select>
       </div>
-      <Chart times={samples.map(({ atMs }) => atMs / 1000)} lines={lines} show={showSeconds} theme={theme} />
+      <Chart samples={samples} lines={lines} show={showSeconds} theme={theme} />
     </section>
   );
 }
 
-interface PlotProps {
-  /** Unix seconds. */
-  readonly times: readonly number[];
+interface PlotProps extends ChartProps {
   readonly lines: readonly Line[];
   readonly show: (value: number) => string;
-  readonly theme: Theme;
 }
 
-function Chart({ times, lines, show, theme }: PlotProps) {
+function Chart({ samples, lines, show, theme }: PlotProps) {
+  /** Unix seconds. */
+  const times = samples.map(({ atMs }) => atMs / 1000);
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined as unknown as uPlot);
   const isEmpty = lines.every(({ values }) => values.every((value) => value === null));
@@ -205,4 +211,13 @@ function busiest(samples: readonly Sample[]): string[] {
   const happened = [...totals].filter(([, total]) => total > 0).sort(([, a], [, b]) => b - a);
   const kinds = happened.slice(0, KINDS_SHOWN).map(([kind]) => kind);
   return kinds.length === 0 ? ['get', 'set'] : kinds;
+}
+
+function operationColor(kind: string): string {
+  return `--series-${SERIES.indexOf(SERIES.includes(kind) ? kind : 'scan')}`;
+}
+
+/** The current value of a CSS variable, since a canvas cannot use variables. */
+function cssColor(name: string): string {
+  return getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 }

@@ -1,5 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { messageOf } from '../api.js';
+import { Problem } from './problem.js';
 
 export interface ConfirmDialogProps {
   readonly title: string;
@@ -24,7 +26,7 @@ export function ConfirmDialog({ title, children, action, onConfirm, onClose }: C
       await onConfirm();
       close();
     } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
+      setProblem(messageOf(error));
       setIsBusy(false);
     }
   };
@@ -32,11 +34,7 @@ export function ConfirmDialog({ title, children, action, onConfirm, onClose }: C
     <dialog ref={dialog} class="card dialog" aria-labelledby="dialog-title" onClose={onClose}>
       <h2 id="dialog-title">{title}</h2>
       {children}
-      {problem === '' ? null : (
-        <p class="problem" role="alert">
-          {problem}
-        </p>
-      )}
+      <Problem text={problem} />
       <div class="actions">
         <button type="button" onClick={close}>
           Cancel

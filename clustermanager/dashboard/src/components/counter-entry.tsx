@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
-import { call } from '../api.js';
+import { call, messageOf } from '../api.js';
 import type { Added, CounterDocument } from '../documents.js';
+import { Problem } from './problem.js';
 
 export interface CounterEntryProps {
   readonly name: string;
@@ -24,7 +25,7 @@ export function CounterEntry({ name, asked }: CounterEntryProps) {
       await act();
       setFound(await call<CounterDocument>('GET', path));
     } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
+      setProblem(messageOf(error));
     }
   };
   useEffect(() => void run(async () => {}), [asked]);
@@ -37,11 +38,7 @@ export function CounterEntry({ name, asked }: CounterEntryProps) {
   const isSound = /^\d{1,19}$/.test(amount);
   return (
     <>
-      {problem === '' ? null : (
-        <p class="problem" role="alert">
-          {problem}
-        </p>
-      )}
+      <Problem text={problem} />
       {found === undefined ? null : (
         <>
           <output class="tile-value">{found.value}</output>

@@ -1,11 +1,12 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { call } from '../api.js';
+import { call, messageOf } from '../api.js';
 import type { Comparison, Explanation } from '../documents.js';
 import { followKey } from '../follow-key.js';
 import { showText } from '../format.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { type Expiry, ExpiryChoice, expiryFields, usualExpiry } from './expiry-choice.js';
 import { KeyReplicas } from './key-replicas.js';
+import { Problem } from './problem.js';
 
 export interface KeyEntryProps {
   /** The key as text, or in base64url if it is not valid text. */
@@ -34,7 +35,7 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
       setProblem('');
       await act();
     } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
+      setProblem(messageOf(error));
     }
   };
   const show = (explanation: Explanation): void => {
@@ -54,7 +55,7 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
       if (!isEdited.current) show(now);
       else setIsOutdated(now.found !== shown.current?.found || now.value !== shown.current.value);
     } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
+      setProblem(messageOf(error));
     }
   };
   useEffect(() => followKey(name, isBase64url, { onChange, onProblem: setUnfollowed }), []);
@@ -85,11 +86,7 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
   const isEditable = found?.valueBase64 === undefined && found?.cut !== true;
   return (
     <>
-      {problem === '' ? null : (
-        <p class="problem" role="alert">
-          {problem}
-        </p>
-      )}
+      <Problem text={problem} />
       {found === undefined ? (
         problem === '' && <p class="muted">Asking its owners…</p>
       ) : (

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
-import { call } from '../api.js';
+import { call, messageOf } from '../api.js';
 import { Logo } from './logo.js';
+import { Problem } from './problem.js';
 
 /** Asks for the admin key. */
 export function Login({ onToken }: { readonly onToken: (token: string) => void }) {
@@ -13,7 +14,7 @@ export function Login({ onToken }: { readonly onToken: (token: string) => void }
     try {
       onToken((await call<{ token: string }>('POST', '/login', { adminKey })).token);
     } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
+      setProblem(messageOf(error));
       setIsBusy(false);
     }
   };
@@ -38,11 +39,7 @@ export function Login({ onToken }: { readonly onToken: (token: string) => void }
         <p class="hint" id="login-hint">
           <code>ID:SECRET</code> of a key of role admin; <code>npm start</code> prints it.
         </p>
-        {problem === '' ? null : (
-          <p class="problem" role="alert">
-            {problem}
-          </p>
-        )}
+        <Problem text={problem} />
         <button type="submit" class="primary" disabled={isBusy}>
           Log in
         </button>

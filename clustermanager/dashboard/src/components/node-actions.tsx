@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { call } from '../api.js';
+import { call, messageOf } from '../api.js';
 import type { NodeDocument, Preview } from '../documents.js';
 import { showBytes } from '../format.js';
 import { ConfirmDialog } from './confirm-dialog.js';
@@ -113,7 +113,7 @@ function Movement({ kind, node }: { readonly kind: 'leave' | 'remove'; readonly 
   const [problem, setProblem] = useState('');
   useEffect(() => {
     call<Preview>('GET', `/topology/preview?kind=${kind}&node=${node}`).then(setPreview, (error: unknown) =>
-      setProblem(error instanceof Error ? error.message : String(error)),
+      setProblem(messageOf(error)),
     );
   }, [kind, node]);
   if (problem !== '') return <p class="problem">{problem}</p>;

@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ClusterEvent, NodeDocument, Sample } from '../documents.js';
-import { showBytes, showCount, showDay, showSeconds } from '../format.js';
+import { showBytes, showCount, showDay, showIfKnown, showSeconds, showShare } from '../format.js';
 import type { Theme } from '../theme.js';
-import { NodeOperationsChart } from './charts.js';
+import { OperationsChart } from './charts.js';
 import { EventFeed } from './event-feed.js';
 import { ActionDialog, type ActionKind, NodeButtons } from './node-actions.js';
 import { NodeState } from './node-state.js';
@@ -64,7 +64,7 @@ export function NodePage({ name, nodes, samples, events, theme }: NodePageProps)
         {wanted === undefined ? null : <ActionDialog kind={wanted} node={node} onClose={() => setWanted(undefined)} />}
       </section>
       <div class="columns">
-        <NodeOperationsChart samples={samples} node={node.number} theme={theme} />
+        <OperationsChart samples={samples} node={node.number} theme={theme} />
         <EventFeed events={events.filter((event) => event.node === node.number)} />
       </div>
     </>
@@ -80,15 +80,15 @@ function factsOf(node: NodeDocument): readonly (readonly [fact: string, value: s
     ['Host', node.host],
     ['Zone', node.zone === '' ? undefined : node.zone],
     ['Version', node.version],
-    ['Process', pid === undefined ? undefined : String(pid)],
+    ['Process', showIfKnown(pid, String)],
     ['Last answer', load !== undefined || heardAtMs === undefined ? undefined : showDay(heardAtMs)],
-    ['Starts', generation === undefined ? undefined : String(generation)],
-    ['Epoch', node.epoch === undefined ? undefined : String(node.epoch)],
-    ['Share of all copies', `${(node.share * 100).toFixed(1)} %`],
+    ['Starts', showIfKnown(generation, String)],
+    ['Epoch', showIfKnown(node.epoch, String)],
+    ['Share of all copies', showShare(node.share)],
     ['Connections', load && showCount(load.connections)],
     ['Requests under way', load && showCount(load.pending)],
-    ['Memory', load?.residentBytes === undefined ? undefined : showBytes(load.residentBytes)],
-    ['Loop delay', load?.eventLoopDelaySeconds === undefined ? undefined : showSeconds(load.eventLoopDelaySeconds)],
+    ['Memory', showIfKnown(load?.residentBytes, showBytes)],
+    ['Loop delay', showIfKnown(load?.eventLoopDelaySeconds, showSeconds)],
     ['Keys', storage && showCount(storage.keys)],
     ['Deletions kept', storage && showCount(storage.tombstones)],
     ['Live data', storage && showBytes(storage.liveBytes)],

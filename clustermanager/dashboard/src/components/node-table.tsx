@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { NodeDocument } from '../documents.js';
-import { showBytes, showCount, showRate, showSeconds } from '../format.js';
+import { showBytes, showCount, showIfKnown, showRate, showSeconds } from '../format.js';
 import { addressOf } from '../route.js';
 import { ActionDialog, type ActionKind, NodeButtons } from './node-actions.js';
 import { isAnswering, NodeState } from './node-state.js';
@@ -11,6 +11,15 @@ interface Wanted {
   readonly kind: ActionKind;
   readonly node: NodeDocument;
 }
+
+/** The numeric columns. A figure is undefined while it is not known. */
+const FIGURES: readonly (readonly [label: string, show: (node: NodeDocument) => string | undefined])[] = [
+  ['Ops / s', ({ load }) => showIfKnown(load?.operationsPerSecond, showRate)],
+  ['Keys', ({ storage }) => showIfKnown(storage?.keys, showCount)],
+  ['Memory', ({ load }) => showIfKnown(load?.residentBytes, showBytes)],
+  ['Disk', ({ storage }) => showIfKnown(storage?.diskBytes, showBytes)],
+  ['Loop delay', ({ load }) => showIfKnown(load?.eventLoopDelaySeconds, showSeconds)],
+];
 
 /** Every node with its state and load, and what can be done to it. */
 export function NodeTable({ nodes }: { readonly nodes: readonly NodeDocument[] }) {
@@ -23,21 +32,11 @@ export function NodeTable({ nodes }: { readonly nodes: readonly NodeDocument[] }
           <tr>
             <th scope="col">Node</th>
             <th scope="col">State</th>
-            <th scope="col" class="number">
-              Ops / s
-            </th>
-            <th scope="col" class="number">
-              Keys
-            </th>
-            <th scope="col" class="number">
-              Memory
-            </th>
-            <th scope="col" class="number">
-              Disk
-            </th>
-            <th scope="col" class="number">
-              Loop delay
-            </th>
+            {FIGURES.map(([label]) => (
+              <th key={label} scope="col" class="number">
+                {label}
+              </th>
+            ))}
             <th scope="col">Lag to peers</th>
             <th scope="col">
               <span class="hidden">Actions</span>
@@ -56,7 +55,7 @@ export function NodeTable({ nodes }: { readonly nodes: readonly NodeDocument[] }
 }
 
 function NodeRow({ node, onWant }: { readonly node: NodeDocument; readonly onWant: (kind: ActionKind) => void }) {
-  const { number, address, zone, state, load, storage, lag } = node;
+  const { number, address, zone, state, lag } = node;
   return (
     <tr class={isAnswering(node) ? '' : 'away'} data-node={number} data-state={state}>
       <th scope="row" data-label="Node">
@@ -69,21 +68,11 @@ function NodeRow({ node, onWant }: { readonly node: NodeDocument; readonly onWan
       <td data-label="State">
         <NodeState node={node} />
       </td>
-      <td data-label="Ops / s" class="number">
-        {load === undefined ? '–' : showRate(load.operationsPerSecond)}
-      </td>
-      <td data-label="Keys" class="number">
-        {storage === undefined ? '–' : showCount(storage.keys)}
-      </td>
-      <td data-label="Memory" class="number">
-        {load?.residentBytes === undefined ? '–' : showBytes(load.residentBytes)}
-      </td>
-      <td data-label="Disk" class="number">
-        {storage === undefined ? '–' : showBytes(storage.diskBytes)}
-      </td>
-      <td data-label="Loop delay" class="number">
-        {load?.eventLoopDelaySeconds === undefined ? '–' : showSeconds(load.eventLoopDelaySeconds)}
-      </td>
+      {FIGURES.map(([label, show]) => (
+        <td key={label} data-label={label} class="number">
+          {show(node) ?? '–'}
+        </td>
+      ))}
       <td data-label="Lag to peers">
         <PeerLags peers={lag} />
       </td>

@@ -1,5 +1,6 @@
 import { useContext, useMemo, useState } from 'preact/hooks';
 import type { Ring } from '../documents.js';
+import { showShare } from '../format.js';
 import { zoneColor, zonesOf } from '../node-colors.js';
 import { NodeColors, NodeSwatch } from './node-swatch.js';
 
@@ -22,7 +23,6 @@ const MARK = 3;
 
 /** Draws the owners of the partitions: one band per place in the preference lists, the first outermost. */
 export function RingCard({ ring, states }: RingCardProps) {
-  const [pointed, setPointed] = useState<number>();
   return (
     <section class="card ring-card" aria-labelledby="ring-title">
       <h2 id="ring-title">Ring</h2>
@@ -30,7 +30,7 @@ export function RingCard({ ring, states }: RingCardProps) {
         <p class="muted">No node has told it yet.</p>
       ) : (
         <>
-          <RingPicture ring={ring} states={states} pointed={pointed} onPoint={setPointed} />
+          <RingPicture ring={ring} states={states} />
           <Legend nodes={ring.nodes} states={states} />
           <Marks />
         </>
@@ -105,30 +105,20 @@ function LegendNode({ node: { number, zone, share }, state }: LegendNodeProps) {
       <NodeSwatch number={number} />
       node {number}
       {zone === '' ? null : <span class="muted"> {zone}</span>}
-      {isLiveState(state) ? null : <span class={`chip ${state === 'starting' ? 'info' : 'critical'}`}>{state}</span>}
+      {isLive(state) ? null : <span class={`chip ${state === 'starting' ? 'info' : 'critical'}`}>{state}</span>}
       <span class="muted number">{showShare(share)}</span>
     </li>
   );
 }
 
-function showShare(share: number): string {
-  return `${(share * 100).toFixed(1)} %`;
-}
-
-interface PictureProps {
-  readonly ring: Ring;
-  readonly states: ReadonlyMap<number, string>;
-  readonly pointed: number | undefined;
-  readonly onPoint: (partition: number | undefined) => void;
-}
-
-function RingPicture({ ring, states, pointed, onPoint }: PictureProps) {
+function RingPicture({ ring, states }: RingCardProps & { readonly ring: Ring }) {
+  const [pointed, setPointed] = useState<number>();
   const { partitions, owners, replicas, nextOwners, nodes } = ring;
   const color = useContext(NodeColors);
   const bands = useMemo(() => {
     return Array.from({ length: replicas }, (_, place) => arcsOf(partitions, (at) => owners[at]?.[place] ?? 0));
   }, [ring]);
-  const dead = nodes.filter(({ number }) => !isLive(states, number)).map(({ number }) => number);
+  const dead = nodes.filter(({ number }) => !isLive(states.get(number))).map(({ number }) => number);
   const lacking = arcsOf(partitions, (at) => (owners[at]?.some((owner) => dead.includes(owner)) ? 1 : 0));
   const moving = arcsOf(partitions, (at) => (nextOwners?.[at]?.some((owner) => !owners[at]?.includes(owner)) ? 1 : 0));
   const zones = new Map(nodes.map(({ number, zone }) => [number, zone]));
@@ -137,7 +127,7 @@ function RingPicture({ ring, states, pointed, onPoint }: PictureProps) {
     const x = event.clientX - box.left - box.width / 2;
     const y = event.clientY - box.top - box.height / 2;
     const turn = (Math.atan2(x, -y) / (2 * Math.PI) + 1) % 1;
-    onPoint(Math.min(partitions - 1, Math.floor(turn * partitions)));
+    setPointed(Math.min(partitions - 1, Math.floor(turn * partitions)));
   };
   const list = pointed === undefined ? undefined : owners[pointed];
   return (
@@ -147,7 +137,7 @@ function RingPicture({ ring, states, pointed, onPoint }: PictureProps) {
       role="img"
       aria-label={`${partitions} partitions on ${nodes.length} nodes, ${replicas} copies each`}
       onMouseMove={point}
-      onMouseLeave={() => onPoint(undefined)}
+      onMouseLeave={() => setPointed(undefined)}
     >
       {bands.map((arcs, place) =>
         arcs.map((arc) => (
@@ -192,11 +182,7 @@ function RingPicture({ ring, states, pointed, onPoint }: PictureProps) {
   );
 }
 
-function isLive(states: ReadonlyMap<number, string>, number: number): boolean {
-  return isLiveState(states.get(number));
-}
-
-function isLiveState(state = 'up'): boolean {
+function isLive(state = 'up'): boolean {
   return state === 'up' || state === 'draining';
 }
 
