@@ -44,3 +44,10 @@ export async function call<Answer>(method: string, path: string, body?: object):
   if (response.ok) return answer as Answer;
   throw new ApiFailure(response.status, String(answer.detail));
 }
+
+/** The path of a key in the API. The keys `.` and `..` go in base64url like binary ones, since URLs resolve them. */
+export function keyPath(name: string, isBase64url: boolean, action = ''): string {
+  const isDots = !isBase64url && (name === '.' || name === '..');
+  const path = `/keys/${encodeURIComponent(isDots ? btoa(name).replaceAll('=', '') : name)}${action}`;
+  return isBase64url || isDots ? `${path}?encoding=base64url` : path;
+}

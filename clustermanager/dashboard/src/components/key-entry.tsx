@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { call, messageOf } from '../api.js';
+import { call, keyPath, messageOf } from '../api.js';
 import type { Comparison, Explanation } from '../documents.js';
 import { followKey } from '../follow-key.js';
 import { showText } from '../format.js';
@@ -29,7 +29,7 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
   const isEdited = useRef(false);
   const shown = useRef<Explanation>(undefined);
 
-  const path = pathOf(name, isBase64url);
+  const path = (action?: string): string => keyPath(name, isBase64url, action);
   const run = async (act: () => Promise<void>): Promise<void> => {
     try {
       setProblem('');
@@ -145,14 +145,4 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
       ) : null}
     </>
   );
-}
-
-/** Where the API has a key. No path can end in `.` or `..`: these two go into it as base64url, like keys that are no text. */
-function pathOf(name: string, isBase64url: boolean): (action?: string) => string {
-  const dots: Readonly<Record<string, string>> = { '.': 'Lg', '..': 'Li4' };
-  const coded = isBase64url ? name : dots[name];
-  return (action = '') =>
-    coded === undefined
-      ? `/keys/${encodeURIComponent(name)}${action}`
-      : `/keys/${encodeURIComponent(coded)}${action}?encoding=base64url`;
 }
