@@ -19,8 +19,7 @@ export function principalOf(
     throw new ApiError(401, 'not-authenticated', 'Send Authorization: Bearer TOKEN; POST /api/v1/login gives one.');
   }
   if (!roles.includes(principal.role)) {
-    const advice =
-      'This token opens data alone. POST /api/v1/login gives one for the administration, for an admin key.';
+    const advice = 'This token is only for data. POST /api/v1/login with an admin key gives an admin token.';
     throw new ApiError(403, 'not-permitted', advice);
   }
   return principal;

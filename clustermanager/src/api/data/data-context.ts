@@ -39,6 +39,6 @@ export async function openData({ data }: DataContext): Promise<Client> {
   throw new ApiError(
     501,
     'no-client-key',
-    'The keys file of this manager has no key of role client, and it asks for data with one. Copy the keys file of a node, or add one to all: memdb keygen --role client.',
+    'The keys file of this manager has no key of role client, which it needs to serve data. Copy the keys file of a node, or add one to all: memdb keygen --role client.',
   );
 }

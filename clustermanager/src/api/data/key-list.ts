@@ -59,7 +59,7 @@ function cursorOf({ partition, position, after }: ScanPlace): string {
 
 function placeOf(cursor: string): ScanPlace {
   const [, partition, position, after = ''] = CURSOR.exec(cursor) ?? [];
-  if (partition === undefined) throw badRequest('cursor is not one that a page came with.');
+  if (partition === undefined) throw badRequest('Invalid cursor; use the one that came with the previous page.');
   return {
     partition: Number(partition),
     position: Number(position),

@@ -96,14 +96,10 @@ function asked<Query extends z.infer<typeof readQuery>>(schema: z.ZodType<Query>
 }
 
 function conditionFailed(): ApiError {
-  return new ApiError(
-    412,
-    'condition-failed',
-    'The key has another version, or another state, than the condition says.',
-  );
+  return new ApiError(412, 'condition-failed', 'The key does not meet the condition in If-Match or If-None-Match.');
 }
 
 function checkSerial(consistency: string | undefined): void {
   if (consistency === undefined || consistency === 'serial') return;
-  throw badRequest('A condition is decided at consistency serial; leave out the other one.');
+  throw badRequest('A conditional write runs at consistency serial; leave out the consistency option.');
 }
