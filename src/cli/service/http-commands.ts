@@ -1,14 +1,13 @@
 import type { Client } from '@memdb/client';
 import type { CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
-import { MemDbError } from '@memdb/protocol';
+import { byteText, MemDbError } from '@memdb/protocol';
 import { allDone } from '../../redis/commands/all-done.js';
-import { type Arguments, textOf } from '../../redis/commands/arguments.js';
+import type { Arguments } from '../../redis/commands/arguments.js';
 import { type Command, checkArity, type ServerContext, unknownCommand } from '../../redis/commands/command.js';
 import { execute } from '../../redis/commands/execute.js';
 import { Fraction, NO_LIST, RedisError, type Reply, Report, Status } from '../../redis/commands/reply.js';
 import type { Scripts } from '../../redis/commands/scripts.js';
 import { COMMANDS } from '../../redis/commands/table.js';
-import { nameOf } from '../../redis/commands/transaction.js';
 import { SERVER_FACTS } from '../../redis/endpoint/connection-state.js';
 import { errorText } from '../../redis/endpoint/error-text.js';
 import { TransactionQueue } from '../../redis/endpoint/transaction-queue.js';
@@ -50,7 +49,7 @@ export class HttpCommands implements CommandRunner {
       const queued = commands.map(commandOf);
       for (const [command, given] of queued) queue.add(command, given);
       const steps = queue.steps(this.#context());
-      const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => nameOf(key))));
+      const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => byteText(key))));
       const writesSeveral = keys.size > 1 && queued.some(([command]) => mayWrite(command));
       const replies = (await inParts(queue.run(steps), writesSeveral)) as readonly Reply[];
       return Promise.all(queued.map(([command], at) => settled(() => admitted(replies[at], command, bound))));
@@ -88,7 +87,7 @@ class KeyOrder {
 
 /** Throws RedisError. */
 function commandOf([name, ...given]: CommandWords): [Command, Arguments] {
-  const command = COMMANDS.get(textOf(name).toLowerCase());
+  const command = COMMANDS.get(byteText(name).toLowerCase());
   if (command === undefined) throw unknownCommand(name, given);
   checkArity(command, given);
   return [command, given];
@@ -101,7 +100,7 @@ function run(words: CommandWords, context: ServerContext, order: KeyOrder, bound
     case 'keys':
     case 'script': {
       const { plans, join } = command.step(given, context);
-      const keys = plans.map(({ key }) => nameOf(key));
+      const keys = plans.map(({ key }) => byteText(key));
       return order.after(keys, async () => {
         const parts = plans.map((plan) => execute(context.database, plan));
         if (parts.length <= 1) return admit(await join(await Promise.all(parts)));
