@@ -1,5 +1,5 @@
 import { render } from 'preact';
-import { useState } from 'preact/hooks';
+import { useCallback, useState } from 'preact/hooks';
 import { storedToken, storeToken } from './api.js';
 import { Dashboard } from './components/dashboard.js';
 import { Login } from './components/login.js';
@@ -12,12 +12,14 @@ import './style.css';
 function App() {
   const [theme, toggleTheme] = useTheme();
   const [token, setToken] = useState(storedToken());
-  const change = (next: string | undefined): void => {
+  const change = useCallback((next: string | undefined): void => {
     storeToken(next);
     setToken(next);
-  };
+  }, []);
+  // The dashboard connects its live feed anew whenever it gets another function.
+  const logOut = useCallback(() => change(undefined), [change]);
   if (token === undefined) return <Login onToken={change} />;
-  return <Dashboard theme={theme} onTheme={toggleTheme} onLogout={() => change(undefined)} />;
+  return <Dashboard theme={theme} onTheme={toggleTheme} onLogout={logOut} />;
 }
 
 const root = document.getElementById('app');
