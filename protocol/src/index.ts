@@ -62,6 +62,7 @@ export * from './serial-messages.js';
 export * from './serial-request.js';
 export * from './serial-state.js';
 export * from './servers.js';
+export { spareBuffers } from './spare-buffers.js';
 export * from './stamp.js';
 export * from './tls-failure.js';
 export * from './topology.js';

@@ -34,6 +34,12 @@ export class SpareBuffers {
     this.#keptBytes += buffer.length;
     while (this.#keptBytes > KEPT_BYTES_MAX) this.#keptBytes -= (this.#kept.shift() as Uint8Array).length;
   }
+
+  /** Frees all buffers that are kept. */
+  clear(): void {
+    this.#kept.length = 0;
+    this.#keptBytes = 0;
+  }
 }
 
 /** The pool that all connections of this process share. */

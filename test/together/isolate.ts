@@ -1,4 +1,5 @@
 /** Hooks that keep the tests of one process from disturbing each other. */
+import { spareBuffers } from '@memdb/protocol';
 import test from 'ava';
 import nacl from 'tweetnacl';
 
@@ -12,11 +13,13 @@ test.beforeEach(() => {
   return before;
 });
 
-// A simulated world replaces these functions with fast stand-ins (`useFastCrypto`). The next test gets the real ones.
+// A simulated world replaces these functions with fast stand-ins (`useFastCrypto`). The next test gets the real ones,
+// and no spare buffer, whose size would show in tests of how buffers grow.
 const { hash, scalarMult } = nacl;
 const { fromSecretKey } = nacl.box.keyPair;
 test.afterEach.always(() => {
   Object.assign(nacl, { hash, scalarMult });
   nacl.box.keyPair.fromSecretKey = fromSecretKey;
+  spareBuffers.clear();
   releases.shift()?.();
 });

@@ -2,10 +2,10 @@ import { readdirSync } from 'node:fs';
 
 /** `npm test` leaves the files of these folders out (package.json), and gets their tests from the parts in this folder. */
 const FOLDERS = ['model', 'property', 'regression', 'simulation', 'unit'];
-const PARTS = 4;
+const PARTS = 3;
 
 /**
- * Declares the tests of every fourth file in `FOLDERS`, so that they share one process. With a process for each file,
+ * Declares the tests of every third file in `FOLDERS`, so that they share one process. With a process for each file,
  * loading and compiling the product takes as long as the tests themselves.
  */
 export async function loadPart(part: number): Promise<void> {

@@ -138,7 +138,7 @@ for (const durability of ['sync', 'interval'] as const) {
         for (let step = 0; step < STEPS; step++) run.apply(randomStep(random));
         run.restart(() => run.world.crash({ powerLoss: true }), false);
       } catch (error) {
-        const repeat = `MEMDB_COMPACTION_SEED=${seed} MEMDB_COMPACTION_SEEDS=1 npx ava dist/test/property/storage-compaction.test.js`;
+        const repeat = `MEMDB_COMPACTION_SEED=${seed} MEMDB_COMPACTION_SEEDS=1 npx ava dist/test/property/storage-compaction.long.test.js`;
         throw new Error(`${durability}, seed ${seed}; to repeat: ${repeat}`, { cause: error });
       }
       compacted += run.compacted;
