@@ -23,7 +23,7 @@ table.reset(PARTITIONS);
 function round(): void {
   for (let record = 0; record < RECORDS; record++) {
     const hash = hashes[record];
-    table.add(hash >>> 24, hash, view, record * RECORD_HEADER_BYTES);
+    table.add(hash >>> 24, hash, RecordKind.value, view, record * RECORD_HEADER_BYTES);
   }
 }
 

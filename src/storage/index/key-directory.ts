@@ -116,7 +116,7 @@ export class KeyDirectory {
     const held = this.index.find(hash, view, keyStart, recordKeyLength(view, offset), namespaceOf(kind));
     const partition = this.index.foundPartition;
     if (held === 0) {
-      if (this.#isBelowFloor(partition, view, offset)) {
+      if (counter <= this.floors.highestCounter && this.#isBelowFloor(partition, view, offset)) {
         this.#noteRefused(segment, offset);
         return this.#belowFloor(partition);
       }
@@ -135,7 +135,7 @@ export class KeyDirectory {
       this.#retire(heldSegment, heldOffset, partition, hash);
       if (this.#isBelowFloor(partition, view, offset)) this.versions.late[partition] = 1;
     }
-    this.#enter(partition, hash, view, offset);
+    this.#enter(partition, hash, kind, view, offset);
     segment.gainLive(offset, bytes);
     return Verdict.newest;
   }
@@ -153,7 +153,7 @@ export class KeyDirectory {
     const isLasting = kind === RecordKind.value && recordFlags(view, offset) === 0;
     if (held === 0) {
       index.insertFound(segments.locationOf(segment, offset));
-      this.#enter(partition, hash, view, offset);
+      this.#enter(partition, hash, kind, view, offset);
     } else {
       const heldSegment = segments.segmentAt(held);
       const heldOffset = segments.offsetAt(held);
@@ -166,7 +166,7 @@ export class KeyDirectory {
         heldSegment.loseLive(heldOffset, paddedRecordBytes(lengthOf(heldKindLength)));
       } else {
         this.#retire(heldSegment, heldOffset, partition, hash);
-        this.#enter(partition, hash, view, offset);
+        this.#enter(partition, hash, kind, view, offset);
       }
       if (counter <= this.floors.highestCounter && this.#isBelowFloor(partition, view, offset)) {
         versions.late[partition] = 1;
@@ -389,16 +389,17 @@ export class KeyDirectory {
   }
 
   /** Accounts for a record that entered the index. */
-  #enter(partition: number, hash: number, view: DataView, offset: number): void {
-    this.versions.add(partition, hash, view, offset);
-    this.#count(view, offset, 1);
+  #enter(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
+    this.versions.add(partition, hash, kind, view, offset);
+    this.#count(kind, view, offset, 1);
   }
 
   /** Accounts for a record that left the index. */
   #retire(segment: Segment, offset: number, partition: number, hash: number): void {
     const { view } = segment;
-    this.versions.remove(partition, hash, view, offset);
-    this.#count(view, offset, -1);
+    const kind = segment.kindAt(offset);
+    this.versions.remove(partition, hash, kind, view, offset);
+    this.#count(kind, view, offset, -1);
     this.#noteHiding(segment, offset, 1);
     segment.loseLive(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
   }
@@ -410,8 +411,7 @@ export class KeyDirectory {
   }
 
   /** Counts a record that entered the index (`by` 1) or left it (-1). */
-  #count(view: DataView, offset: number, by: number): void {
-    const kind = kindOf(recordKindLength(view, offset));
+  #count(kind: number, view: DataView, offset: number, by: number): void {
     if (kind === RecordKind.counterEntry) {
       this.entries += by;
       return;

@@ -1,4 +1,4 @@
-import { kindOf, RecordKind, recordFlags, recordKindLength } from '../../model/record.js';
+import { RecordKind, recordFlags } from '../../model/record.js';
 
 /** Buckets of a partition: 512 bytes of tables each, 128 KiB for 256 partitions; 60 keys a bucket at a million keys. */
 export const AUDIT_BUCKETS = 64;
@@ -38,13 +38,13 @@ export class VersionTable {
   }
 
   /** The version with its header at `view[offset]` became the newest of its key. */
-  add(partition: number, hash: number, view: DataView, offset: number): void {
-    this.#change(partition, hash, view, offset, 1);
+  add(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
+    this.#change(partition, hash, kind, view, offset, 1);
   }
 
   /** The version is no longer the newest of its key. */
-  remove(partition: number, hash: number, view: DataView, offset: number): void {
-    this.#change(partition, hash, view, offset, -1);
+  remove(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
+    this.#change(partition, hash, kind, view, offset, -1);
   }
 
   /** `remove` and `add` for two values of one key that do not expire, so no count changes. */
@@ -61,8 +61,7 @@ export class VersionTable {
     toggle(this.words, base, hash, RecordKind.value, view, offset);
   }
 
-  #change(partition: number, hash: number, view: DataView, offset: number, by: number): void {
-    const kind = kindOf(recordKindLength(view, offset));
+  #change(partition: number, hash: number, kind: number, view: DataView, offset: number, by: number): void {
     toggle(this.words, partition * AUDIT_TABLE_WORDS, hash, kind, view, offset);
     if (kind < RecordKind.serial) {
       if (kind === RecordKind.tombstone || recordFlags(view, offset) !== 0) this.mortal[partition] += by;
