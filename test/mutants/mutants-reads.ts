@@ -36,11 +36,18 @@ export const READ_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'answer-of-an-older-epoch',
-    why: 'An answer counts that was given in an older epoch.',
-    workload: 'epochs',
+    why: 'A replica answers a read of another epoch, and the coordinator counts that answer.',
+    workload: 'moves',
     file: QUESTIONS,
     find: 'if (frameEpoch(view, start) !== this.#options.sets.epoch)',
     replace: 'if (false)',
+    also: [
+      {
+        file: 'dist/src/server/peer-requests.js',
+        find: 'if (epoch === 0 || frameEpoch(view, start) !== epoch)',
+        replace: 'if (epoch === 0)',
+      },
+    ],
   },
   {
     name: 'one-read-of-what-is-not-durable',
