@@ -62,7 +62,7 @@ export class BodyWriter {
   }
   /** A u16 length, then UTF-8. */
   string(value: string): this {
-    const encoded = Buffer.from(value);
+    const encoded = new TextEncoder().encode(value);
     return this.u16(encoded.length).bytes(encoded);
   }
   /** Throws RangeError for a malformed UUID. */

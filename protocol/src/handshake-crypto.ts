@@ -66,7 +66,8 @@ export interface Proofs {
 
 /** Each side's proof that it knows the secret, bound to this exchange. The labels defeat reflection attacks. */
 export function handshakeProofs(secret: Uint8Array, shared: Uint8Array, transcript: Uint8Array): Proofs {
-  const sessionKey = nacl.hash(Buffer.concat([secret, shared, transcript]));
+  // Buffer.concat would put the secrets into the pool that all small Buffers of the process share.
+  const sessionKey = nacl.hash(Uint8Array.of(...secret, ...shared, ...transcript));
   return {
     server: hmacSha512(sessionKey, Buffer.concat([serverLabel, transcript])).subarray(0, PROOF_BYTES),
     client: hmacSha512(sessionKey, Buffer.concat([clientLabel, transcript])).subarray(0, PROOF_BYTES),
