@@ -135,6 +135,8 @@ export class ClientRequests {
     const { replies, backups, changes, status } = this.#options;
     const operation = operationOf(opcode);
     const body = start + FRAME_HEADER_BYTES;
+    if (operation?.asker === 'node') return PEERS_ONLY;
+    if (operation?.asker === 'admin') return ADMINS_ONLY;
     switch (operation?.part) {
       case 'keys':
         if (end > body && view.getUint8(body) === Consistency.serial && opcode !== Opcode.quorumGet) {
@@ -154,7 +156,6 @@ export class ClientRequests {
         this.#options.operations.watch(request, decodeWatchRequest(bytes, view, body, end));
         return undefined;
       case 'acceptor': {
-        if (operation.asker !== 'client') return PEERS_ONLY;
         const replication = this.#options.replication();
         if (replication === undefined) return NOT_FOUNDED;
         replication.serial.acceptor.inspect(target, bytes, view, start, end);
@@ -172,8 +173,7 @@ export class ClientRequests {
         else return this.#tellTopology(request);
         return undefined;
       default:
-        if (operation?.asker === 'node') return PEERS_ONLY;
-        return operation?.asker === 'admin' ? ADMINS_ONLY : unknownOpcode(opcode);
+        return unknownOpcode(opcode);
     }
   }
 
