@@ -1,7 +1,8 @@
 import { type Assignment, formerLoads, mayTake, swap } from './assignment.js';
 
 /**
- * Leaves every slot of a table of placeholders with its former owner where the rules still allow it.
+ * Gives each partition back to its former owners, as far as the placement rules allow. At the start, placeholders hold
+ * all slots (see `Assignment`).
  *
  * Where they do not (a partition now has fewer replicas, or its owners now share a domain), the owners with the
  * largest surplus over their quota give way: they have to give up slots in any case.

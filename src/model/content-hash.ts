@@ -95,7 +95,7 @@ function copyWord(view: DataView, at: number, source: DataView, from: number): n
   return word;
 }
 
-/** The last word: one to three bytes, and zeros. */
+/** Copies the last one to three bytes as one 32-bit word, padded with zeros, and returns that word. */
 function copyRest(view: DataView, at: number, source: DataView, from: number, count: number): number {
   let word = source.getUint8(from);
   if (count >= 2) word |= source.getUint8(from + 1) << 8;

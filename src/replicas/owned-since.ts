@@ -2,7 +2,7 @@ import { BodyReader, BodyWriter, readCounter, viewOf, type WireTopology } from '
 import { rowOf } from '../cluster/epochs/epoch-roles.js';
 import type { Store } from '../storage/store.js';
 
-/** The record is a list of u32 partition, u16 node, u64 LSN. */
+/** The name of the meta record in which `OwnedSince` is saved. Each entry is u32 partition, u16 node, u64 LSN. */
 const META = 'owned-since';
 
 interface Entry {

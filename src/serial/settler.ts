@@ -80,7 +80,7 @@ export class SerialSettler {
     }
   }
 
-  /** Looks at some more keys. It rests after a full pass, or a small index would be walked in every tick. */
+  /** Searches the next slice of the index. Pauses after a full pass, so that a small index is not searched in every tick. */
   #walk(nowMs: number, wallMs: number): void {
     const { serialWalk } = this.#options.store;
     const { rounds } = serialWalk;

@@ -24,7 +24,7 @@ type Message =
   | { readonly id: number; readonly name: string; readonly argument: unknown }
   | { readonly id: number; readonly name?: undefined; readonly result: unknown };
 
-/** Calls functions in the process at the other end of a line, and serves that process's calls. */
+/** Remote calls in both directions between a parent and a child process, over their IPC channel (`Line`). */
 export class RemoteCalls<There extends Served<There>> {
   readonly #line: Line;
   readonly #waiting: Map<number, (result: never) => void> = new Map();

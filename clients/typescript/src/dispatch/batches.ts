@@ -23,7 +23,7 @@ import type { Operations } from './operations.js';
 import type { Routes } from './routes.js';
 import type { WriteOrder } from './write-order.js';
 
-/** Most item bytes in a batch frame: what every node accepts, less the header, consistency and count, and a ttlMs. */
+/** Room for the items of a batch: the frame size that every node accepts, minus header, 4 fixed bytes and a ttlMs. */
 const BODY_BYTES_MAX: number = FRAME_BYTES_FLOOR - FRAME_HEADER_BYTES - 4 - TTL_BYTES;
 /** The key and value lengths of a setMany entry; a getMany key needs fewer bytes. */
 const ITEM_FIXED_BYTES = 8;
