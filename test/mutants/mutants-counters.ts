@@ -24,8 +24,8 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-entry-continued-after-refill',
-    why: 'A node that lost an entry to damage goes on with what comes back from its peers, or from nothing.',
-    workload: 'counters',
+    why: 'A node that dropped a partition continues its entries from what comes back from its peers, or from nothing.',
+    workload: 'moves',
     file: 'dist/src/storage/index/counter-entries.js',
     find: 'this.#generations[partition] = generation;',
     replace: '',
@@ -33,7 +33,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'counter-entry-without-generation',
     why: 'An entry is known by its node alone, whatever generation the node is in.',
-    workload: 'counters',
+    workload: 'moves',
     file: ADDS,
     find: 'const generation = store.entries.generationOf(partitionOfHash(hash, sets.partitions));',
     replace: 'const generation = 0;',

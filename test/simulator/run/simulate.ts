@@ -20,6 +20,7 @@ import { PurgeWatch } from '../checks/purge-watch.js';
 import { RecoveryWatch } from '../checks/recovery-watch.js';
 import { checkSerial } from '../checks/serial-history.js';
 import { SerialWatch } from '../checks/serial-watch.js';
+import { watchStore } from '../checks/store-watch.js';
 import { BitRot } from '../faults/bit-rot.js';
 import { FaultPlan } from '../faults/fault-plan.js';
 import { LateEpochs } from '../faults/late-epochs.js';
@@ -244,6 +245,7 @@ class Run {
           this.#late.listen(name, this.#cluster.node(name));
           epochs.listen(name, this.#cluster.node(name));
           purges.listen(name, this.#cluster.node(name));
+          watchStore(name, this.#cluster.node(name), broken);
         }
         if (!journal.on || (level === 'debug' && options.trace !== 'all')) return;
         journal.note(undefined, () => `${name} logs ${level} ${event} ${JSON.stringify(fields)}`);
