@@ -36,7 +36,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ballot-used-twice',
-    why: 'Ballots count up from what was in the way, without the clock that survives restarts, and without a restart count.',
+    why: 'Ballots count up from the one that was in the way, not by the Lamport clock, so two rounds can get the same.',
     workload: 'serial',
     file: KEY,
     find: 'const counter = this.#context.options.lamport.next(this.#outbid.counter);',

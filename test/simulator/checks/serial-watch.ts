@@ -62,6 +62,8 @@ export class SerialWatch {
   readonly #journal: Journal | undefined;
   /** By node and key. */
   readonly #told: Map<string, Map<string, Told>> = new Map();
+  /** By node: the keys and ballots that it has prepared, in all its starts. */
+  readonly #prepared: Map<string, Set<string>> = new Map();
   /** By key and ballot: the proposed state, and the nodes that accepted it. */
   readonly #values: Map<string, Uint8Array> = new Map();
   readonly #voters: Map<string, Set<string>> = new Map();
@@ -90,6 +92,7 @@ export class SerialWatch {
     const accept = acceptor.accept.bind(acceptor);
     const read = acceptor.read.bind(acceptor);
     acceptor.prepare = (namespace, hash, key, ballot, answer) => {
+      if (ballot.node === node.number) this.#onOwnBallot(name, nameOf(namespace, key), ballot);
       this.#hear(name, store, namespace, hash, key, ballot, answer, (heard) =>
         prepare(namespace, hash, key, ballot, heard),
       );
@@ -145,6 +148,14 @@ export class SerialWatch {
     };
   }
 
+  /** A proposer asks its own acceptor once in each round. Two rounds with one ballot could propose two values. */
+  #onOwnBallot(name: string, key: string, ballot: Ballot): void {
+    const prepared = this.#prepared.get(name) ?? new Set<string>();
+    const id = `${key} ${stampText(ballot)}/${ballot.generation}`;
+    if (prepared.has(id)) this.#broken.add(`${name} prepares ballot ${stampText(ballot)} twice`, key);
+    this.#prepared.set(name, prepared.add(id));
+  }
+
   /** All values that the counter's register may have had after an add. */
   sumsOf(counter: string): ReadonlySet<bigint> {
     return this.#sums.get(`${COUNTER}${counter}`) ?? new Set();
@@ -162,6 +173,7 @@ export class SerialWatch {
   /** Call when the disk of a node is wiped. */
   forget(name: string): void {
     this.#told.delete(name);
+    this.#prepared.delete(name);
   }
 
   /** Call when the next process has read its log. */
