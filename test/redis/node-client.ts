@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
+import { freePorts } from '../e2e/free-ports.js';
 import type { Teardown } from '../e2e/teardown.js';
 import { RealNode } from '../support/real-node.js';
 import { TEST_KEYS } from '../support/test-keys.js';
@@ -22,11 +23,24 @@ export async function startNode(t: Teardown): Promise<string> {
   return `redis://:${PASSWORD}@127.0.0.1:${node.redisPort}`;
 }
 
-/** A client of Redis at a node of its own; both end with the test. */
-export async function startNodeClient(t: Teardown): Promise<RawRedis> {
-  const { hostname, port } = new URL(await startNode(t));
-  const client = await RawRedis.connect({ host: hostname, port: Number(port) });
+/** A cluster in this process, without disks. */
+export async function startCluster(t: Teardown, size: number): Promise<RealNode[]> {
+  const first = await freePorts(size);
+  const seeds = Array.from({ length: size }, (_, at) => ({ host: '127.0.0.1', port: first + at }));
+  const nodes = await Promise.all(seeds.map(({ port }) => RealNode.start({}, new TcpTransport(), { port, seeds })));
+  for (const node of nodes) t.teardown(() => node.stop());
+  return nodes;
+}
+
+/** A client of Redis that has given its password. It ends with the test. */
+export async function clientAt(t: Teardown, port: number): Promise<RawRedis> {
+  const client = await RawRedis.connect({ host: '127.0.0.1', port });
   t.teardown(() => client.close());
   await client.send([['auth', PASSWORD]]);
   return client;
+}
+
+/** A client of Redis at a node of its own; both end with the test. */
+export async function startNodeClient(t: Teardown): Promise<RawRedis> {
+  return clientAt(t, Number(new URL(await startNode(t)).port));
 }

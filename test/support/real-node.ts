@@ -7,7 +7,7 @@ import { startScriptThread } from '../../src/platform/script-thread.js';
 import type { Disk } from '../../src/ports/disk.js';
 import type { LogFields, LogLevel } from '../../src/ports/telemetry.js';
 import type { Timers } from '../../src/ports/timers.js';
-import type { Transport } from '../../src/ports/transport.js';
+import type { Address, Transport } from '../../src/ports/transport.js';
 import { BareClient, type BareReply } from '../simulator/actors/bare-client.js';
 import { NullTelemetry } from './null-telemetry.js';
 import { TEST_KEYS, TEST_NODE_KEYS } from './test-keys.js';
@@ -19,6 +19,15 @@ class KeptLog extends NullTelemetry {
   override log(level: LogLevel = 'info', event = '', fields: LogFields = {}): void {
     this.lines.push({ level, event, fields });
   }
+}
+
+export interface RealNodeOptions {
+  readonly disk?: Disk;
+  readonly timers?: Timers;
+  /** By default any free one. */
+  readonly port?: number;
+  /** The addresses of all founders; by default the node is a cluster of its own. */
+  readonly seeds?: readonly Address[];
 }
 
 /** One node in this process, on a real TCP socket of the loopback; without a disk unless it is given one. */
@@ -36,7 +45,7 @@ export class RealNode {
   static async start(
     limits: { connectionsMax?: number } = {},
     transport: Transport = new TcpTransport(),
-    { disk, timers = new SystemTimers() }: { disk?: Disk; timers?: Timers } = {},
+    { disk, timers = new SystemTimers(), port = 0, seeds = [] }: RealNodeOptions = {},
   ): Promise<RealNode> {
     const telemetry = new KeptLog();
     const ports = { random: new SystemRandom(), transport };
@@ -58,14 +67,14 @@ export class RealNode {
       },
       config: {
         node: {
-          listen: { host: '127.0.0.1', port: 0 },
-          advertise: { host: '127.0.0.1', port: 0 },
+          listen: { host: '127.0.0.1', port },
+          advertise: { host: '127.0.0.1', port },
           http: undefined,
           zone: '',
-          host: 'test',
+          host: port === 0 ? 'test' : `test-${port}`,
           weight: 1,
         },
-        cluster: { name: 'test', seeds: [], founders: 1, replicationFactor: 3, partitions: 16 },
+        cluster: { name: 'test', seeds, founders: seeds.length || 1, replicationFactor: 3, partitions: 16 },
         storage: {
           durability: disk === undefined ? 'none' : 'sync',
           syncIntervalMs: 100,

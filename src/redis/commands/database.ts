@@ -10,8 +10,9 @@ export interface KeyPage {
 
 /** The keys that commands work on, reached through a node or through a client. Failures are `MemDbError`s. */
 export interface Database {
-  get(key: Uint8Array): Promise<KeyContent>;
-  has(key: Uint8Array): Promise<boolean>;
+  /** A quorum read. With `mayBeStale`, which nothing that goes on to write may pass, one replica may answer. */
+  get(key: Uint8Array, mayBeStale?: boolean): Promise<KeyContent>;
+  has(key: Uint8Array, mayBeStale?: boolean): Promise<boolean>;
   /** `expiresAtMs` is 0 for a value that never expires. */
   set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void>;
   delete(key: Uint8Array): Promise<void>;

@@ -2,20 +2,24 @@ import type { Database } from './database.js';
 import type { KeyPlan, NextContent, Plan, ScriptPlan } from './plan.js';
 import type { Reply } from './reply.js';
 
-/** Runs one plan against a database. */
-export async function execute(database: Database, { key, plan }: KeyPlan<Plan | ScriptPlan>): Promise<Reply> {
+/** Runs one plan against a database. `mayBeStale` lets one replica answer a plan that only reads. */
+export async function execute(
+  database: Database,
+  { key, plan }: KeyPlan<Plan | ScriptPlan>,
+  mayBeStale = false,
+): Promise<Reply> {
   switch (plan.kind) {
     case 'write':
       await write(database, key, plan.next);
       return plan.reply;
     case 'exists':
-      return (await database.has(key)) ? 1 : 0;
+      return (await database.has(key, mayBeStale)) ? 1 : 0;
     case 'delete':
       if (!(await database.has(key))) return 0;
       await database.delete(key);
       return 1;
     case 'read':
-      return plan.reply(await database.get(key));
+      return plan.reply(await database.get(key, mayBeStale));
     case 'change':
       return plan.reply(await database.change(key, plan.change));
     case 'look':

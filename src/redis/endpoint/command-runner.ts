@@ -60,7 +60,7 @@ export class CommandRunner {
     this.#context = context;
     this.#state = state;
     this.#database = new NodeDatabase(context, session, state);
-    this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined, readLevel: state.readLevel });
+    this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined });
     this.#queue = new TransactionQueue(this.#database);
     this.#subscriptions = new Subscriptions(this.#database, session, context.timers);
   }
@@ -132,7 +132,8 @@ export class CommandRunner {
     const step = command.step(given, this.#serverContext());
     if (step.plans.length === 0) return step.join([]);
     if (this.#busy.blocks(step.plans)) return LATER;
-    const replies = allDone(step.plans.map((plan) => execute(this.#database, plan))).then(step.join);
+    const mayBeStale = this.#state.isReadOnly && command.flags.includes('readonly');
+    const replies = allDone(step.plans.map((plan) => execute(this.#database, plan, mayBeStale))).then(step.join);
     return this.#busy.hold(step.plans, replies);
   }
 

@@ -1,4 +1,4 @@
-import { byteText, Consistency } from '@memdb/protocol';
+import { byteText } from '@memdb/protocol';
 import { RELEASE } from '../../model/release.js';
 import type { Address } from '../../ports/transport.js';
 import { type Arguments, integerOf, OptionReader, optionOf, shownOf, syntaxError } from '../commands/arguments.js';
@@ -29,7 +29,8 @@ export class ConnectionState {
   version = 2;
   isEnding = false;
   prefix: Uint8Array = prefixOfDatabase(0n);
-  readLevel: number = Consistency.quorum;
+  /** From READONLY until READWRITE: one replica may answer the commands that only read. */
+  isReadOnly = false;
   readonly #context: ConnectionContext;
   readonly #id: number;
   readonly #remote: Address;
@@ -71,16 +72,16 @@ export class ConnectionState {
         this.#select(0n);
         this.#name = '';
         this.#keyId = undefined;
-        this.readLevel = Consistency.quorum;
+        this.isReadOnly = false;
         return new Status('RESET');
       case 'select':
         this.#select(integerOf(given[0]));
         return OK;
       case 'readonly':
-        this.readLevel = Consistency.one;
+        this.isReadOnly = true;
         return OK;
       case 'readwrite':
-        this.readLevel = Consistency.quorum;
+        this.isReadOnly = false;
         return OK;
       case 'client':
         return this.#client(given);

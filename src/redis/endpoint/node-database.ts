@@ -55,12 +55,10 @@ export interface DatabaseSession {
   readonly saturation: ReplyError | undefined;
 }
 
-/** The settings that SELECT and READONLY change. They are read anew for each call. */
+/** What SELECT changes. It is read anew for each call. */
 export interface DatabaseSelection {
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   readonly prefix: Uint8Array | undefined;
-  /** The `Consistency` of reads. */
-  readonly readLevel: number;
 }
 
 interface Call {
@@ -122,12 +120,12 @@ export class NodeDatabase implements Database, ReplyTarget {
     return this.session.saturation;
   }
 
-  get(key: Uint8Array): Promise<KeyContent> {
-    return this.#onKey(Opcode.get, this.#selection.readLevel, key, NO_BYTES, 0);
+  get(key: Uint8Array, mayBeStale = false): Promise<KeyContent> {
+    return this.#onKey(Opcode.get, readLevel(mayBeStale), key, NO_BYTES, 0);
   }
 
-  has(key: Uint8Array): Promise<boolean> {
-    return this.#onKey(Opcode.contains, this.#selection.readLevel, key, NO_BYTES, 0);
+  has(key: Uint8Array, mayBeStale = false): Promise<boolean> {
+    return this.#onKey(Opcode.contains, readLevel(mayBeStale), key, NO_BYTES, 0);
   }
 
   async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
@@ -283,6 +281,11 @@ export class NodeDatabase implements Database, ReplyTarget {
   #prefixed(key: Uint8Array): Uint8Array {
     return this.#prefix.length === 0 ? key : joined(this.#prefix, key, NO_BYTES);
   }
+}
+
+/** The `Consistency` of a read. Hot. */
+export function readLevel(mayBeStale: boolean): number {
+  return mayBeStale ? Consistency.one : Consistency.quorum;
 }
 
 /** Begins the keys of databases 1 to 15. No UTF-8 text begins with these bytes, and hardly any other key. */

@@ -1,4 +1,3 @@
-import { Consistency } from '@memdb/protocol';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { StartThread } from '../../ports/thread.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
@@ -25,7 +24,6 @@ const NODE: DatabaseSession & DatabaseSelection = {
   closed: false,
   saturation: undefined,
   prefix: new Uint8Array(0),
-  readLevel: Consistency.quorum,
 };
 /** The time that a client has to authenticate. */
 const PASSWORD_MS = 10_000;

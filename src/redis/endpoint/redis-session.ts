@@ -27,7 +27,7 @@ import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { GatheredReplies } from './gathered-replies.js';
-import { KEYS_AT_ONCE } from './node-database.js';
+import { KEYS_AT_ONCE, readLevel } from './node-database.js';
 import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
@@ -349,7 +349,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     request.target = this;
     request.opcode = isSet ? Opcode.set : Opcode.get;
     request.correlation = correlation;
-    request.consistency = isSet ? Consistency.quorum : this.#state.readLevel;
+    request.consistency = isSet ? Consistency.quorum : readLevel(this.#state.isReadOnly);
     request.ttlMs = ttlMs;
     request.deadlineMs = operations.deadlineOf(0);
     // Redis clients send no token, so assume that the client has seen every stamp that this node has.
