@@ -9,10 +9,14 @@ export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes, viewOf 
 export * from './change-request.js';
 export * from './counter-entries.js';
 export * from './counter-messages.js';
+export * from './deadlines.js';
+export * from './durations.js';
 export * from './epoch-messages.js';
 export { decodeErrorBody, type ErrorBody, encodeErrorBody, errorBodyBytes, markUnknown } from './error-body.js';
 export { ErrorCode, type ErrorCodeName, errorCodeName, errorDefaults, type Outcome } from './error-codes.js';
 export * from './errors.js';
+export * from './exact-json.js';
+export * from './exact-text.js';
 export * from './frame.js';
 export { FrameReader, type FrameReaderOptions } from './frame-reader.js';
 export * from './gossip-messages.js';

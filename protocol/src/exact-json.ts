@@ -1,0 +1,79 @@
+/**
+ * JSON as it was written. `JSON.parse` rounds 12345678901234567890 and turns 1e400 into Infinity, so what is to be
+ * stored is cut out of the text instead. All functions here need text that `JSON.parse` has accepted.
+ */
+
+/** A member of an object, or an item of an array. */
+export interface JsonPart {
+  /** Undefined in an array. */
+  readonly name: string | undefined;
+  /** Its JSON text, without the white space around it. */
+  readonly source: string;
+}
+
+/** The parts of an object or array in their order, also those with the same name. Other values have none. */
+export function jsonParts(json: string): JsonPart[] {
+  const parts: JsonPart[] = [];
+  let depth = 0;
+  let start = 0;
+  let name: string | undefined;
+  for (let at = 0; at < json.length; at++) {
+    const character = json[at];
+    if (character === '"') at = closingQuote(json, at);
+    else if (character === '{' || character === '[') {
+      if (++depth === 1) start = at + 1;
+    } else if (depth === 1 && character === ':') {
+      name = JSON.parse(json.slice(start, at)) as string;
+      start = at + 1;
+    } else if (character === ',' || character === '}' || character === ']') {
+      if (depth === 1) {
+        const source = json.slice(start, at).trim();
+        if (source !== '') parts.push({ name, source });
+        start = at + 1;
+      }
+      if (character !== ',') depth--;
+    }
+  }
+  return parts;
+}
+
+/** The text that a JSON value is stored as: the content of a string, and the source of anything else. */
+export function storedText(source: string): string {
+  return source.startsWith('"') ? (JSON.parse(source) as string) : source;
+}
+
+/**
+ * The first number that `JSON.parse` and `JSON.stringify` would turn into another number; undefined if all survive.
+ * 0.1, 1.50 and 6.02e23 survive; 9007199254740993, 0.10000000000000000001 and 1e400 do not.
+ */
+export function inexactNumber(json: string): string | undefined {
+  const token = /"|\d[\d.e+-]*/gi;
+  for (let found = token.exec(json); found !== null; found = token.exec(json)) {
+    const [text] = found;
+    if (text === '"') token.lastIndex = closingQuote(json, found.index) + 1;
+    else if (decimalOf(text) !== decimalOf(`${Number(text)}`)) return json[found.index - 1] === '-' ? `-${text}` : text;
+  }
+  return undefined;
+}
+
+/** One spelling for each number without a sign: its significant digits, and the place of the point. */
+function decimalOf(number: string): string {
+  const [mantissa, exponent = '0'] = number.toLowerCase().split('e');
+  const [whole, fraction = ''] = mantissa.split('.');
+  const digits = whole + fraction;
+  const first = digits.search(/[^0]/);
+  if (first === -1) return '0';
+  let end = digits.length;
+  while (digits[end - 1] === '0') end--;
+  return `${digits.slice(first, end)}e${whole.length - first + Number(exponent)}`;
+}
+
+/** Not a regular expression, which would run out of stack on a long string with many escapes. */
+function closingQuote(json: string, opening: number): number {
+  for (let at = json.indexOf('"', opening + 1); at !== -1; at = json.indexOf('"', at + 1)) {
+    let before = at - 1;
+    while (json[before] === '\\') before--;
+    if ((at - before) % 2 === 1) return at;
+  }
+  return json.length;
+}

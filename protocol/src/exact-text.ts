@@ -1,0 +1,22 @@
+import { Buffer, isUtf8 } from 'node:buffer';
+
+/** Conversions between text and bytes that give undefined where the usual ones would alter their input. */
+
+/** Bytes as text, with a byte order mark if they have one. Undefined if they are not UTF-8. */
+export function textOfUtf8(bytes: Uint8Array): string | undefined {
+  return isUtf8(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString() : undefined;
+}
+
+/** False for text with half of a surrogate pair, such as JSON's "\ud800", which UTF-8 would store as U+FFFD. */
+export function isWellFormed(text: string): boolean {
+  return !/\p{Surrogate}/u.test(text);
+}
+
+/**
+ * Decodes base64 or base64url, with or without padding and line breaks. Undefined for any other text, of which
+ * `Buffer.from` would decode a part.
+ */
+export function bytesOfBase64(text: string): Uint8Array | undefined {
+  const digits = text.trim().replaceAll(/\r?\n/g, '').replace(/==?$/, '');
+  return /[^\w+/-]/.test(digits) || digits.length % 4 === 1 ? undefined : Buffer.from(digits, 'base64');
+}
