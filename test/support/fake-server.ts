@@ -132,6 +132,8 @@ export class FakeServer {
   readonly sessions: Set<FakeSession> = new Set();
   address: Address;
   script: FakeScript = () => undefined;
+  /** The only key that it accepts. */
+  key: typeof FAKE_KEY = FAKE_KEY;
   /** Refuses every key. */
   refusesKeys = false;
   /** Takes connections and never says anything. */
@@ -226,7 +228,7 @@ export class FakeSession implements ConnectionHandler {
       onFrame: (bytes, view, start, end) => this.#onFrame(bytes, view, start, end),
     });
     this.#handshake = new ServerHandshake({
-      keys: (_role, id) => (id === FAKE_KEY.id && !server.refusesKeys ? FAKE_KEY.secret : undefined),
+      keys: (_role, id) => (id === server.key.id && !server.refusesKeys ? server.key.secret : undefined),
       identity: parseUuid(server.uuid),
       clusterId: server.cluster.clusterId,
       nodeNumber: server.number,

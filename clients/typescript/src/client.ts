@@ -3,6 +3,7 @@ import {
   type ChangeReply,
   decodeCasReply,
   decodeChangeReply,
+  isKeyId,
   type KeyChange,
   type MemDbError,
   Opcode,
@@ -46,7 +47,7 @@ import type {
 } from './options.js';
 import type { ClientPorts } from './ports.js';
 import type { ManyResult } from './request/batch.js';
-import { closedError, connectFailedError, isLasting } from './request/failures.js';
+import { badArgument, closedError, connectFailedError, isLasting } from './request/failures.js';
 import { KeyScratch } from './request/key-scratch.js';
 import { Form } from './request/operation.js';
 import { inspectRequest, readNothing, scanRequest } from './request/prepared-request.js';
@@ -419,6 +420,15 @@ export class Client {
    */
   openSnapshot(node: number, options?: OperationOptions): Promise<NodeSnapshot> {
     return NodeSnapshot.open(node, (request) => this.#calls.prepared(request, options));
+  }
+
+  /**
+   * Changes to another access key of the same role, for a key rotation. Each connection serves until its successor is
+   * ready, and stays if its node refuses the key.
+   */
+  useKey(key: ConnectOptions['key']): void {
+    if (!isKeyId(key.id)) throw badArgument('The key id must be 1 to 64 of A-Z a-z 0-9 . _ -.');
+    this.#connections.useKey(key.id, secretOf({ key }));
   }
 
   /** The nodes and the owners of each partition, as the client last learned them; undefined before `ready()`. */

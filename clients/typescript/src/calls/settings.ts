@@ -85,7 +85,7 @@ export function seedsOf(options: ConnectOptions): Address[] {
   });
 }
 
-export function secretOf(options: ConnectOptions): Uint8Array {
+export function secretOf(options: Pick<ConnectOptions, 'key'>): Uint8Array {
   const { secret } = options.key;
   if (typeof secret === 'string') return parseSecret(secret);
   if (secret.length !== SECRET_BYTES) {

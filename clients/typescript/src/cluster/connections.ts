@@ -116,6 +116,13 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (!this.#isClosed) this.#request.send(link);
   }
 
+  /** Replaces each connection by one that proves this key. */
+  useKey(keyId: string, secret: Uint8Array): void {
+    Object.assign(this.#context.credentials, { keyId, secret });
+    if (this.#isClosed) return;
+    for (const dialers of this.#dialers.values()) for (const dialer of dialers) dialer.renew();
+  }
+
   /** Closes every connection once the replies that are due have come. */
   close(): void {
     this.#isClosed = true;

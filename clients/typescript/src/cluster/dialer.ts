@@ -63,6 +63,19 @@ export class Dialer implements LinkOwner {
     this.#link = new Link(this.#context, this.#node.address, this);
   }
 
+  /** Makes a new connection. The present one serves until that is ready, and stays if it fails. */
+  renew(): void {
+    if (this.#link === undefined) {
+      this.dial();
+      return;
+    }
+    const onReady = (link: Link): void => {
+      if (this.#isStopped || link.peer?.nodeNumber !== this.#node.number) link.drain();
+      else this.adopt(link);
+    };
+    new Link(this.#context, this.#node.address, { onReady, onDraining: () => {}, onClosed: () => {} });
+  }
+
   /** Stops dialling. The connection closes once its outstanding replies have arrived. */
   stop(): void {
     this.#isStopped = true;

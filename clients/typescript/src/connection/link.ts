@@ -54,8 +54,8 @@ const FLUSH_BYTES = 262144;
 export interface Credentials {
   /** The role that the key belongs to. */
   readonly role: Role;
-  readonly keyId: string;
-  readonly secret: Uint8Array;
+  keyId: string;
+  secret: Uint8Array;
   /** 16 random bytes. */
   readonly identity: Uint8Array;
   /** Undefined until the first topology came. */
