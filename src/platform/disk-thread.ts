@@ -1,7 +1,7 @@
-import { Worker } from 'node:worker_threads';
 import { DiskError } from '../ports/disk.js';
 import { toDiskError } from './disk/disk-error.js';
 import type { DiskReply, DiskReplyError, DiskRequest } from './disk-worker.js';
+import { startWorkerThread, type WorkerThread } from './worker-thread.js';
 
 /** Gets an empty reply together with an error. */
 type Done = (error: DiskError | undefined, reply: DiskReply) => void;
@@ -18,12 +18,12 @@ interface Waiting {
 export class DiskThread {
   /** In the order of the requests, which is the order in which the worker answers. */
   #waiting: Waiting[] = [];
-  #worker: Worker | undefined;
+  #worker: WorkerThread<DiskRequest> | undefined;
 
   ask(request: DiskRequest, done: Done): void {
     this.#worker ??= this.#start();
-    this.#worker.ref();
-    this.#worker.postMessage(request);
+    this.#worker.keepAlive(true);
+    this.#worker.post(request);
     this.#waiting.push({ request, done });
   }
 
@@ -32,27 +32,24 @@ export class DiskThread {
     this.#waiting = [];
     const worker = this.#worker;
     this.#worker = undefined;
-    await worker?.terminate();
+    await worker?.end();
   }
 
-  #start(): Worker {
-    // The worker needs none of the main thread's source maps, loaders and coverage.
-    const worker = new Worker(new URL('./disk-worker.js', import.meta.url), { execArgv: [], env: {} });
-    worker.on('message', (reply: DiskReply) => this.#settle(worker, reply));
-    worker.on('error', (error) => this.#failAll(worker, error));
-    worker.on('exit', () => this.#failAll(worker, new Error('the thread that makes files ended')));
-    return worker;
+  #start(): WorkerThread<DiskRequest> {
+    return startWorkerThread<DiskRequest, DiskReply>(new URL('./disk-worker.js', import.meta.url), {
+      onReady: () => {},
+      onReply: (reply) => this.#settle(reply),
+      onFailed: (error) => this.#failAll(error),
+    });
   }
 
-  #settle(worker: Worker, reply: DiskReply): void {
-    const waiting = this.#worker === worker ? this.#waiting.shift() : undefined;
-    if (waiting === undefined) return;
-    if (this.#waiting.length === 0) worker.unref();
-    waiting.done(reply.error && failureOf(waiting.request, reply.error), reply);
+  #settle(reply: DiskReply): void {
+    const waiting = this.#waiting.shift();
+    if (this.#waiting.length === 0) this.#worker?.keepAlive(false);
+    waiting?.done(reply.error && failureOf(waiting.request, reply.error), reply);
   }
 
-  #failAll(worker: Worker, error: Error): void {
-    if (this.#worker !== worker) return;
+  #failAll(error: Error): void {
     this.#worker = undefined;
     for (const { request, done } of this.#waiting.splice(0)) done(toDiskError(request.name, request.kind, error), {});
   }

@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync, writeSync } from 'node:fs';
-import { parentPort } from 'node:worker_threads';
 import { type CompressedPlace, DiskError, type DiskErrorKind } from '../ports/disk.js';
 import { compressImage } from './disk/compressed-image.js';
 import { DeviceReader } from './disk/device-reader.js';
 import { codecFor, expandFilePart } from './disk/expand-file.js';
 import { createFile } from './disk/file-calls.js';
+import { answerRequests } from './worker-thread.js';
 
 /** `path` is absolute; `name` is the path that messages show. */
 export type DiskRequest = Action & { readonly name: string; readonly path: string; readonly bytes: number };
@@ -42,10 +42,7 @@ export interface DiskReplyError {
 const zeros = new Uint8Array(1024 * 1024);
 const device = new DeviceReader();
 
-parentPort?.on('message', (request: DiskRequest) => {
-  const reply = perform(request);
-  parentPort?.postMessage(reply, reply.content === undefined ? [] : [reply.content.buffer as ArrayBuffer]);
-});
+answerRequests(perform, ({ content }) => (content === undefined ? [] : [content.buffer as ArrayBuffer]));
 
 function perform(request: DiskRequest): DiskReply {
   const { name, path, bytes } = request;

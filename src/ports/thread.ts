@@ -1,4 +1,7 @@
-/** A thread of this process that answers requests in their order. It shares no memory with the node. */
+/**
+ * A thread of this process that answers requests in their order, and fails rather than skip one. It shares no memory
+ * with the node.
+ */
 export interface Thread<Request> {
   post(request: Request): void;
   /** Terminates the thread at once. No event follows. */
@@ -9,8 +12,8 @@ export interface ThreadEvents<Reply> {
   /** The thread is ready for its first request. */
   readonly onReady: () => void;
   readonly onReply: (reply: Reply) => void;
-  /** The thread has ended by itself, and answers nothing more. */
-  readonly onFailed: (reason: string) => void;
+  /** The thread has ended by itself or has lost a message, and answers nothing more. */
+  readonly onFailed: (error: Error) => void;
 }
 
 export type StartThread<Request, Reply> = (events: ThreadEvents<Reply>) => Thread<Request>;

@@ -56,7 +56,7 @@ export class ScriptQueue {
         this.#isReady = true;
       },
       onReply: (result) => this.#waiting.shift()?.resolve(result),
-      onFailed: (reason) => this.#giveUp(`ERR the script ended its thread, and nothing was changed: ${reason}`),
+      onFailed: ({ message }) => this.#giveUp(`ERR the script ended its thread, and nothing was changed: ${message}`),
     });
     this.#thread = thread;
     for (const { request } of this.#waiting) thread.post(request);
