@@ -29,6 +29,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServ
   const server: RedisServer = new RedisServer({
     transport: redis.transport,
     clientKeys: redis.clientKeys,
+    random: ports.random,
     startScripts: redis.startScripts,
     shareScript: redis.shareScript,
     timers,

@@ -35,7 +35,7 @@ export function runScript(text: string, setting: ScriptSetting = {}): ScriptOutc
     isReadOnly,
     nowMs: 1_700_000_000_250,
   };
-  const { reply, next } = machine.run({ script, call, content: key === undefined ? undefined : content });
+  const { reply, next } = machine.run({ script, call, content: key === undefined ? undefined : content, seed: 1 });
   const held = next === undefined ? undefined : next.value === undefined ? null : Buffer.from(next.value).toString();
   return { reply: shown(fromScript(reply)), next: held };
 }

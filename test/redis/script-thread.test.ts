@@ -6,6 +6,7 @@ import { RedisError } from '../../src/redis/commands/reply.js';
 import type { ScriptCall } from '../../src/redis/commands/scripts.js';
 import { ScriptLibrary } from '../../src/redis/lua/script-library.js';
 import { ScriptQueue } from '../../src/redis/lua/script-queue.js';
+import { SimRandom } from '../simulator/world/sim-random.js';
 import { NullTelemetry } from '../support/null-telemetry.js';
 
 const NO_KEY: ScriptCall = { key: undefined, arguments: [], isReadOnly: false, nowMs: 0 };
@@ -22,7 +23,7 @@ test('a script that never ends, or breaks its thread, fails alone; those behind 
   const queue = new ScriptQueue(startScriptThread, new SystemTimers());
   t.teardown(() => queue.stop());
   const telemetry = new KeptLines();
-  const library = new ScriptLibrary(queue, telemetry);
+  const library = new ScriptLibrary(queue, telemetry, new SimRandom(1));
   const run = async (text: string): Promise<unknown> => {
     const { reply } = await library.run(library.add(Buffer.from(text)), NO_KEY, undefined);
     return reply;

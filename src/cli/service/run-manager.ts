@@ -4,6 +4,7 @@ import type { MemDbConfig } from '../../config/config.js';
 import type { LoadedConfig } from '../../config/load-config.js';
 import type { TlsCredentials } from '../../platform/network/tls-credentials.js';
 import { openParentChannel, type ParentChannel } from '../../platform/process/parent-channel.js';
+import { SystemRandom } from '../../platform/process/system-random.js';
 import { SystemTimers } from '../../platform/process/system-time.js';
 import { startScriptThread } from '../../platform/script-thread.js';
 import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
@@ -67,7 +68,11 @@ async function start(
       message: `${formatAddress(address)} is reachable from other machines and ${secret} would cross the network in clear: set manager.cert_file and manager.key_file`,
     });
   }
-  const scripts = new ScriptLibrary(new ScriptQueue(startScriptThread, new SystemTimers()), telemetry);
+  const scripts = new ScriptLibrary(
+    new ScriptQueue(startScriptThread, new SystemTimers()),
+    telemetry,
+    new SystemRandom(),
+  );
   try {
     const started = await startManager({
       clusterName: cluster.name,

@@ -1,3 +1,4 @@
+import type { Random } from '../../ports/random.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { StartThread } from '../../ports/thread.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
@@ -14,6 +15,7 @@ export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'ste
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
   readonly telemetry: Telemetry;
+  readonly random: Random;
   readonly startScripts: StartThread<ScriptRequest, ScriptResult>;
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
   readonly limits: () => { readonly connectionsMax: number; readonly inflightMax: number };
@@ -54,7 +56,7 @@ export class RedisServer {
     const steps = new KeySteps(new NodeDatabase(shared, NODE, NODE));
     this.#context = {
       ...shared,
-      scripts: new ScriptLibrary(this.#scripts, telemetry, options.shareScript),
+      scripts: new ScriptLibrary(this.#scripts, telemetry, options.random, options.shareScript),
       inflightMax: () => limits().inflightMax,
       describeClients: () => [...this.#sessions.keys()].map(({ description }) => `${description}\n`).join(''),
       onAuthenticationFailed: () => failures.value++,

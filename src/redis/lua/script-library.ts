@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { KeyContent } from '../../model/apply-change.js';
+import type { Random } from '../../ports/random.js';
 import type { LogLevel, Telemetry } from '../../ports/telemetry.js';
 import type { Looked } from '../commands/plan.js';
 import { RedisError } from '../commands/reply.js';
@@ -16,15 +17,17 @@ const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
 export class ScriptLibrary implements Scripts {
   readonly #queue: ScriptQueue;
   readonly #telemetry: Telemetry;
+  readonly #random: Random;
   readonly #share: ((source: Uint8Array) => Promise<void>) | undefined;
   /** In order of use, most recent last. */
   readonly #kept: Map<string, Script> = new Map();
   #keptBytes = 0;
 
   /** `share` passes a loaded script to the other processes behind the port, since its client may reach any next. */
-  constructor(queue: ScriptQueue, telemetry: Telemetry, share?: (source: Uint8Array) => Promise<void>) {
+  constructor(queue: ScriptQueue, telemetry: Telemetry, random: Random, share?: (source: Uint8Array) => Promise<void>) {
     this.#share = share;
     this.#queue = queue;
+    this.#random = random;
     this.#telemetry = telemetry;
   }
 
@@ -57,14 +60,15 @@ export class ScriptLibrary implements Scripts {
   }
 
   async compile(script: Script): Promise<void> {
-    const { reply } = await this.#queue.run({ script, call: undefined, content: undefined });
+    const { reply } = await this.#queue.run({ script, call: undefined, content: undefined, seed: 0 });
     const answer = fromScript(reply);
     if (answer instanceof RedisError) throw answer;
     await this.#share?.(script.source);
   }
 
   async run(script: Script, call: ScriptCall, content: KeyContent | undefined): Promise<Looked> {
-    const { reply, next, logs } = await this.#queue.run({ script, call, content });
+    const seed = this.#random.uint32() * 2 ** 16 + (this.#random.uint32() >>> 16);
+    const { reply, next, logs } = await this.#queue.run({ script, call, content, seed });
     for (const line of logs) this.#log(script.sha, line);
     return { reply: fromScript(reply), ...(next && { next }) };
   }

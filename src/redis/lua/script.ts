@@ -15,6 +15,8 @@ export interface ScriptRequest {
   readonly call: ScriptCall | undefined;
   /** The content of the script's key; undefined if it has no key. */
   readonly content: KeyContent | undefined;
+  /** The first state of `math.random`: 48 random bits. */
+  readonly seed: number;
 }
 
 export interface ScriptResult {
