@@ -1,4 +1,4 @@
-import { byteText, type KeyChange } from '@memdb/protocol';
+import { byteText, type ChangeExpiry, type KeyChange } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { Database } from './database.js';
 import { type KeyStep, KeyView } from './key-view.js';
@@ -70,10 +70,13 @@ export class KeySteps {
 
   /** Compare-and-set: false if the key no longer holds `content`. */
   async #replace(key: Uint8Array, content: KeyContent, { value, expiresAtMs }: NextContent): Promise<boolean> {
+    const expiry: ChangeExpiry =
+      expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false };
     const change: KeyChange = {
       condition: content.value === undefined ? { kind: 'absent' } : { kind: 'stamp', stamp: content.stamp },
       effect: value === undefined ? { kind: 'remove' } : { kind: 'put', value },
-      expiry: expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false },
+      // A deadline that is sent again may travel as a time to live, and would move with each write.
+      expiry: expiresAtMs !== 0 && expiresAtMs === content.expiresAtMs ? { kind: 'keep' } : expiry,
       tells: 'nothing',
     };
     return (await this.#database.change(key, change)).applied;
