@@ -1,8 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type Client, connect } from '@memdb/client';
+import { formatSecret } from '../../src/config/key-ring.js';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
+import { formatAddress } from '../../src/ports/address.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
 import { freePorts } from '../e2e/free-ports.js';
 import type { Teardown } from '../e2e/teardown.js';
@@ -37,6 +40,14 @@ export async function clientAt(t: Teardown, port: number): Promise<RawRedis> {
   const client = await RawRedis.connect({ host: '127.0.0.1', port });
   t.teardown(() => client.close());
   await client.send([['auth', PASSWORD]]);
+  return client;
+}
+
+/** MemDB's own client. It ends with the test. */
+export async function nativeClientAt(t: Teardown, node: RealNode): Promise<Client> {
+  const { id, secret } = TEST_KEYS.client;
+  const client = await connect(`memdb://${id}:${formatSecret(secret)}@${formatAddress(node.node.address)}`);
+  t.teardown(() => client.close());
   return client;
 }
 

@@ -1,5 +1,5 @@
 import { Redis } from 'ioredis';
-import { prefixOfDatabase } from '../../redis/endpoint/node-database.js';
+import { prefixOfDatabase } from '../../redis/commands/database-prefix.js';
 import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
 import { visibleText } from '../context/report.js';
 import type { Imported } from './entry.js';

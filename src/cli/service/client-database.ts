@@ -1,15 +1,10 @@
 import type { Client } from '@memdb/client';
-import type { ChangeReply, KeyChange, ScanPlace } from '@memdb/protocol';
+import type { ChangeReply, KeyChange, ScanPlace, ScanReply } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
-import type { Database, KeyPage } from '../../redis/commands/database.js';
+import { ClusterDatabase } from '../../redis/commands/cluster-database.js';
+import { prefixOfDatabase } from '../../redis/commands/database-prefix.js';
 import { KeySteps } from '../../redis/commands/key-steps.js';
 import type { KeyStep } from '../../redis/commands/key-view.js';
-import { prefixOfDatabase } from '../../redis/endpoint/node-database.js';
-
-/** A cursor is a partition and a position in it, in one number below 2^53. */
-const POSITIONS: number = 2 ** 32;
-/** The prefix shared by the keys of Redis databases 1 to 15. */
-const OTHER_DATABASES: Uint8Array = prefixOfDatabase(1n).slice(0, -1);
 
 export interface ClientDatabaseOptions {
   /** Unix milliseconds. */
@@ -19,12 +14,13 @@ export interface ClientDatabaseOptions {
 }
 
 /** Gives Redis commands access to the keys of a cluster through a client. */
-export class ClientDatabase implements Database {
+export class ClientDatabase extends ClusterDatabase {
   readonly #client: Client;
   readonly #options: ClientDatabaseOptions;
   readonly #steps: KeySteps = new KeySteps(this);
 
   constructor(client: Client, options: ClientDatabaseOptions) {
+    super();
     this.#client = client;
     this.#options = options;
   }
@@ -38,43 +34,37 @@ export class ClientDatabase implements Database {
     return this.#client.contains(key);
   }
 
-  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
-    return this.#client.set(key, value, expiresAtMs === 0 ? {} : { ttlMs: this.#leftMs(expiresAtMs) });
-  }
-
   delete(key: Uint8Array): Promise<void> {
     return this.#client.delete(key);
   }
 
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
     const { expiry } = change;
-    return this.#client.relayChange(key, change, expiry.kind === 'at' ? { ttlMs: this.#leftMs(expiry.ms) } : {});
+    return this.#client.relayChange(key, change, this.#lifetime(expiry.kind === 'at' ? expiry.ms : 0));
   }
 
   async step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
     return this.#steps.run(key, await this.get(key), step);
   }
 
-  async scan(cursor: number, prefix: Uint8Array): Promise<KeyPage> {
-    const keys: Uint8Array[] = [];
-    const [partition, position] = [Math.floor(cursor / POSITIONS), cursor % POSITIONS];
-    let place: ScanPlace = { partition, position, after: new Uint8Array(0) };
-    for (;;) {
-      const page = await this.#client.keysPage(place, { prefix });
-      keys.push(...page.keys.filter((key) => this.#isOwn(key)));
-      if (page.next === undefined) return { keys, next: 0 };
-      // A cursor cannot hold a key, so a page must not end in the middle of a position.
-      if (page.next.after.length === 0) return { keys, next: page.next.partition * POSITIONS + page.next.position };
-      place = page.next;
-    }
+  protected get nowMs(): number {
+    return this.#options.nowMs();
   }
 
-  #isOwn(key: Uint8Array): boolean {
-    return this.#options.hasAll || OTHER_DATABASES.some((byte, at) => key[at] !== byte);
+  protected get prefix(): Uint8Array | undefined {
+    return this.#options.hasAll ? undefined : prefixOfDatabase(0n);
   }
 
-  /** Deadlines are sent as remaining time, so that the clocks of the nodes decide when a value expires. */
-  #leftMs(deadlineMs: number): number {
-    return Math.max(1, Math.ceil(deadlineMs - this.#options.nowMs()));
+  protected setPlainly(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
+    return this.#client.set(key, value, this.#lifetime(expiresAtMs));
+  }
+
+  protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
+    return this.#client.keysPage(place, { prefix });
+  }
+
+  /** A deadline is sent as remaining time where it can be, so that the clocks of the nodes decide when it comes. */
+  #lifetime(deadlineMs: number): { readonly ttlMs?: number } {
+    return deadlineMs === 0 || this.isFar(deadlineMs) ? {} : { ttlMs: this.ttlUntil(deadlineMs) };
   }
 }

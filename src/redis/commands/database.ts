@@ -19,6 +19,11 @@ export interface Database {
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply>;
   /** Runs a read-modify-write atomically: other clients see the key as it was before the step, or after it. */
   step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result>;
-  /** A page of the keys that begin with `prefix`, from `cursor` on; 0 is the beginning. */
+  /**
+   * A page of the keys that begin with `prefix`, from `cursor` on; 0 is the beginning. In rare cases the next page
+   * repeats a key.
+   */
   scan(cursor: number, prefix: Uint8Array): Promise<KeyPage>;
+  /** Every key that begins with `prefix`, once. */
+  pages(prefix: Uint8Array): AsyncIterable<readonly Uint8Array[]>;
 }

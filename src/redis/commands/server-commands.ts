@@ -80,19 +80,9 @@ async function scan(given: Arguments, { database }: ServerContext): Promise<Repl
   return [`${next}`, found];
 }
 
-/** Every key that begins with `prefix`, in pages. */
-async function* pagesOf(database: Database, prefix: Uint8Array): AsyncGenerator<readonly Uint8Array[]> {
-  let next = 0;
-  do {
-    const page = await database.scan(next, prefix);
-    yield page.keys;
-    next = page.next;
-  } while (next !== 0);
-}
-
 async function allKeys(database: Database, pattern: Uint8Array): Promise<Uint8Array[]> {
   const found: Uint8Array[] = [];
-  for await (const keys of pagesOf(database, literalPrefix(pattern))) {
+  for await (const keys of database.pages(literalPrefix(pattern))) {
     for (const key of keys) if (matchesGlob(pattern, key)) found.push(key);
   }
   return found;
@@ -102,7 +92,7 @@ async function countKeys(_given: Arguments, { database, keyCount }: ServerContex
   const estimate = keyCount();
   if (estimate > COUNTED_KEYS_MAX) return estimate;
   let count = 0;
-  for await (const keys of pagesOf(database, NO_BYTES)) count += keys.length;
+  for await (const keys of database.pages(NO_BYTES)) count += keys.length;
   return count;
 }
 
@@ -114,7 +104,7 @@ export function checkFlushMode(given: Arguments): void {
 /** Deletes every key that is there when it begins. */
 async function flush(given: Arguments, database: Database): Promise<Reply> {
   checkFlushMode(given);
-  for await (const keys of pagesOf(database, NO_BYTES)) {
+  for await (const keys of database.pages(NO_BYTES)) {
     for (let at = 0; at < keys.length; at += FLUSHED_AT_ONCE) {
       await allDone(keys.slice(at, at + FLUSHED_AT_ONCE).map((key) => database.delete(key)));
     }

@@ -3,8 +3,8 @@ import { RELEASE } from '../../model/release.js';
 import type { Address } from '../../ports/transport.js';
 import { type Arguments, integerOf, OptionReader, optionOf, shownOf, syntaxError } from '../commands/arguments.js';
 import { subcommandOf } from '../commands/command.js';
+import { prefixOfDatabase } from '../commands/database-prefix.js';
 import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
-import { prefixOfDatabase } from './node-database.js';
 import { type ClientKey, keyOfPassword } from './password.js';
 
 export interface ConnectionContext {

@@ -17,11 +17,11 @@ import {
   Namespace,
   Opcode,
   OutgoingBuffer,
+  type ScanPlace,
   type ScanReply,
   STAMP_BYTES,
   stampCounter,
   stampNode,
-  TTL_MS_MAX,
   viewOf,
   type WatchReply,
   type WatchRequest,
@@ -34,10 +34,9 @@ import type { Turn } from '../../ports/turn.js';
 import type { ReplyError, ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import type { Operations } from '../../server/operations.js';
-import type { Database, KeyPage } from '../commands/database.js';
+import { ClusterDatabase } from '../commands/cluster-database.js';
 import type { KeySteps } from '../commands/key-steps.js';
 import type { KeyStep } from '../commands/key-view.js';
-import { RedisError } from '../commands/reply.js';
 import { HeldCalls } from './held-calls.js';
 
 export interface NodeDatabaseOptions {
@@ -81,11 +80,9 @@ const NO_BYTES = new Uint8Array(0);
 const DEADLINE_BYTES = 8;
 /** Most operations that one `NodeDatabase`, or one MGET or MSET, has under way. */
 export const KEYS_AT_ONCE = 256;
-/** A cursor is a partition and a position in it, in one number below 2^53. */
-const POSITIONS: number = 2 ** 32;
 
 /** The keys of the cluster as commands of one connection see them. Each call becomes an operation of this node. */
-export class NodeDatabase implements Database, ReplyTarget {
+export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
   readonly trace: undefined = undefined;
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   inflight = 0;
@@ -101,6 +98,7 @@ export class NodeDatabase implements Database, ReplyTarget {
   #correlation = 0;
 
   constructor(options: NodeDatabaseOptions, session: DatabaseSession, selection: DatabaseSelection) {
+    super();
     this.#options = options;
     this.#selection = selection;
     this.session = session;
@@ -128,15 +126,6 @@ export class NodeDatabase implements Database, ReplyTarget {
     return this.#onKey(Opcode.contains, readLevel(mayBeStale), key, NO_BYTES, 0);
   }
 
-  async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
-    if (expiresAtMs - this.#options.turn.beginMs < TTL_MS_MAX) {
-      return this.#onKey(Opcode.set, Consistency.quorum, key, value, expiresAtMs);
-    }
-    // Programs write 2147483647 seconds for "never". That exceeds the TTL that a plain write can carry between nodes.
-    const expiry = { kind: 'at', ms: expiresAtMs, unlessSet: false } as const;
-    await this.change(key, { condition: { kind: 'none' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' });
-  }
-
   delete(key: Uint8Array): Promise<void> {
     return this.#onKey(Opcode.delete, Consistency.quorum, key, NO_BYTES, 0);
   }
@@ -146,7 +135,7 @@ export class NodeDatabase implements Database, ReplyTarget {
     return this.#callWhenRoom(Opcode.change, key.length + value.length, (request) => {
       this.#options.operations.runSerially(request, {
         namespace: Namespace.key,
-        key: this.#prefixed(key),
+        key: this.prefixed(key),
         ttlMs: 0,
         id: undefined,
         isRepeated: false,
@@ -157,27 +146,12 @@ export class NodeDatabase implements Database, ReplyTarget {
   }
 
   async step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
-    const stored = this.#prefixed(key);
+    const stored = this.prefixed(key);
     const name = byteText(stored);
     // The read follows the connection's earlier writes. Steps that arrive meanwhile share it, and so keep their order.
     const looking = this.#looking.get(name) ?? this.get(key).finally(() => this.#looking.delete(name));
     this.#looking.set(name, looking);
     return this.#options.steps().run(stored, await looking, step);
-  }
-
-  async scan(cursor: number, prefix: Uint8Array): Promise<KeyPage> {
-    const own = this.#prefix;
-    const keys: Uint8Array[] = [];
-    let place = { partition: Math.floor(cursor / POSITIONS), position: cursor % POSITIONS, after: NO_BYTES };
-    for (;;) {
-      const page = await this.#scanPage(encodeScanRequest(place, this.#prefixed(prefix)));
-      for (const key of page.keys) if (this.#isOwn(key)) keys.push(key.subarray(own.length));
-      if (page.next === undefined) return { keys, next: 0 };
-      const { partition, position, after } = page.next;
-      // A cursor has no room for a key, so a page may only end where a position ends.
-      if (after.length === 0) return { keys, next: partition * POSITIONS + position };
-      place = { partition, position, after: Uint8Array.from(after) };
-    }
   }
 
   /** Polls the change feed. Its keys have their database prefixes. */
@@ -188,16 +162,20 @@ export class NodeDatabase implements Database, ReplyTarget {
     });
   }
 
-  get #prefix(): Uint8Array {
-    return this.#selection.prefix ?? NO_BYTES;
+  protected get nowMs(): number {
+    return this.#options.turn.beginMs;
   }
 
-  /** A scan of database 0 finds the keys of all others too. */
-  #isOwn(key: Uint8Array): boolean {
-    return this.#selection.prefix?.length !== 0 || databaseOfKey(key).database === 0;
+  protected get prefix(): Uint8Array | undefined {
+    return this.#selection.prefix;
   }
 
-  #scanPage(body: Uint8Array): Promise<ScanReply> {
+  protected setPlainly(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
+    return this.#onKey(Opcode.set, Consistency.quorum, key, value, expiresAtMs);
+  }
+
+  protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
+    const body = encodeScanRequest(place, prefix);
     return this.#call(Opcode.scan, (request) => {
       this.#options.operations.scan(request, body, viewOf(body), 0, body.length);
     });
@@ -210,12 +188,12 @@ export class NodeDatabase implements Database, ReplyTarget {
     value: Uint8Array,
     expiresAtMs: number,
   ): Promise<Result> {
-    const prefix = this.#prefix;
+    const { prefix = NO_BYTES } = this;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
     return this.#callWhenRoom(opcode, isWrite ? prefix.length + key.length + value.length : undefined, (request) => {
       const bytes = joined(prefix, key, value);
       request.consistency = level;
-      request.ttlMs = expiresAtMs === 0 ? 0 : Math.max(1, Math.ceil(expiresAtMs - this.#options.turn.beginMs));
+      request.ttlMs = this.ttlUntil(expiresAtMs);
       request.tellsDeadline = opcode === Opcode.get;
       const { keyValue } = request;
       keyValue.bytes = bytes;
@@ -277,33 +255,11 @@ export class NodeDatabase implements Database, ReplyTarget {
     if ((flags & Flag.error) !== 0) call.reject(decodeErrorBody(bytes, view, body, end));
     else call.resolve(DECODERS[call.opcode]?.(bytes, view, body, end, flags) as never);
   }
-
-  #prefixed(key: Uint8Array): Uint8Array {
-    return this.#prefix.length === 0 ? key : joined(this.#prefix, key, NO_BYTES);
-  }
 }
 
 /** The `Consistency` of a read. Hot. */
 export function readLevel(mayBeStale: boolean): number {
   return mayBeStale ? Consistency.one : Consistency.quorum;
-}
-
-/** Begins the keys of databases 1 to 15. No UTF-8 text begins with these bytes, and hardly any other key. */
-const DATABASE_MARK = Uint8Array.of(0xff, 0x64, 0x62);
-const DATABASES = 16;
-
-/** The key prefix of a database. Throws RedisError if there is no such database. */
-export function prefixOfDatabase(number: bigint): Uint8Array {
-  if (number < 0n || number >= DATABASES) throw new RedisError('ERR DB index is out of range');
-  return number === 0n ? NO_BYTES : Uint8Array.of(...DATABASE_MARK, Number(number));
-}
-
-/** Splits a stored key into its database number and the key within that database. */
-export function databaseOfKey(key: Uint8Array): { readonly database: number; readonly key: Uint8Array } {
-  const isMarked = key.length > DATABASE_MARK.length && DATABASE_MARK.every((byte, at) => key[at] === byte);
-  return isMarked
-    ? { database: key[DATABASE_MARK.length], key: key.subarray(DATABASE_MARK.length + 1) }
-    : { database: 0, key };
 }
 
 function joined(prefix: Uint8Array, key: Uint8Array, value: Uint8Array): Uint8Array {

@@ -1,10 +1,11 @@
 import { byteText, MemDbError, Namespace, textBytes, type WatchNews, WatchState } from '@memdb/protocol';
 import type { Timers } from '../../ports/timers.js';
 import { type Arguments, shownOf } from '../commands/arguments.js';
+import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
 import { literalPrefix, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { errorText } from './error-text.js';
-import { databaseOfKey, type NodeDatabase, prefixOfDatabase } from './node-database.js';
+import type { NodeDatabase } from './node-database.js';
 
 /** The connection, as its subscriptions need it. */
 export interface Subscriber {

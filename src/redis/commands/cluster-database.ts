@@ -1,0 +1,105 @@
+import {
+  type ChangeReply,
+  KEY_BYTES_HARD_MAX,
+  type KeyChange,
+  PARTITIONS_MAX,
+  type ScanPlace,
+  type ScanReply,
+  TTL_MS_MAX,
+} from '@memdb/protocol';
+import type { KeyContent } from '../../model/apply-change.js';
+import type { Database, KeyPage } from './database.js';
+import { databaseOfKey } from './database-prefix.js';
+import type { KeyStep } from './key-view.js';
+import { RedisError } from './reply.js';
+
+const NO_BYTES = new Uint8Array(0);
+/** A cursor is a partition and a position in it, in one number. */
+const POSITIONS: number = 2 ** 32;
+
+/** The rules of a `Database` that do not depend on whether a node or a client reaches the cluster. */
+export abstract class ClusterDatabase implements Database {
+  abstract get(key: Uint8Array, mayBeStale?: boolean): Promise<KeyContent>;
+  abstract has(key: Uint8Array, mayBeStale?: boolean): Promise<boolean>;
+  abstract delete(key: Uint8Array): Promise<void>;
+  abstract change(key: Uint8Array, change: KeyChange): Promise<ChangeReply>;
+  abstract step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result>;
+
+  /** Unix milliseconds. */
+  protected abstract get nowMs(): number;
+  /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
+  protected abstract get prefix(): Uint8Array | undefined;
+  /** A plain write, whose deadline is not far. */
+  protected abstract setPlainly(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void>;
+  /** A page of the stored keys, with their database prefixes. */
+  protected abstract storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply>;
+
+  async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
+    if (!this.isFar(expiresAtMs)) return this.setPlainly(key, value, expiresAtMs);
+    // Programs write 2147483647 seconds for "never". Only a serial change can carry such a deadline.
+    const expiry = { kind: 'at', ms: expiresAtMs, unlessSet: false } as const;
+    await this.change(key, { condition: { kind: 'none' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' });
+  }
+
+  async scan(cursor: number, prefix: Uint8Array): Promise<KeyPage> {
+    const first = { partition: Math.floor(cursor / POSITIONS), position: cursor % POSITIONS, after: NO_BYTES };
+    if (first.partition >= PARTITIONS_MAX) throw new RedisError('ERR invalid cursor');
+    const stored: Uint8Array[] = [];
+    let next: ScanPlace | undefined = first;
+    // A cursor has no room for a key, so it moves on only when a page reaches beyond the first position.
+    while (next !== undefined && cursorOf(next) === cursor) {
+      const page: ScanReply = await this.#page(next, prefix);
+      stored.push(...page.keys);
+      next = page.next;
+    }
+    // The next page begins with all keys at its position. Unless hashes collide, that is only the last key of this one.
+    if (next !== undefined && Buffer.compare(stored.at(-1) ?? NO_BYTES, next.after) === 0) stored.pop();
+    return { keys: this.#ownKeys(stored), next: next === undefined ? 0 : cursorOf(next) };
+  }
+
+  async *pages(prefix: Uint8Array): AsyncGenerator<readonly Uint8Array[]> {
+    let next: ScanPlace | undefined = { partition: 0, position: 0, after: NO_BYTES };
+    while (next !== undefined) {
+      const page: ScanReply = await this.#page(next, prefix);
+      yield this.#ownKeys(page.keys);
+      next = page.next;
+    }
+  }
+
+  /** The time to live that ends at a deadline; 0 for the deadline 0, which never comes. */
+  protected ttlUntil(deadlineMs: number): number {
+    return deadlineMs === 0 ? 0 : Math.max(1, Math.ceil(deadlineMs - this.nowMs));
+  }
+
+  /** Whether a deadline is too far away for a request to carry it as a time to live. */
+  protected isFar(deadlineMs: number): boolean {
+    return this.ttlUntil(deadlineMs) >= TTL_MS_MAX;
+  }
+
+  /** A key as it is stored. */
+  protected prefixed(key: Uint8Array): Uint8Array {
+    const { prefix = NO_BYTES } = this;
+    if (prefix.length === 0) return key;
+    const stored = new Uint8Array(prefix.length + key.length);
+    stored.set(prefix);
+    stored.set(key, prefix.length);
+    return stored;
+  }
+
+  async #page(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
+    const stored = this.prefixed(prefix);
+    return stored.length > KEY_BYTES_HARD_MAX ? { keys: [], next: undefined } : this.storedPage(place, stored);
+  }
+
+  /** A scan of database 0 finds the keys of all others too. */
+  #ownKeys(stored: readonly Uint8Array[]): readonly Uint8Array[] {
+    const { prefix } = this;
+    if (prefix === undefined) return stored;
+    if (prefix.length === 0) return stored.filter((key) => databaseOfKey(key).database === 0);
+    return stored.map((key) => key.subarray(prefix.length));
+  }
+}
+
+function cursorOf({ partition, position }: ScanPlace): number {
+  return partition * POSITIONS + position;
+}
