@@ -3,6 +3,7 @@ export type {
   CommandRunner,
   CommandWords,
   LogFields,
+  ManagerAccess,
   ManagerOptions,
   ManagerTelemetry,
   ReplyBound,

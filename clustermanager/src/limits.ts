@@ -11,9 +11,13 @@ export const HEADER_BYTES_MAX: number = 32 * 1024;
 /** Time that a client has for the headers of a request, and then for each `ARRIVAL_BYTES_MIN` of the body. */
 export const REQUEST_TIMEOUT_MS = 10_000;
 export const ARRIVAL_BYTES_MIN: number = 16 * 1024;
-/** A connection without traffic for this long is closed. No answer takes longer. */
+/** A request without traffic for this long is cut off. No answer takes longer. */
 export const SILENCE_MS = 60_000;
-export const KEEP_ALIVE_MS = 15_000;
+/**
+ * How long an idle connection stays open. Load balancers keep theirs for 60 s, and answer 502 if the manager closes one
+ * just as they use it again.
+ */
+export const KEEP_ALIVE_MS = 75_000;
 /** How often these timeouts are checked. */
 export const CHECK_INTERVAL_MS = 1000;
 /** More connections than this are refused. Each takes about 20 KB. */
@@ -41,14 +45,21 @@ export const ADD_TIMEOUT_MS = 25_000;
 
 /** Most gRPC connections, each of which carries many calls. Further ones are refused. */
 export const GRPC_CONNECTIONS_MAX = 1024;
-/** Most concurrent calls of one connection; clients queue further ones. */
-export const GRPC_CALLS_MAX = 256;
+/**
+ * Most concurrent calls of one connection; clients queue further ones without a word. It is twice the number of watches
+ * that a manager serves, so that calls never wait for a watch to end.
+ */
+export const GRPC_CALLS_MAX = 4096;
+/** Most streams that need no token, of health and reflection, on all connections together. */
+export const GRPC_OPEN_STREAMS_MAX = 4096;
 /** The HTTP/2 flow-control window of a call and of a connection. It is large for links with high latency. */
 export const GRPC_WINDOW_BYTES: number = 1024 * 1024;
 /** Longest timeout that a caller's deadline can give an operation. */
 export const CALL_TIMEOUT_MS_MAX = 25_000;
-/** Time that calls under way have to finish when the manager stops. */
-export const GRPC_CLOSE_MS = 1000;
+
+/** At a stop: the time for requests in flight, which covers the longest operation, and then for reading the answers. */
+export const STOP_WORK_MS: number = CALL_TIMEOUT_MS_MAX + 1000;
+export const STOP_READ_MS = 2000;
 
 /** Failed logins that one address may have in a burst; it gets one more each `LOGIN_REFILL_MS`. */
 export const LOGIN_FAILURES_MAX = 5;
@@ -68,6 +79,8 @@ export const IDEMPOTENCY_KEY_CHARACTERS_MAX = 128;
 
 /** How often every node is polled. */
 export const POLL_MS = 1000;
+/** The manager stays ready this long without a cluster, so that a slow poll does not take it out of a load balancer. */
+export const READY_GRACE_MS = 5000;
 /** A node that does not answer a poll within this time counts as silent. */
 export const STATUS_TIMEOUT_MS = 900;
 /** Samples of the charts: five minutes, one a second; 20 numbers each, so 50 KB. */

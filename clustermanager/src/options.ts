@@ -49,24 +49,28 @@ export interface CommandRunner {
   transact(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[] | Error>;
 }
 
-export interface ManagerOptions {
+/** Who may use a manager. It can change while the manager runs. */
+export interface ManagerAccess {
+  /** The admin keys that are accepted at login. The manager connects to the nodes with the first that they accept. */
+  readonly adminKeys: readonly SharedKey[];
+  /** The same for data. Without a client key the manager serves none. */
+  readonly clientKeys: readonly SharedKey[];
+  /** A bearer token that is always accepted; none when undefined. */
+  readonly token: string | undefined;
+  /** Like `token`, but only for the data routes. */
+  readonly dataToken: string | undefined;
+}
+
+export interface ManagerOptions extends ManagerAccess {
   /** Only for display. */
   readonly clusterName: string;
   /** MemDB's release, for the OpenAPI document. */
   readonly version: string;
   /** Some nodes, to find the rest. */
   readonly seeds: readonly Address[];
-  /** The admin keys that are accepted at login. The manager connects to the nodes with the first. */
-  readonly adminKeys: readonly [SharedKey, ...SharedKey[]];
-  /** The client keys that are accepted at login. The manager reads data with the first, and serves none without. */
-  readonly clientKeys: readonly SharedKey[];
   readonly listen: Address;
   /** Undefined turns gRPC off. */
   readonly grpcListen: Address | undefined;
-  /** A bearer token that is always accepted; none when undefined. */
-  readonly token: string | undefined;
-  /** Like `token`, but only for the data routes. */
-  readonly dataToken: string | undefined;
   /** Longest value that the nodes take. */
   readonly valueBytesMax: number;
   /** Creates the runner for Redis commands. `keyCount` estimates the number of keys in the cluster. */

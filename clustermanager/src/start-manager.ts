@@ -1,16 +1,18 @@
+import { setMaxListeners } from 'node:events';
 import type { Address, Client } from '@memdb/client';
 import { createApp } from './api/app.js';
 import { type DataContext, dataContextOf } from './api/data/data-context.js';
 import { IdempotentAnswers } from './api/idempotency.js';
 import { AuditLog } from './audit-log.js';
-import { Tokens } from './auth/tokens.js';
+import { sourcesOf, Tokens } from './auth/tokens.js';
 import { ClusterLink } from './cluster/cluster-link.js';
 import { isServing } from './cluster/health.js';
+import { Readiness } from './cluster/readiness.js';
 import { Watcher } from './cluster/watcher.js';
 import { createCalls } from './grpc/calls.js';
 import { EventLog } from './live/event-log.js';
 import { LiveFeed } from './live/live-feed.js';
-import type { ManagerOptions } from './options.js';
+import type { ManagerAccess, ManagerOptions } from './options.js';
 import { GrpcListener } from './platform/grpc-listener.js';
 import { HttpListener } from './platform/http-listener.js';
 import { StaticFiles } from './platform/static-files.js';
@@ -22,10 +24,13 @@ export interface Manager {
   readonly address: Address;
   /** Where it listens for gRPC. */
   readonly grpcAddress: Address | undefined;
-  /** Resolves once a node has sent the topology. From then on `/health` answers 200. */
+  /** Resolves when `/health` answers 200 for the first time. */
   readonly connected: Promise<void>;
   /** Replaces the certificate. Throws, and keeps the old one, if the new one does not match its key. */
   setTls(tls: { readonly cert: string; readonly key: string }): void;
+  /** Replaces keys and configured tokens. What was opened with one that is gone ends. */
+  setAccess(access: ManagerAccess): void;
+  /** Answers the requests that it has accepted, ends watches and feeds, and closes. */
   close(): Promise<void>;
 }
 
@@ -44,24 +49,35 @@ export async function startManager(options: ManagerOptions): Promise<Manager> {
     client.on('topology', () => void watcher.look());
     void watcher.look();
   };
-  const link = new ClusterLink({ seeds, nodeTls, role: 'admin', key: adminKeys[0], onConnected }, world);
-  const [clientKey] = clientKeys;
-  const data = clientKey && new ClusterLink({ seeds, nodeTls, role: 'client', key: clientKey }, world);
-  let onTopology = (): void => {};
-  const hasTopology = new Promise<void>((resolve) => {
-    onTopology = resolve;
+  const link = new ClusterLink({ seeds, nodeTls, role: 'admin', keys: adminKeys, onConnected }, world);
+  const data = new ClusterLink(
+    { seeds, nodeTls, role: 'client', keys: clientKeys, onConnected: () => noteReadiness() },
+    world,
+  );
+  let onReady = (): void => {};
+  const connected = new Promise<void>((resolve) => {
+    onReady = resolve;
   });
+  const noteReadiness = (): void => {
+    if (readiness.reason() === undefined) onReady();
+  };
+  const checkWatches = (): void => {
+    for (const check of dataContext.watchChecks) check();
+  };
   const onLook = (): void => {
     feed.tick();
-    if (watcher.topology !== undefined) onTopology();
+    checkWatches();
+    noteReadiness();
   };
   const watcher: Watcher = new Watcher({ link, world, events, onLook });
-  const tokens = new Tokens([
-    { role: 'admin', keys: adminKeys, configured: options.token },
-    { role: 'client', keys: clientKeys, configured: options.dataToken },
-  ]);
+  const readiness = new Readiness({ watcher, link, data, world });
+  const tokens = new Tokens(sourcesOf(options));
+  const stop = new AbortController();
+  // Every gRPC call in flight adds a listener.
+  setMaxListeners(0, stop.signal);
   const context = {
-    ...{ options, world, tokens, link, data, watcher, events },
+    ...{ options, world, tokens, link, data, watcher, readiness, events },
+    stopping: stop.signal,
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => world.monotonicMs()),
   };
@@ -80,28 +96,37 @@ export async function startManager(options: ManagerOptions): Promise<Manager> {
     throw error;
   });
   link.start();
-  data?.start();
+  data.start();
   watcher.start();
   return {
     address,
     grpcAddress: grpc?.address,
-    connected: hasTopology,
+    connected,
     setTls: (tls) => {
       listener.setTls(tls);
       grpc?.setTls(tls);
     },
+    setAccess: (access) => {
+      tokens.replace(sourcesOf(access));
+      feed.tick();
+      checkWatches();
+      link.setKeys(access.adminKeys);
+      data.setKeys(access.clientKeys);
+    },
     close: async () => {
-      watcher.stop();
+      stop.abort();
+      checkWatches();
       feed.close();
       await Promise.all([listener.close(), grpc?.close()]);
-      await Promise.all([link.close(), data?.close()]);
+      watcher.stop();
+      await Promise.all([link.close(), data.close()]);
     },
   };
 }
 
 async function startGrpc({ grpcListen, tls }: ManagerOptions, context: DataContext): Promise<GrpcListener | undefined> {
   if (grpcListen === undefined) return undefined;
-  const listener = new GrpcListener({ tls, calls: (shutdownSignal) => createCalls(context, { shutdownSignal }) });
+  const listener = new GrpcListener({ tls, calls: createCalls(context) });
   await listener.listen(grpcListen);
   return listener;
 }

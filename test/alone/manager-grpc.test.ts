@@ -100,6 +100,8 @@ test('a deadline bounds the operation, and consistency and time to live reach it
   t.true(timeoutMs > 0 && timeoutMs <= 20_000);
   await db.set({ key }, { timeoutMs: 3_600_000 });
   t.like(given[2], { consistency: 'quorum', timeoutMs: CALL_TIMEOUT_MS_MAX });
+  await db.set({ key }, { headers: { 'grpc-timeout': '99999999H' } });
+  t.like(given[3], { timeoutMs: CALL_TIMEOUT_MS_MAX });
   const { code } = await failureOf(db.set({ key, consistency: 9 as Consistency }));
   t.is(code, Code.InvalidArgument);
 });
@@ -145,13 +147,13 @@ test('an add with an idempotency key counts once, and the key is not for another
 });
 
 test('health follows the cluster, and its watch ends with the manager', async (t) => {
-  const { port, app, listener } = await grpcServer(t, {});
+  const { port, app } = await grpcServer(t, {});
   const health = createClient(Health, transportTo(port, ''));
   const seen: Status[] = [];
   for await (const { status } of health.watch({ service: KeyValue.typeName })) {
     seen.push(status);
-    if (seen.length === 1) Object.assign(app.context.watcher, { topology: {} });
-    else void listener.close();
+    if (seen.length === 1) Object.assign(app.context.readiness, { reason: () => undefined });
+    else app.stop();
   }
   t.deepEqual(seen, [Status.NOT_SERVING, Status.SERVING]);
 });

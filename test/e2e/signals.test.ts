@@ -1,16 +1,17 @@
-import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import test from 'ava';
 import { startMemDb } from './memdb-process.js';
-import { makeKey, prepare } from './single-node.js';
+import { makeKey, prepare, start } from './single-node.js';
 
 /** Standard error is a file on a disk that is full. */
 const fullLog = ['sh', '-c', 'exec "$@" 2>/dev/full', 'sh'];
 
 /** Resolves once this address answers with 200. */
-async function answers(url: string): Promise<void> {
+async function answers(url: string, headers = {}): Promise<void> {
   while (
-    !(await fetch(url).then(
+    !(await fetch(url, { headers }).then(
       ({ ok }) => ok,
       () => false,
     ))
@@ -61,4 +62,51 @@ test('a node that is the first process of a container ends when it is asked to, 
   const children = readFileSync(`/proc/${server.pid}/task/${server.pid}/children`, 'utf8');
   process.kill(Number(children), 'SIGTERM');
   t.is((await server.ended).code, 0);
+});
+
+test('a manager follows its keys and token files through a rotation, and reloads on SIGHUP', async (t) => {
+  const node = await prepare(t);
+  const [admin, next] = await Promise.all([makeKey(t, 'admin', 'root'), makeKey(t, 'client', 'next')]);
+  const [peers, old] = readFileSync(node.keysFile, 'utf8')
+    .split(/(?=\[\[key\]\])/)
+    .slice(-2);
+  const tokenFile = join(node.directory, 'token');
+  const replace = (path: string, text: string): void => {
+    writeFileSync(`${path}.new`, text, { mode: 0o600 });
+    renameSync(`${path}.new`, path);
+  };
+  replace(node.keysFile, peers + old + admin.table);
+  replace(tokenFile, 'a'.repeat(32));
+  const url = `http://127.0.0.1:${node.port + 300}`;
+  const settings = ['--listen', url.slice('http://'.length), '--set', `manager.data_token_file=${tokenFile}`];
+  const manager = startMemDb(t, ['manager', '--config', node.configFile, ...settings], { directory: node.directory });
+  const server = await start(t, node);
+  await answers(`${url}/readyz`);
+  const put = async (letter: string): Promise<number> => {
+    const headers = { Authorization: `Bearer ${letter.repeat(32)}` };
+    return (await fetch(`${url}/v1/kv/k`, { method: 'PUT', headers, body: 'v' })).status;
+  };
+  t.is(await put('a'), 204);
+
+  replace(node.keysFile, peers + next.table + admin.table);
+  t.like(await manager.logged('reloaded'), { cause: 'keys-file', keys: 'node:peers, client:next, admin:root' });
+  server.signal('SIGTERM');
+  await server.ended;
+  replace(tokenFile, 'b'.repeat(32));
+  await Promise.all([start(t, node), manager.logged('reloaded', 1)]);
+  t.is(await put('a'), 401);
+  await answers(`${url}/v1/kv?prefix=k`, { Authorization: `Bearer ${'b'.repeat(32)}` });
+  t.is(await put('b'), 204);
+
+  manager.signal('SIGHUP');
+  t.like(await manager.logged('reloaded', 2), { cause: 'SIGHUP' });
+  replace(node.keysFile, peers + next.table);
+  t.regex(`${(await manager.logged('config-warning')).message}`, /no key of role "admin"/);
+  const login = { method: 'POST', headers: { 'Content-Type': 'application/json' } };
+  t.is(
+    (await fetch(`${url}/api/v1/login`, { ...login, body: JSON.stringify({ adminKey: admin.secret }) })).status,
+    401,
+  );
+  manager.signal('SIGTERM');
+  t.is((await manager.ended).code, 0);
 });

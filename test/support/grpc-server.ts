@@ -17,7 +17,7 @@ export interface GrpcServer {
 /** Starts one, with TLS when there is a `tls`; it ends with the test. */
 export async function grpcServer(t: Teardown, client: object, tls?: Pair): Promise<GrpcServer> {
   const app = managerApp(client);
-  const listener = new GrpcListener({ tls, calls: (shutdownSignal) => createCalls(app.data, { shutdownSignal }) });
+  const listener = new GrpcListener({ tls, calls: createCalls(app.data) });
   await listener.listen({ host: '127.0.0.1', port: 0 });
   t.teardown(() => listener.close());
   return { app, listener, port: listener.address?.port ?? 0 };

@@ -1,10 +1,11 @@
+import { setMaxListeners } from 'node:events';
 import type { Client } from '@memdb/client';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
 import type { ApiContext } from '@memdb/clustermanager/parts/api/context.js';
 import { type DataContext, dataContextOf } from '@memdb/clustermanager/parts/api/data/data-context.js';
 import { IdempotentAnswers } from '@memdb/clustermanager/parts/api/idempotency.js';
 import { AuditLog } from '@memdb/clustermanager/parts/audit-log.js';
-import { Tokens } from '@memdb/clustermanager/parts/auth/tokens.js';
+import { sourcesOf, Tokens } from '@memdb/clustermanager/parts/auth/tokens.js';
 import type { NodeView } from '@memdb/clustermanager/parts/cluster/node-view.js';
 import { Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
 import { EventLog } from '@memdb/clustermanager/parts/live/event-log.js';
@@ -38,6 +39,8 @@ export interface ManagerApp {
   readonly context: ApiContext;
   /** What data is served with, over HTTP and over gRPC. */
   readonly data: DataContext;
+  /** The manager begins to stop. */
+  stop(): void;
   /** Sends a request to the app, without a network. */
   send(request: Request): Promise<Response>;
   /** As a script does: with the token, and a body that is an object. */
@@ -99,15 +102,16 @@ export function managerApp(
     topology: undefined,
     rates: new Rates(),
   };
-  const link = { open: client as Client, client: client as Client, lastError: 'none' };
+  const link = { open: client as Client, client: client as Client, lastError: 'none', hasKey: true };
+  const stop = new AbortController();
+  setMaxListeners(0, stop.signal);
   const events = new EventLog('run', () => world.wallMs());
   const context = {
     ...{ options, world, events, watcher, link },
-    data: hasClientKey ? link : undefined,
-    tokens: new Tokens([
-      { role: 'admin', keys: options.adminKeys, configured: token },
-      { role: 'client', keys: options.clientKeys, configured: DATA_TOKEN },
-    ]),
+    data: hasClientKey ? link : { hasKey: false },
+    readiness: { reason: () => 'no node has answered yet' },
+    stopping: stop.signal,
+    tokens: new Tokens(sourcesOf(options)),
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => clock.nowMs),
   } as unknown as ApiContext;
@@ -117,6 +121,7 @@ export function managerApp(
   return {
     context,
     data,
+    stop: () => stop.abort(),
     send,
     call: (method, path, body, headers = {}) => {
       const all = { Authorization: `Bearer ${token}`, ...headers };

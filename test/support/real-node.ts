@@ -1,6 +1,7 @@
 import { Role } from '@memdb/protocol';
 import { createNode, type Node } from '../../src/node/node.js';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
+import type { OwnProcess } from '../../src/platform/process/own-process.js';
 import { SystemRandom } from '../../src/platform/process/system-random.js';
 import { SystemClock, SystemTimers } from '../../src/platform/process/system-time.js';
 import { startScriptThread } from '../../src/platform/script-thread.js';
@@ -28,6 +29,8 @@ export interface RealNodeOptions {
   readonly port?: number;
   /** The addresses of all founders; by default the node is a cluster of its own. */
   readonly seeds?: readonly Address[];
+  /** Needed to answer the polls of a manager. */
+  readonly process?: OwnProcess;
 }
 
 /** One node in this process, on a real TCP socket of the loopback; without a disk unless it is given one. */
@@ -45,7 +48,7 @@ export class RealNode {
   static async start(
     limits: { connectionsMax?: number } = {},
     transport: Transport = new TcpTransport(),
-    { disk, timers = new SystemTimers(), port = 0, seeds = [] }: RealNodeOptions = {},
+    { disk, timers = new SystemTimers(), port = 0, seeds = [], process }: RealNodeOptions = {},
   ): Promise<RealNode> {
     const telemetry = new KeptLog();
     const ports = { random: new SystemRandom(), transport };
@@ -54,6 +57,7 @@ export class RealNode {
       clock: new SystemClock(),
       timers,
       disk,
+      ...(process && { process }),
       telemetry,
       keys: TEST_NODE_KEYS,
       redis: {

@@ -36,16 +36,15 @@ async function serve(t: ExecutionContext, client: object) {
   });
   const grpc = new GrpcListener({
     tls: undefined,
-    calls: (shutdownSignal) =>
-      new Map(
-        [...createCalls(app.data, { shutdownSignal })].map(([path, call]) => [
-          path,
-          (asked, exchange) => {
-            exchanges.emit('begun', exchange);
-            return call(asked, exchange);
-          },
-        ]),
-      ),
+    calls: new Map(
+      [...createCalls(app.data)].map(([path, call]) => [
+        path,
+        (asked, exchange) => {
+          exchanges.emit('begun', exchange);
+          return call(asked, exchange);
+        },
+      ]),
+    ),
   });
   const url = `http://127.0.0.1:${(await http.listen(loopback)).port}`;
   await grpc.listen(loopback);

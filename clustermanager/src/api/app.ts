@@ -22,7 +22,7 @@ const PREFIX = '/api/v1';
 
 /** Everything that the manager answers over HTTP/1.1. */
 export function createApp(context: ApiContext, data: DataContext, files: StaticFiles): Api {
-  const { options, watcher } = context;
+  const { options } = context;
   const app = newApi();
   app.onError((error, request) => {
     if (problemOf(error).problem.code === 'internal') {
@@ -50,9 +50,8 @@ export function createApp(context: ApiContext, data: DataContext, files: StaticF
   app.get('/livez', (request) => request.text('ok\n'));
   for (const path of ['/readyz', '/health']) {
     app.get(path, (request) => {
-      const isReady = watcher.topology !== undefined;
-      const reason = `no node has answered yet: ${context.link.lastError}\n`;
-      return isReady ? request.text('ok\n') : request.text(reason, 503);
+      const reason = context.stopping.aborted ? 'this manager is stopping' : context.readiness.reason();
+      return reason === undefined ? request.text('ok\n') : request.text(`${reason}\n`, 503);
     });
   }
   app.get('/metrics', async (request) => {

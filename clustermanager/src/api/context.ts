@@ -1,6 +1,7 @@
 import type { AuditLog } from '../audit-log.js';
 import type { Tokens } from '../auth/tokens.js';
 import type { ClusterLink } from '../cluster/cluster-link.js';
+import type { Readiness } from '../cluster/readiness.js';
 import type { Watcher } from '../cluster/watcher.js';
 import type { EventLog } from '../live/event-log.js';
 import type { ManagerOptions } from '../options.js';
@@ -13,9 +14,12 @@ export interface ApiContext {
   readonly world: World;
   readonly tokens: Tokens;
   readonly link: ClusterLink;
-  /** The connection with a client key, for data; undefined if the manager has no such key. */
-  readonly data: ClusterLink | undefined;
+  /** The connection with a client key, for data. */
+  readonly data: ClusterLink;
   readonly watcher: Watcher;
+  readonly readiness: Readiness;
+  /** Aborts when the manager begins to stop. */
+  readonly stopping: AbortSignal;
   readonly events: EventLog;
   readonly audit: AuditLog;
   readonly idempotent: IdempotentAnswers;
@@ -23,5 +27,5 @@ export interface ApiContext {
 
 /** The connection for administrators' reads and writes: the one for data, or the admin one if there is no other. */
 export function dataLink({ data, link }: ApiContext): ClusterLink {
-  return data ?? link;
+  return data.hasKey ? data : link;
 }

@@ -25,14 +25,20 @@ export function principalOf(
   return principal;
 }
 
-/** Checks the token as `principalOf` does, and records the sender for the audit log. */
+/** Admits a request as `principalOf` and `checkRunning` do, and records the sender for the audit log. */
 export function authenticate(
   request: Context<ApiEnvironment>,
-  context: Pick<ApiContext, 'tokens' | 'world'>,
+  context: Pick<ApiContext, 'tokens' | 'world' | 'stopping'>,
   roles: readonly TokenRole[],
 ): void {
   const { name } = principalOf(request.req.header('Authorization'), context, roles);
+  checkRunning(context);
   request.set('actor', { name, address: request.env?.incoming?.socket.remoteAddress ?? '' });
+}
+
+/** Refuses new work while the manager stops, since its answer might be cut off. */
+export function checkRunning({ stopping }: Pick<ApiContext, 'stopping'>): void {
+  if (stopping.aborted) throw new ApiError(503, 'shutting-down', 'This manager is stopping; try again.');
 }
 
 /** Refuses invalid percent-encoding. Otherwise `%FF` would reach a route undecoded, as a key of three characters. */

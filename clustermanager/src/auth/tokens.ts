@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { SharedKey } from '../options.js';
+import type { ManagerAccess, SharedKey } from '../options.js';
 
 /** An admin token opens all routes, a client token only the data routes. */
 export type TokenRole = 'admin' | 'client';
@@ -21,7 +21,14 @@ export interface TokenSource {
   readonly configured: string | undefined;
 }
 
-const KNOWN_TOKENS_MAX = 1000;
+export function sourcesOf({ adminKeys, clientKeys, token, dataToken }: ManagerAccess): readonly TokenSource[] {
+  return [
+    { role: 'admin', keys: adminKeys, configured: token },
+    { role: 'client', keys: clientKeys, configured: dataToken },
+  ];
+}
+
+const KNOWN_TOKENS_MAX = 4096;
 const PREFIX = 'mdb1';
 /** Derives the signing key, so that the secret that authenticates connections never signs tokens itself. */
 const PURPOSE = 'memdb manager bearer token v1';
@@ -31,12 +38,25 @@ const PURPOSE = 'memdb manager bearer token v1';
  * logged in. So a restarted or second manager accepts the same tokens, and removing a key revokes its tokens.
  */
 export class Tokens {
-  readonly #signers: ReadonlyMap<string, Buffer>;
-  readonly #configured: readonly { readonly role: TokenRole; readonly digest: Buffer }[];
+  #sources: readonly TokenSource[] = [];
+  #signers: ReadonlyMap<string, Buffer> = new Map();
+  #configured: readonly { readonly role: TokenRole; readonly digest: Buffer }[] = [];
   /** A cache of verified tokens, since programs send the same one with each request. */
   readonly #known: Map<string, Principal> = new Map();
 
   constructor(sources: readonly TokenSource[]) {
+    this.replace(sources);
+  }
+
+  /** The keys that may log in. */
+  keys(role: TokenRole): readonly SharedKey[] {
+    return this.#sources.find((source) => source.role === role)?.keys ?? [];
+  }
+
+  /** From now on only these credentials are accepted, and only their tokens. */
+  replace(sources: readonly TokenSource[]): void {
+    this.#sources = sources;
+    this.#known.clear();
     this.#signers = new Map(
       sources.flatMap(({ role, keys }) =>
         keys.map(({ id, secret }) => [signerName(role, id), createHmac('sha256', secret).update(PURPOSE).digest()]),

@@ -6,61 +6,91 @@ import { type World, waitFor } from '../platform/world.js';
 const CONNECT_TIMEOUT_MS = 3000;
 const RETRY_MS = 500;
 const OPERATION_TIMEOUT_MS = 2000;
+/** Refusals that come this soon after a change of the key are taken for answers to the previous one. */
+const KEY_TRIAL_MS = 250;
 
 export interface ClusterLinkOptions extends Pick<ManagerOptions, 'seeds' | 'nodeTls'> {
   readonly role: 'admin' | 'client';
-  /** A key of that role. */
-  readonly key: SharedKey;
+  /** The keys of that role, the preferred one first. */
+  readonly keys: readonly SharedKey[];
   readonly onConnected?: (client: Client) => void;
 }
 
 /**
- * The manager's client of the cluster, for one key. It retries until a node answers. From then on the client follows
- * the topology by itself, and works while any node is up.
+ * The manager's client of the cluster, for one role. It retries until a node answers. From then on the client follows
+ * the topology by itself, and works while any node is up. When a node refuses a key, the link tries the next one.
  */
 export class ClusterLink {
   readonly #options: ClusterLinkOptions;
   readonly #world: World;
+  /** The one in use is first. */
+  #keys: readonly SharedKey[];
+  #keyChangedAtMs: number = Number.NEGATIVE_INFINITY;
   #client: Client | undefined;
   #lastError = 'no node has answered yet';
-  #onFirst: (client: Client) => void = () => {};
-  readonly #first: Promise<Client> = new Promise((resolve) => {
-    this.#onFirst = resolve;
-  });
+  readonly #waiting: Set<() => void> = new Set();
   #isClosed = false;
   #stopTimer: () => void = () => {};
 
   constructor(options: ClusterLinkOptions, world: World) {
     this.#options = options;
+    this.#keys = options.keys;
     this.#world = world;
   }
 
-  /** Undefined until a node answered for the first time. */
+  /** Undefined until a node answered for the first time, and while there is no key. */
   get client(): Client | undefined {
     return this.#client;
   }
 
+  get hasKey(): boolean {
+    return this.#keys.length > 0;
+  }
+
   /** Why there is no client yet. */
   get lastError(): string {
-    return this.#lastError;
+    return this.hasKey ? this.#lastError : `the keys file has no key of role ${this.#options.role}`;
   }
 
   /** The client; throws `unavailable` while there is none. */
   get open(): Client {
     if (this.#client !== undefined) return this.#client;
-    throw new MemDbError('unavailable', `The manager has not reached any node yet: ${this.#lastError}`, {
+    throw new MemDbError('unavailable', `The manager has not reached any node yet: ${this.lastError}`, {
       outcome: 'not-applied',
     });
   }
 
   /** Like `open`, but waits up to an operation's timeout, since nodes and managers often start together. */
   async opened(): Promise<Client> {
-    if (this.#client === undefined) await waitFor(this.#world, this.#first, OPERATION_TIMEOUT_MS);
+    if (this.#client !== undefined) return this.#client;
+    let wake = (): void => {};
+    const connected = new Promise<void>((resolve) => {
+      wake = resolve;
+    });
+    this.#waiting.add(wake);
+    await waitFor(this.#world, connected, OPERATION_TIMEOUT_MS);
+    this.#waiting.delete(wake);
     return this.open;
   }
 
   start(): void {
     void this.#connect();
+  }
+
+  /** Moves the connections to the first of these keys. Without any key the link is closed until it has one again. */
+  setKeys(keys: readonly SharedKey[]): void {
+    const [before] = this.#keys;
+    const [key] = keys;
+    this.#keys = keys;
+    if (this.#client === undefined || isSame(key, before)) return;
+    if (key !== undefined) {
+      this.#keyChangedAtMs = this.#world.monotonicMs();
+      this.#client.useKey(key);
+      return;
+    }
+    void this.#client.close();
+    this.#client = undefined;
+    this.start();
   }
 
   async close(): Promise<void> {
@@ -70,25 +100,29 @@ export class ClusterLink {
   }
 
   async #connect(): Promise<void> {
-    const { seeds, nodeTls, key, role, onConnected } = this.#options;
-    try {
-      const client = await connect({
-        seeds,
-        key,
-        role,
-        connectTimeoutMs: CONNECT_TIMEOUT_MS,
-        timeoutMs: OPERATION_TIMEOUT_MS,
-        tls: nodeTls ?? false,
-      });
-      if (this.#isClosed) await client.close();
-      else {
-        this.#client = client;
-        this.#onFirst(client);
-        onConnected?.(client);
-      }
-    } catch (error) {
-      this.#lastError = error instanceof Error ? error.message : String(error);
-      if (!this.#isClosed) this.#stopTimer = this.#world.after(RETRY_MS, () => void this.#connect());
+    const { seeds, nodeTls, role, onConnected } = this.#options;
+    const [key] = this.#keys;
+    const options = { connectTimeoutMs: CONNECT_TIMEOUT_MS, timeoutMs: OPERATION_TIMEOUT_MS, tls: nodeTls ?? false };
+    const client = key && (await connect({ seeds, key, role, ...options }).catch((error) => this.#onError(error)));
+    if (client && !this.#isClosed && isSame(key, this.#keys[0])) {
+      this.#client = client;
+      client.on('error', (error) => this.#onError(error));
+      for (const wake of this.#waiting) wake();
+      onConnected?.(client);
+      return;
     }
+    await client?.close();
+    if (!this.#isClosed) this.#stopTimer = this.#world.after(RETRY_MS, () => this.start());
   }
+
+  #onError(error: unknown): undefined {
+    this.#lastError = error instanceof Error ? error.message : String(error);
+    const isRefused = error instanceof MemDbError && error.code === 'authentication-failed';
+    if (!isRefused || !this.hasKey || this.#world.monotonicMs() - this.#keyChangedAtMs < KEY_TRIAL_MS) return;
+    this.setKeys([...this.#keys.slice(1), ...this.#keys.slice(0, 1)]);
+  }
+}
+
+function isSame(a: SharedKey | undefined, b: SharedKey | undefined): boolean {
+  return a !== undefined && a.id === b?.id && Buffer.compare(a.secret, b.secret) === 0;
 }

@@ -103,6 +103,9 @@ export class Watcher {
       const metrics = new Map<number, NodeMetrics>();
       for (const [number, answer] of answers) if (answer.kind === 'answered') metrics.set(number, answer.metrics);
       this.rates.add(world.wallMs(), metrics);
+    } else {
+      const reason = `This manager cannot connect to it: ${link.lastError}.`;
+      this.#take(new Map(this.nodes.map(({ number }) => [number, { kind: 'silent', reason }])));
     }
     onLook();
   }

@@ -5,14 +5,14 @@ import type { Exchange } from '../api/environment.js';
 export interface Caller {
   /** The name in its token. */
   name: string;
-  /** When the token expires, in Unix milliseconds; undefined for never. */
-  expiresAtMs: number | undefined;
+  /** Its bearer token. */
+  readonly token: string | undefined;
   /** Holds the call's reservation in `Room` until the client has read the response. */
   readonly exchange: Exchange | undefined;
 }
 
 export const callerKey: ContextKey<Caller> = createContextKey<Caller>({
   name: '',
-  expiresAtMs: undefined,
+  token: undefined,
   exchange: undefined,
 });

@@ -9,10 +9,12 @@ import type { UniversalHandler, UniversalServerRequest, UniversalServerResponse 
 import { checkLength } from '../api/data/bodies.js';
 import type { DataContext } from '../api/data/data-context.js';
 import type { Exchange } from '../api/environment.js';
-import { principalOf } from '../api/guards.js';
+import { checkRunning, principalOf } from '../api/guards.js';
 import { problemOf } from '../api/problem.js';
-import { BODY_BYTES_MAX, LONG_BYTES_MIN } from '../limits.js';
+import { bearerToken } from '../auth/tokens.js';
+import { BODY_BYTES_MAX, GRPC_OPEN_STREAMS_MAX, LONG_BYTES_MIN } from '../limits.js';
 import { type Caller, callerKey } from './caller.js';
+import { limitDeadline } from './deadline.js';
 import { callError } from './failures.js';
 import { Health } from './generated/grpc/health/v1/health_pb.js';
 import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.js';
@@ -30,23 +32,43 @@ export type Call = (
 /** All calls by path, in the protocols that `options` enables. */
 export function createCalls(
   context: DataContext,
-  options: Pick<ConnectRouterOptions, 'grpc' | 'shutdownSignal'>,
+  options: Pick<ConnectRouterOptions, 'grpc'> = {},
 ): ReadonlyMap<string, Call> {
+  // No compression: it would block the event loop, and a short request could expand into a huge one.
+  const shared = { ...options, acceptCompression: [], shutdownSignal: context.stopping };
   // A condition with a misspelt name must not become a write without one.
   const jsonOptions = { ignoreUnknownFields: false };
-  // No compression: it would block the event loop, and a short request could expand into a huge one.
-  const router = createConnectRouter({
-    ...options,
-    jsonOptions,
-    acceptCompression: [],
-    interceptors: [explainFailures(context)],
-  });
+  const router = createConnectRouter({ ...shared, jsonOptions, interceptors: [explainFailures(context)] });
   router.service(KeyValue, keyValueService(context));
-  const calls = new Map(router.handlers.map((handler) => [handler.requestPath, guarded(handler, context)]));
-  const open = createConnectRouter({ ...options, acceptCompression: [], readMaxBytes: BODY_BYTES_MAX });
+  const calls = new Map<string, Call>();
+  const add = ({ requestPath, method }: UniversalHandler, call: Call, path = requestPath): void => {
+    calls.set(path, (request, exchange) => {
+      limitDeadline(request.header, method.methodKind === 'unary');
+      return call(request, exchange);
+    });
+  };
+  for (const handler of router.handlers) add(handler, guarded(handler, context));
+  const open = createConnectRouter({ ...shared, readMaxBytes: BODY_BYTES_MAX });
   open.service(Health, healthService(context)).service(ServerReflection, reflectionService);
-  for (const handler of open.handlers) calls.set(handler.requestPath, handler);
+  const count = { streams: 0 };
+  for (const handler of open.handlers) {
+    const call = handler.method.methodKind === 'unary' ? handler : counted(handler, count);
+    add(handler, call);
+    // Older tools ask for reflection under its former name, with the same messages.
+    if (handler.service === ServerReflection) add(handler, call, handler.requestPath.replace('.v1.', '.v1alpha.'));
+  }
   return calls;
+}
+
+/** Bounds the streams that anybody can open without a token. */
+function counted(handler: UniversalHandler, count: { streams: number }): Call {
+  return async (request, exchange) => {
+    // Clients of all three protocols report this status as `UNAVAILABLE`.
+    if (count.streams >= GRPC_OPEN_STREAMS_MAX) return { status: 503 };
+    if (exchange !== undefined) count.streams++;
+    exchange?.once('close', () => count.streams--);
+    return await handler(request);
+  };
 }
 
 /** Requires a bearer token, and limits the size of the request. */
@@ -54,13 +76,13 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
   const bytesMax = 2 * context.options.valueBytesMax + BODY_BYTES_MAX;
   const isLasting = handler.method.methodKind === 'server_streaming';
   return (request, exchange) => {
-    const caller: Caller = { name: '', expiresAtMs: undefined, exchange };
+    const authorization = request.header.get('Authorization') ?? undefined;
+    const caller: Caller = { name: '', token: bearerToken(authorization), exchange };
     // The checks run while the body is read, since Connect then reports their errors in the caller's protocol.
     async function* body(): AsyncGenerator<Uint8Array> {
       try {
-        const principal = principalOf(request.header.get('Authorization') ?? undefined, context, ['client', 'admin']);
-        caller.name = principal.name;
-        caller.expiresAtMs = principal.expiresAtMs;
+        caller.name = principalOf(authorization, context, ['client', 'admin']).name;
+        checkRunning(context);
         // Not `for await`, which would close the connection after a failure.
         const source = (request.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
         let bytes = 0;

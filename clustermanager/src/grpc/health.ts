@@ -7,11 +7,14 @@ import { KeyValue } from './generated/memdb_pb.js';
 /** '' is the server as a whole. */
 const SERVICES: readonly string[] = ['', KeyValue.typeName];
 
-/** The standard gRPC health service. Like /health, it reports serving once a node has answered. */
-export function healthService({ watcher, world }: Pick<ApiContext, 'watcher' | 'world'>): ServiceImpl<typeof Health> {
+/** The standard gRPC health service. It reports serving while `/readyz` answers 200. */
+export function healthService({
+  readiness,
+  world,
+}: Pick<ApiContext, 'readiness' | 'world'>): ServiceImpl<typeof Health> {
   const statusOf = (service: string): Status => {
     if (!SERVICES.includes(service)) return Status.SERVICE_UNKNOWN;
-    return watcher.topology === undefined ? Status.NOT_SERVING : Status.SERVING;
+    return readiness.reason() === undefined ? Status.SERVING : Status.NOT_SERVING;
   };
   return {
     check: ({ service }) => {

@@ -3,8 +3,7 @@ import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
 import type { WatchEvent } from '@memdb/client';
 import { type DataContext, openData } from '../api/data/data-context.js';
-import { feedOf } from '../api/data/watch-feed.js';
-import { ApiError } from '../api/problem.js';
+import { feedOf, watchStopped } from '../api/data/watch-feed.js';
 import { callerKey } from './caller.js';
 import { callError } from './failures.js';
 import { WatchResponse_Kind as Kind, type WatchRequest, type WatchResponseSchema } from './generated/memdb_pb.js';
@@ -30,7 +29,7 @@ export async function* watchCall(
   }
   if (signal.reason instanceof ConnectError && signal.reason.code === Code.DeadlineExceeded) throw signal.reason;
   // Always end with an error, since a normal end would look as if there were no more changes.
-  throw callError(new ApiError(503, 'shutting-down', 'This manager is stopping; go on from the last token.'));
+  throw callError(watchStopped());
 }
 
 function responseOf({ kind, keyBytes, bytes, stamp, expiresAt, token }: WatchEvent): Response {

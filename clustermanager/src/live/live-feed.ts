@@ -1,6 +1,6 @@
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { ApiContext } from '../api/context.js';
-import { bearerToken, type Principal, protocolTokens } from '../auth/tokens.js';
+import { bearerToken, protocolTokens, type TokenRole } from '../auth/tokens.js';
 import { describeCluster, describeNodes } from '../cluster/describe.js';
 import { VIEWER_BYTES_MAX, VIEWER_SILENCE_MS, VIEWERS_MAX } from '../limits.js';
 import type { UpgradeRequest, UpgradeSocket } from '../platform/http-listener.js';
@@ -15,8 +15,8 @@ const TOKEN_EXPIRED = 4401;
 interface Viewer {
   /** Monotonic milliseconds. */
   readonly heardAtMs: number;
-  /** Unix milliseconds at which its token expires. */
-  readonly untilMs: number;
+  /** Its bearer token. */
+  readonly token: string;
 }
 
 /**
@@ -59,22 +59,21 @@ export class LiveFeed {
     else if (url.pathname !== PATH && url.pathname !== `/api/v1${PATH}`) refuse(socket, '404 Not Found');
     else if (this.viewers >= VIEWERS_MAX) refuse(socket, '503 Service Unavailable');
     else {
-      const principal = this.#authenticate(request);
-      if (principal === undefined) refuse(socket, '401 Unauthorized', 'WWW-Authenticate: Bearer\r\n');
-      else if (principal.role !== 'admin') refuse(socket, '403 Forbidden');
+      const token = this.#validToken(request);
+      if (token === undefined) refuse(socket, '401 Unauthorized', 'WWW-Authenticate: Bearer\r\n');
+      else if (this.#roleOf(token) !== 'admin') refuse(socket, '403 Forbidden');
       else {
         const after = url.searchParams.get('after');
-        this.#server.handleUpgrade(request, socket, head, (viewer) => this.#begin(viewer, principal, after));
+        this.#server.handleUpgrade(request, socket, head, (viewer) => this.#begin(viewer, token, after));
       }
     }
   }
 
-  /** Called after each poll of the nodes: drops dead and expired viewers, and sends the new state. */
+  /** Called after each poll of the nodes: drops viewers that are dead or whose token has ended, and sends the new state. */
   tick(): void {
     const nowMs = this.#context.world.monotonicMs();
-    const wallMs = this.#context.world.wallMs();
-    for (const [viewer, { heardAtMs, untilMs }] of this.#viewers) {
-      if (wallMs >= untilMs) viewer.close(TOKEN_EXPIRED, 'the token has expired');
+    for (const [viewer, { heardAtMs, token }] of this.#viewers) {
+      if (this.#roleOf(token) !== 'admin') viewer.close(TOKEN_EXPIRED, 'the token has expired or was revoked');
       else if (nowMs - heardAtMs > VIEWER_SILENCE_MS) viewer.terminate();
       else viewer.ping();
     }
@@ -87,20 +86,20 @@ export class LiveFeed {
     this.#server.close();
   }
 
-  #authenticate(request: UpgradeRequest): Principal | undefined {
-    const { tokens, world } = this.#context;
+  #validToken(request: UpgradeRequest): string | undefined {
     const { authorization, 'sec-websocket-protocol': protocols } = request.headers;
-    const nowMs = world.wallMs();
-    for (const token of [...protocolTokens(protocols), bearerToken(authorization)]) {
-      const principal = tokens.verify(token, nowMs);
-      if (principal !== undefined) return principal;
-    }
-    return undefined;
+    const offered = [...protocolTokens(protocols), bearerToken(authorization)];
+    return offered.find((token) => this.#roleOf(token) !== undefined);
   }
 
-  #begin(viewer: WebSocket, { expiresAtMs }: Principal, after: string | null): void {
+  #roleOf(token: string | undefined): TokenRole | undefined {
+    const { tokens, world } = this.#context;
+    return tokens.verify(token, world.wallMs())?.role;
+  }
+
+  #begin(viewer: WebSocket, token: string, after: string | null): void {
     const { world, events } = this.#context;
-    const facts = { heardAtMs: world.monotonicMs(), untilMs: expiresAtMs ?? Number.POSITIVE_INFINITY };
+    const facts = { heardAtMs: world.monotonicMs(), token };
     this.#viewers.set(viewer, facts);
     const heard = (): void => {
       facts.heardAtMs = world.monotonicMs();

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import {
   constants,
   createSecureServer,
@@ -15,24 +14,24 @@ import type { Address } from '@memdb/client';
 import type { Call } from '../grpc/calls.js';
 import {
   GRPC_CALLS_MAX,
-  GRPC_CLOSE_MS,
   GRPC_CONNECTIONS_MAX,
   GRPC_WINDOW_BYTES,
   HEADER_BYTES_MAX,
+  KEEP_ALIVE_MS,
   REQUEST_TIMEOUT_MS,
-  SILENCE_MS,
 } from '../limits.js';
 import type { ManagerOptions } from '../options.js';
 import { ArrivalWatch } from './arrival-watch.js';
 import { bind } from './http-listener.js';
+import { ServerDrain } from './server-drain.js';
 
 /** Node.js refuses calls above this. It is high so that the budget of `Room` is reached first. */
 const SESSION_MEGABYTES_MAX = 1000;
 
 export interface GrpcListenerOptions {
   readonly tls: ManagerOptions['tls'];
-  /** The calls by path. Streaming calls end when the signal aborts. */
-  readonly calls: (shutdownSignal: AbortSignal) => ReadonlyMap<string, Call>;
+  /** The calls by path. */
+  readonly calls: ReadonlyMap<string, Call>;
 }
 
 /**
@@ -44,14 +43,11 @@ export class GrpcListener {
   readonly #server: Http2Server | Http2SecureServer;
   readonly #arrivals: ArrivalWatch = new ArrivalWatch();
   readonly #sessions: Set<ServerHttp2Session> = new Set();
-  readonly #sockets: Set<Socket> = new Set();
-  readonly #closing: AbortController = new AbortController();
+  readonly #drain: ServerDrain;
   #address: Address | undefined;
 
   constructor({ tls, calls }: GrpcListenerOptions) {
-    // Every call under way adds a listener.
-    setMaxListeners(0, this.#closing.signal);
-    this.#calls = calls(this.#closing.signal);
+    this.#calls = calls;
     const maxSessionMemory = SESSION_MEGABYTES_MAX;
     const settings = {
       maxConcurrentStreams: GRPC_CALLS_MAX,
@@ -69,7 +65,7 @@ export class GrpcListener {
             handle,
           );
     this.#server.maxConnections = GRPC_CONNECTIONS_MAX;
-    this.#server.setTimeout(SILENCE_MS);
+    this.#server.setTimeout(KEEP_ALIVE_MS);
     // Calls that are under way go on, and clients open another connection for further ones.
     this.#server.on('timeout', (silent?: ServerHttp2Session | Socket) => {
       if (silent !== undefined && 'close' in silent) silent.close();
@@ -80,10 +76,7 @@ export class GrpcListener {
       this.#sessions.add(session);
       session.once('close', () => this.#sessions.delete(session));
     });
-    this.#server.on('connection', (socket) => {
-      this.#sockets.add(socket);
-      socket.once('close', () => this.#sockets.delete(socket));
-    });
+    this.#drain = new ServerDrain(this.#server);
   }
 
   /** Where it listens, once it does. */
@@ -101,18 +94,12 @@ export class GrpcListener {
     this.#address = await bind(this.#server, address);
   }
 
-  /** Gives calls under way a moment to finish, since a client may take a call that was cut off for not applied. */
+  /** Answers the calls that it has accepted, since a client may take a call that was cut off for not applied. */
   async close(): Promise<void> {
+    const drained = this.#drain.close();
+    for (const session of this.#sessions) session.close();
+    await drained;
     this.#arrivals.stop();
-    this.#closing.abort();
-    const timer = setTimeout(() => {
-      for (const socket of this.#sockets) socket.destroy();
-    }, GRPC_CLOSE_MS);
-    await new Promise<void>((resolve) => {
-      this.#server.close(() => resolve());
-      for (const session of this.#sessions) session.close();
-    });
-    clearTimeout(timer);
   }
 
   async #answer(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
@@ -126,7 +113,7 @@ export class GrpcListener {
         return;
       }
       const asked = universalRequestFromNodeRequest(request, response, undefined, undefined);
-      await universalResponseToNodeResponse(await call(asked, response), response);
+      await universalResponseToNodeResponse(await this.#drain.track(call(asked, response)), response);
     } catch {
       // The client has gone, or the URL of its request is malformed.
       response.destroy();

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
-import type { AddressInfo, Server as NetServer } from 'node:net';
+import type { AddressInfo, Server as NetServer, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
 import type { Address } from '@memdb/client';
@@ -15,6 +15,7 @@ import {
 } from '../limits.js';
 import type { ManagerOptions } from '../options.js';
 import { ArrivalWatch } from './arrival-watch.js';
+import { ServerDrain } from './server-drain.js';
 
 /** An HTTP request that wants to become a WebSocket, and its connection. */
 export type UpgradeRequest = IncomingMessage;
@@ -48,6 +49,9 @@ class Incoming extends IncomingMessage {
 export class HttpListener {
   readonly #server: Server | TlsServer;
   readonly #arrivals: ArrivalWatch = new ArrivalWatch();
+  readonly #drain: ServerDrain;
+  /** The last response of each connection. Earlier ones are sent before it. */
+  readonly #responses: Map<Socket, ServerResponse> = new Map();
 
   constructor({ tls, answer, onUpgrade }: HttpListenerOptions) {
     const limits = {
@@ -59,8 +63,12 @@ export class HttpListener {
       keepAliveTimeout: KEEP_ALIVE_MS,
       connectionsCheckingInterval: CHECK_INTERVAL_MS,
     };
-    const listener = getRequestListener((request, environment) => answer(request, environment));
+    const listener = getRequestListener((request, environment) => this.#drain.track(answer(request, environment)));
     const handle = (request: IncomingMessage, response: ServerResponse): void => {
+      const { socket } = request;
+      if (!this.#responses.has(socket)) socket.once('close', () => this.#responses.delete(socket));
+      this.#responses.set(socket, response);
+      if (!this.#server.listening) response.shouldKeepAlive = false;
       this.#arrivals.begin(request);
       void listener(request, response);
     };
@@ -68,6 +76,7 @@ export class HttpListener {
       tls === undefined
         ? createServer(limits, handle)
         : createTlsServer({ ...limits, handshakeTimeout: REQUEST_TIMEOUT_MS, ...tls }, handle);
+    this.#drain = new ServerDrain(this.#server);
     this.#server.maxConnections = CONNECTIONS_MAX;
     this.#server.setTimeout(SILENCE_MS);
     this.#server.on('upgrade', onUpgrade);
@@ -83,13 +92,23 @@ export class HttpListener {
     return bind(this.#server, address);
   }
 
-  close(): Promise<void> {
+  /** Answers the requests that it has accepted, and closes. */
+  async close(): Promise<void> {
+    for (const response of this.#responses.values()) response.shouldKeepAlive = false;
+    await this.#drain.close(() =>
+      Promise.all([...this.#responses].map(([socket, response]) => sent(socket, response))),
+    );
     this.#arrivals.stop();
-    return new Promise((resolve) => {
-      this.#server.close(() => resolve());
-      this.#server.closeAllConnections();
-    });
   }
+}
+
+/** Resolves once the kernel has all of a response, or its connection has ended. */
+async function sent(socket: Socket, response: ServerResponse): Promise<void> {
+  if (response.writableFinished) return;
+  await new Promise((resolve) => {
+    response.once('finish', resolve);
+    socket.once('close', resolve);
+  });
 }
 
 /** Starts to listen. Resolves with the bound address (port 0 is replaced); rejects if it cannot be bound. */

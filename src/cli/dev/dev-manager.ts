@@ -9,8 +9,8 @@ const listeningTimeoutMs = 30_000;
 export class DevManager extends DevProcess<string> {
   /** Resolves once nodes have answered the manager. */
   readonly connected: Promise<void>;
-  /** Short, because the manager holds no data. */
-  protected readonly stopTimeoutMs = 2000;
+  /** Enough to answer requests with the usual timeout. It holds no data. */
+  protected readonly stopTimeoutMs = 5000;
   readonly #logFile: string;
   #onConnected: () => void = () => {};
 

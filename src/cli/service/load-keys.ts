@@ -20,10 +20,19 @@ const uses = {
 
 /** Reads the keys file, which must hold a key of role `needed`. Throws `ConfigError` with advice. */
 export function loadKeys(path: string, io: CliIo, needed: KeyRole = 'node'): LoadedKeys {
+  const keys = readKeys(path, io, needed);
+  if (keys.ring.preferred(needed) === undefined) throw problem(path, lackOf(needed));
+  return keys;
+}
+
+/** What is wrong with a keys file without a key of this role, as the rest of a sentence about it. */
+export function lackOf(role: KeyRole): string {
+  return `holds no key of role "${role}", ${uses[role]}; add one: memdb keygen --role ${role}`;
+}
+
+/** Like `loadKeys`, but the file may lack a key of role `needed`. */
+export function readKeys(path: string, io: CliIo, needed: KeyRole): LoadedKeys {
   const ring = parseKeys(path, readText(path, io, needed));
-  if (ring.preferred(needed) === undefined) {
-    throw problem(path, `holds no key of role "${needed}", ${uses[needed]}; add one: memdb keygen --role ${needed}`);
-  }
   const warnings = isReadableByOthers(path)
     ? [`${path} can be read by other users of this machine; run: chmod 600 ${shellWord(path)}`]
     : [];

@@ -27,6 +27,26 @@ export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPla
   };
 }
 
+const managerReloadable = /^(log\.level|auth\.keys_file|manager\.(data_)?token_file)$/;
+/** A manager often shares its file with a node, whose other settings do not concern it. */
+const readByManager = /^(manager\..+|log\..+|auth\..+|tls\..+|cluster\.(name|seeds)|limits\.max_value)$/;
+
+/** Like `planReload`, for a manager. */
+export function planManagerReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPlan {
+  const changed = changedKeys(current, wanted).filter((name) => readByManager.test(name));
+  const { tokenFile, dataTokenFile } = wanted.manager;
+  return {
+    config: {
+      ...current,
+      auth: wanted.auth,
+      manager: { ...current.manager, tokenFile, dataTokenFile },
+      log: { ...current.log, level: wanted.log.level },
+    },
+    applied: changed.filter((name) => managerReloadable.test(name)),
+    needRestart: changed.filter((name) => !managerReloadable.test(name)),
+  };
+}
+
 /** Runs `reload` and logs the settings that need a restart. An error is logged, and the server goes on as it was. */
 export function tryReload(telemetry: Telemetry, cause: string, reload: () => ReloadPlan): void {
   try {

@@ -1,4 +1,4 @@
-import { type Manager, type SharedKey, startManager } from '@memdb/clustermanager';
+import { type Manager, type ManagerAccess, startManager } from '@memdb/clustermanager';
 import { formatAddress, isLoopback } from '../../config/address.js';
 import type { MemDbConfig } from '../../config/config.js';
 import type { LoadedConfig } from '../../config/load-config.js';
@@ -11,13 +11,11 @@ import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
 import { ScriptLibrary } from '../../redis/lua/script-library.js';
 import { ScriptQueue } from '../../redis/lua/script-queue.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
-import type { CliIo } from '../context/cli-io.js';
+import { ExitCode } from '../context/cli-error.js';
 import { describeFailure } from '../context/failure.js';
 import { StopRequest } from '../context/stop-request.js';
-import { asText } from '../context/value-text.js';
 import { HttpCommands } from './http-commands.js';
-import { loadKeys } from './load-keys.js';
+import { AccessFiles } from './manager-access.js';
 import { isListenFailure, listenError } from './start-error.js';
 import { followTls, loadTls, type TlsFiles } from './tls-files.js';
 
@@ -28,9 +26,6 @@ export interface RunManagerOptions {
   readonly context: CliContext;
 }
 
-/** Long enough that a token cannot be guessed. */
-const TOKEN_CHARACTERS_MIN = 32;
-
 /** Runs the manager until it is asked to stop. Throws if it cannot start. */
 export async function runManager({ load, withParent, context }: RunManagerOptions): Promise<ExitCode> {
   const parent = withParent ? openParentChannel() : undefined;
@@ -40,7 +35,9 @@ export async function runManager({ load, withParent, context }: RunManagerOption
     for (const message of warnings) telemetry.log('warn', 'config-warning', { message });
     const files: TlsFiles | undefined = config.manager.tls && { section: 'manager', ...config.manager.tls };
     const credentials = files && loadTls(files, context.io);
-    const manager = await start(config, credentials, telemetry, context, parent);
+    const accessFiles = new AccessFiles({ config, load, io: context.io, telemetry });
+    const manager = await start(config, accessFiles.access, credentials, telemetry, context, parent);
+    accessFiles.follow((access) => manager.setAccess(access));
     credentials?.onReplaced((renewed) => manager.setTls(renewed));
     if (files && credentials) followTls(credentials, files, context.io, telemetry);
     return await untilStopped(manager, telemetry, parent);
@@ -53,14 +50,13 @@ export async function runManager({ load, withParent, context }: RunManagerOption
 
 async function start(
   config: MemDbConfig,
+  access: ManagerAccess,
   credentials: TlsCredentials | undefined,
   telemetry: JsonTelemetry,
   { io, version }: CliContext,
   parent: ParentChannel | undefined,
 ): Promise<Manager> {
-  const { manager, cluster, node, auth, tls, limits } = config;
-  const { ring, warnings } = loadKeys(auth.keysFile, io, 'admin');
-  for (const message of warnings) telemetry.log('warn', 'config-warning', { message });
+  const { manager, cluster, node, tls, limits } = config;
   for (const address of [manager.listen, manager.grpcListen]) {
     if (address === undefined || credentials !== undefined || isLoopback(address.host)) continue;
     const secret = address === manager.listen ? 'the admin key' : 'tokens and data';
@@ -78,13 +74,9 @@ async function start(
       clusterName: cluster.name,
       version,
       seeds: cluster.seeds.length > 0 ? cluster.seeds : [node.advertise],
-      // `loadKeys` made sure that there is one.
-      adminKeys: ring.all('admin') as unknown as [SharedKey, ...SharedKey[]],
-      clientKeys: ring.all('client'),
+      ...access,
       listen: manager.listen,
       grpcListen: manager.grpcListen,
-      token: readToken('token_file', manager.tokenFile, io),
-      dataToken: readToken('data_token_file', manager.dataTokenFile, io),
       valueBytesMax: limits.valueBytesMax,
       commands: (db, keyCount) => new HttpCommands(db, { nowMs: () => io.nowMs(), scripts, keyCount }),
       sessionMs: manager.sessionMs,
@@ -118,7 +110,12 @@ async function untilStopped(
   telemetry: JsonTelemetry,
   parent: ParentChannel | undefined,
 ): Promise<ExitCode> {
-  const stop = new StopRequest();
+  const stop = new StopRequest(['SIGTERM', 'SIGINT']);
+  stop.onAgain(() => {
+    telemetry.log('warn', 'stopped-at-once', { message: 'told again to end: not waiting for the rest' });
+    telemetry.flush();
+    process.exit(ExitCode.failed);
+  });
   parent?.onGone(() => stop.request());
   const cause = await stop.requested;
   telemetry.log('info', 'stopping', { message: cause });
@@ -126,15 +123,4 @@ async function untilStopped(
   stop.close();
   telemetry.flush();
   return ExitCode.done;
-}
-
-function readToken(setting: string, path: string | undefined, io: CliIo): string | undefined {
-  if (path === undefined) return undefined;
-  const token = (asText(io.readFile(path)) ?? '').trim();
-  if (token.length >= TOKEN_CHARACTERS_MIN) return token;
-  throw new CliError(
-    'config-invalid',
-    ExitCode.failed,
-    `${path} (manager.${setting}) must hold a token of at least ${TOKEN_CHARACTERS_MIN} characters, such as: openssl rand -hex 32`,
-  );
 }

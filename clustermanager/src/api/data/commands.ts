@@ -1,5 +1,5 @@
 import { z } from '@hono/zod-openapi';
-import { MemDbError } from '@memdb/client';
+import { type Client, MemDbError } from '@memdb/client';
 import { describeCluster } from '../../cluster/describe.js';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
 import type { CommandReply, CommandRunner, CommandWords } from '../../options.js';
@@ -54,10 +54,11 @@ export function registerCommands(api: Api, context: DataContext): void {
     const facts = { name: '', lastError: '', nowMs: context.world.wallMs() };
     return describeCluster(context.watcher, facts).keys;
   };
-  let runner: CommandRunner | undefined;
+  let last: { readonly db: Client; readonly runner: CommandRunner } | undefined;
   const commands = async (): Promise<CommandRunner> => {
-    runner ??= context.options.commands(await openData(context), keyCount);
-    return runner;
+    const db = await openData(context);
+    if (last?.db !== db) last = { db, runner: context.options.commands(db, keyCount) };
+    return last.runner;
   };
 
   api.openapi(route({ ...one, middleware: limit }), async (request) => {

@@ -9,8 +9,13 @@ import { Room } from './room.js';
 
 /** The dependencies of the data routes, over HTTP and gRPC. */
 export interface DataContext
-  extends Pick<ApiContext, 'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'idempotent'> {
+  extends Pick<
+    ApiContext,
+    'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'readiness' | 'stopping' | 'idempotent'
+  > {
   readonly room: Room;
+  /** One function for each open watch, which ends it if its token has ended or the manager stops. */
+  readonly watchChecks: Set<() => void>;
   /** Each call of `next` resolves in a separate turn of the event loop. */
   readonly turns: { next(): Promise<void> };
 }
@@ -25,6 +30,7 @@ export function dataContextOf(context: ApiContext): DataContext {
   return {
     ...context,
     turns: { next },
+    watchChecks: new Set(),
     room: new Room(() => world.monotonicMs()),
     // A separate store, so that the answers to programs cannot evict the answers to administrators.
     idempotent: new IdempotentAnswers(() => world.monotonicMs(), ADD_ANSWERS_MAX),
@@ -35,7 +41,7 @@ export type DataRequest = Context<ApiEnvironment>;
 
 /** The client for data requests. Rejects with an ApiError if the manager has no client key. */
 export async function openData({ data }: DataContext): Promise<Client> {
-  if (data !== undefined) return data.client ?? (await data.opened());
+  if (data.hasKey) return data.client ?? (await data.opened());
   throw new ApiError(
     501,
     'no-client-key',

@@ -12,19 +12,25 @@ const EVENTS_AT_ONCE = 100;
 /** The HTTP or gRPC client that reads a watch. */
 export interface Follower {
   readonly exchange: Exchange | undefined;
-  /** When its bearer token expires, in Unix milliseconds; undefined for never. */
-  readonly expiresAtMs: number | undefined;
+  /** Its bearer token. */
+  readonly token: string | undefined;
 }
 
 /**
- * The events of a watch, in batches, until the bearer token expires. Each batch holds `Room` until the next is asked
- * for, which bounds the memory of slow followers. Throws ApiError and MemDbError.
+ * The events of a watch, in batches, until the bearer token ends or the manager stops. Each batch holds `Room` until
+ * the next is asked for, which bounds the memory of slow followers. Throws ApiError and MemDbError.
  */
 export async function* feedOf(
-  { room, world, turns }: DataContext,
+  context: DataContext,
   watch: KeyWatch,
-  { exchange, expiresAtMs = Number.POSITIVE_INFINITY }: Follower,
+  { exchange, token }: Follower,
 ): AsyncGenerator<readonly WatchEvent[], void, undefined> {
+  const { room, turns, watchChecks } = context;
+  let ending: ApiError | undefined;
+  const check = (): void => {
+    ending ??= endingOf(context, token);
+    if (ending !== undefined) void watch.return();
+  };
   let release = (): void => {};
   const holder = (): Exchange => ({
     once: (_event, callback) => {
@@ -32,15 +38,18 @@ export async function* feedOf(
     },
     destroy: () => exchange?.destroy(),
   });
-  exchange?.once('close', () => {
+  const leave = (): void => {
     release();
+    watchChecks.delete(check);
     void watch.return();
-  });
+  };
+  exchange?.once('close', leave);
+  watchChecks.add(check);
+  check();
   try {
     for await (const events of watch.batches()) {
-      if (world.wallMs() >= expiresAtMs) {
-        throw new ApiError(401, 'not-authenticated', 'The bearer token has expired; go on with a new one.');
-      }
+      check();
+      if (ending !== undefined) break;
       const bytes = events.reduce(
         (sum, { keyBytes, bytes }) => sum + (keyBytes?.length ?? 0) + (bytes?.length ?? 0),
         0,
@@ -51,6 +60,18 @@ export async function* feedOf(
       release();
     }
   } finally {
-    release();
+    leave();
   }
+  if (ending !== undefined) throw ending;
+}
+
+/** Why a watch cannot go on; undefined while it can. */
+function endingOf({ stopping, tokens, world }: DataContext, token: string | undefined): ApiError | undefined {
+  if (stopping.aborted) return watchStopped();
+  if (tokens.verify(token, world.wallMs()) !== undefined) return undefined;
+  return new ApiError(401, 'not-authenticated', 'The bearer token has expired or was revoked; go on with a new one.');
+}
+
+export function watchStopped(): ApiError {
+  return new ApiError(503, 'shutting-down', 'This manager is stopping; go on from the last token.');
 }

@@ -1,5 +1,6 @@
 import { z } from '@hono/zod-openapi';
 import { jsonOfEvent, type WatchEvent } from '@memdb/client';
+import { bearerToken } from '../../auth/tokens.js';
 import { WATCH_BEGIN_MS } from '../../limits.js';
 import { waitFor } from '../../platform/world.js';
 import type { Api } from '../environment.js';
@@ -47,47 +48,63 @@ export function registerWatch(api: Api, context: DataContext): void {
   api.openAPIRegistry.registerPath(watchRoute);
   api.get(WATCH_PATH, async (request) => {
     request.set('kind', 'data');
-    const { expiresAtMs } = authenticateWatch(request, context);
-    const asked = checked(query, request.req.query());
-    const { key, prefix = key ?? '', from, counters } = asked;
-    if (key !== undefined && asked.prefix !== undefined) throw badRequest('Give prefix or key, not both.');
-    const wanted = Buffer.from(prefix === '' ? '' : keyOf({ key: prefix }, asked));
-    const options = {
-      prefix: wanted,
-      from: request.req.header('Last-Event-ID') || from,
-      counters: counters === 'true',
-    };
-    const watch = (await openData(context)).watch(options);
-    if (request.req.method === 'HEAD') return new Response(null, { headers: HEADERS });
-    const feed = feedOf(context, watch, { exchange: request.env?.outgoing, expiresAtMs });
-    const isWanted = ({ keyBytes }: WatchEvent): boolean =>
-      key === undefined || (keyBytes?.length ?? wanted.length) === wanted.length;
-    const nextText = async (): Promise<string | undefined> => {
-      const { done, value } = await feed.next();
-      // An id without data fires no event, but an EventSource sends it when it reconnects.
-      return done ? undefined : `${value.filter(isWanted).map(textOf).join('')}id: ${watch.token}\n\n`;
-    };
-    const first = nextText();
-    // A watch that the cluster refuses at once fails here. An unreachable cluster is waited for after a status of 200,
-    // since an EventSource never reconnects after any other status.
-    await waitFor(context.world, first, WATCH_BEGIN_MS);
-    return new Response(
-      streamOf(first, nextText, () => watch.return()),
-      { headers: HEADERS },
-    );
+    const token = authenticateWatch(request, context);
+    try {
+      return await answerWatch(request, context, token);
+    } catch (error) {
+      // An EventSource reconnects after the end of a stream, but never after a status other than 200.
+      if (dataProblemOf(error).problem.status !== 503) throw error;
+      return new Response(OPENING + failureOf(error), { headers: HEADERS });
+    }
   });
 }
 
-/** Admin tokens are refused in the URL, since URLs end up in logs. Throws ApiError. */
-function authenticateWatch({ req }: DataRequest, context: DataContext): ReturnType<typeof principalOf> {
+async function answerWatch(request: DataRequest, context: DataContext, token: string | undefined): Promise<Response> {
+  const asked = checked(query, request.req.query());
+  const { key, prefix = key ?? '', from, counters } = asked;
+  if (key !== undefined && asked.prefix !== undefined) throw badRequest('Give prefix or key, not both.');
+  const wanted = Buffer.from(prefix === '' ? '' : keyOf({ key: prefix }, asked));
+  const options = {
+    prefix: wanted,
+    from: request.req.header('Last-Event-ID') || from,
+    counters: counters === 'true',
+  };
+  const watch = (await openData(context)).watch(options);
+  if (request.req.method === 'HEAD') return new Response(null, { headers: HEADERS });
+  const feed = feedOf(context, watch, { exchange: request.env?.outgoing, token });
+  const isWanted = ({ keyBytes }: WatchEvent): boolean =>
+    key === undefined || (keyBytes?.length ?? wanted.length) === wanted.length;
+  const nextText = async (): Promise<string | undefined> => {
+    const { done, value } = await feed.next();
+    // An id without data fires no event, but an EventSource sends it when it reconnects.
+    return done ? undefined : `${value.filter(isWanted).map(textOf).join('')}id: ${watch.token}\n\n`;
+  };
+  const first = nextText();
+  // A watch that the cluster refuses at once fails here. An unreachable cluster is waited for after a status of 200.
+  await waitFor(context.world, first, WATCH_BEGIN_MS);
+  return new Response(
+    streamOf(first, nextText, () => watch.return()),
+    { headers: HEADERS },
+  );
+}
+
+/** Returns the bearer token. Admin tokens are refused in the URL, since URLs end up in logs. Throws ApiError. */
+function authenticateWatch({ req }: DataRequest, context: DataContext): string | undefined {
   const token = req.query('token');
-  if (token === undefined) return principalOf(req.header('Authorization'), context, ['client', 'admin']);
+  if (token === undefined) {
+    principalOf(req.header('Authorization'), context, ['client', 'admin']);
+    return bearerToken(req.header('Authorization'));
+  }
   const principal = context.tokens.verify(token, context.world.wallMs());
-  if (principal?.role === 'client') return principal;
+  if (principal?.role === 'client') return token;
   const advice = '?token= takes a bearer token for data. The token of an event goes into ?from=.';
   throw principal === undefined
     ? new ApiError(401, 'not-authenticated', advice)
     : new ApiError(403, 'not-permitted', advice);
+}
+
+function failureOf(error: unknown): string {
+  return `event: failure\ndata: ${JSON.stringify(dataProblemOf(error).problem)}\n\n`;
 }
 
 function textOf(event: WatchEvent): string {
@@ -108,7 +125,7 @@ function streamOf(
       let isLast = false;
       const text = await (asked ?? next()).catch((error: unknown) => {
         isLast = true;
-        return `event: failure\ndata: ${JSON.stringify(dataProblemOf(error).problem)}\n\n`;
+        return failureOf(error);
       });
       asked = undefined;
       if (isCancelled) return;

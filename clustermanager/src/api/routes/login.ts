@@ -26,7 +26,7 @@ const login = route({
 
 /** Both rate limits count failures only. The shared one refills within a second, so it delays other users briefly. */
 export function registerLogin(api: Api, { options, world, tokens, audit }: ApiContext): void {
-  const { adminKeys, clientKeys, sessionMs, telemetry } = options;
+  const { sessionMs, telemetry } = options;
   const limits = { refillMs: LOGIN_REFILL_MS, burst: LOGIN_FAILURES_MAX, sourcesMax: LOGIN_ADDRESSES_MAX };
   const perAddress = new RateLimit(limits);
   const together = new RateLimit({ refillMs: LOGIN_REFILL_ALL_MS, burst: LOGIN_FAILURES_ALL_MAX, sourcesMax: 1 });
@@ -46,7 +46,7 @@ export function registerLogin(api: Api, { options, world, tokens, audit }: ApiCo
     }
     const { adminKey, clientKey = '' } = context.req.valid('json');
     const role = adminKey === undefined ? 'client' : 'admin';
-    const keyId = adminKey === undefined ? matchKey(clientKey, clientKeys) : matchKey(adminKey, adminKeys);
+    const keyId = matchKey(adminKey ?? clientKey, tokens.keys(role));
     if (keyId === undefined) {
       failures.value++;
       perAddress.fail(address, nowMs);

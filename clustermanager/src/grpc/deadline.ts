@@ -1,0 +1,21 @@
+/** Connect times a deadline with one timer, and Node.js fires a timer of more than 24.8 days at once. */
+const DEADLINE_DAYS_MAX = 24;
+const DEADLINE_MS_MAX: number = DEADLINE_DAYS_MAX * 86_400_000;
+
+/** The units of `grpc-timeout` whose eight digits can exceed that. */
+const MS_PER_UNIT: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000 };
+
+/**
+ * Rewrites a deadline that is too far away for a timer. A stream loses it, since its client ends it on time. A unary
+ * call keeps a long one, from which its operation gets the longest timeout.
+ */
+export function limitDeadline(header: Headers, isUnary: boolean): void {
+  const limit = (name: string, ms: number, longest: string): void => {
+    if (!(ms > DEADLINE_MS_MAX)) return;
+    if (isUnary) header.set(name, longest);
+    else header.delete(name);
+  };
+  const grpc = header.get('grpc-timeout') ?? '';
+  limit('grpc-timeout', Number(grpc.slice(0, -1)) * (MS_PER_UNIT[grpc.slice(-1)] ?? 0), `${DEADLINE_DAYS_MAX * 24}H`);
+  limit('connect-timeout-ms', Number(header.get('connect-timeout-ms')), `${DEADLINE_MS_MAX}`);
+}
