@@ -4,6 +4,7 @@ import type { Address } from '../../ports/transport.js';
 import { type Arguments, integerOf, OptionReader, optionOf, shownOf, syntaxError } from '../commands/arguments.js';
 import { subcommandOf } from '../commands/command.js';
 import { prefixOfDatabase } from '../commands/database-prefix.js';
+import { REDIS_VERSION } from '../commands/redis-version.js';
 import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
 import { type ClientKey, keyOfPassword } from './password.js';
 
@@ -13,8 +14,6 @@ export interface ConnectionContext {
   readonly onAuthenticationFailed: () => void;
 }
 
-/** Tools detect features by this number. It is the last version that Redis and its forks have in common. */
-const REDIS_VERSION = '7.2.4';
 const NAME = /^[!-~]*$/;
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const LOGIN_FIRST =
