@@ -14,6 +14,7 @@ export interface ScriptSetting {
   readonly value?: string;
   readonly arguments?: readonly string[];
   readonly isReadOnly?: boolean;
+  readonly seed?: number;
 }
 
 export interface ScriptOutcome {
@@ -25,7 +26,7 @@ export interface ScriptOutcome {
 
 /** Runs a script in this process. */
 export function runScript(text: string, setting: ScriptSetting = {}): ScriptOutcome {
-  const { key, value, arguments: given = [], isReadOnly = false } = setting;
+  const { key, value, arguments: given = [], isReadOnly = false, seed = 1 } = setting;
   const source = Buffer.from(text, 'latin1');
   const script = { source, sha: createHash('sha1').update(source).digest('hex') };
   const content = { value: value === undefined ? undefined : Buffer.from(value), expiresAtMs: 0, stamp: NO_STAMP };
@@ -35,7 +36,7 @@ export function runScript(text: string, setting: ScriptSetting = {}): ScriptOutc
     isReadOnly,
     nowMs: 1_700_000_000_250,
   };
-  const { reply, next } = machine.run({ script, call, content: key === undefined ? undefined : content, seed: 1 });
+  const { reply, next } = machine.run({ script, call, content: key === undefined ? undefined : content, seed });
   const held = next === undefined ? undefined : next.value === undefined ? null : Buffer.from(next.value).toString();
   return { reply: shown(fromScript(reply)), next: held };
 }

@@ -36,9 +36,9 @@ test('a script that never ends, or breaks its thread, fails alone; those behind 
     await t.throwsAsync(run(script), { instanceOf: RedisError, message }, script);
   });
   const circle = run('local all = {} all[1] = all return all');
-  const behind = [run("redis.log(redis.LOG_WARNING, 'hello') return 1"), run('return 2')];
+  const behind = [run("redis.log(redis.LOG_WARNING, 'hello', 2) return 1"), run('return 2')];
   await Promise.all(failed);
-  t.regex(`${await circle}`, /stack overflow/);
+  t.regex(`${await circle}`, /nested more than 1000 deep/);
   t.deepEqual(await Promise.all(behind), [1, 2]);
-  t.deepEqual(telemetry.lines, ['warn hello']);
+  t.deepEqual(telemetry.lines, ['warn hello 2']);
 });

@@ -29,6 +29,19 @@ const REPLIES: readonly (readonly [script: string, reply: unknown])[] = [
   ['return tostring(1 / 3)', '0.33333333333333'],
   ["return string.format('%d', 3.7)", '3'],
   ['return {unpack({1, 2}), table.getn({1, 2}), math.pow(2, 3), math.mod(7, 4)}', [1, 2, 8, 3]],
+  // C's `long` has 64 bits.
+  ["return string.format('%d %5.1f %s %i', 1798271741000, 2.25, 'a', -2 ^ 40)", '1798271741000   2.2 a -1099511627776'],
+  [
+    "return string.format('%x %#o %016X', -1, 2 ^ 33, '1099511627776')",
+    'ffffffffffffffff 0100000000000 0000010000000000',
+  ],
+  ["return {tonumber('ffffffffff', 16), tonumber('-1', 2) / 2 ^ 60}", [1099511627775, 16]],
+  ["return {('abc'):sub(2, 2 ^ 53), ('abc'):byte(3, 1e10)}", ['bc', 99]],
+  ["return (('aa'):gsub('a', 'b', 1e10))", 'bb'],
+  ["return {type(tonumber('0x')), select(2, math.frexp(1 / 0))}", ['nil', 0]],
+  ['math.randomseed(1) return {math.random(1000000), math.random(1e10)}', [41631, 640864075]],
+  ["return select('#', pcall(function() end))", 1],
+  ['redis.set_repl(redis.REPL_ALL) return redis.REPL_ALL', 3],
   // What commands answer.
   ["return type(redis.call('get', KEYS[1]))", 'boolean'],
   ["return type(redis.call('incr', KEYS[1]))", 'number'],
@@ -70,4 +83,33 @@ test('a script has one key, and changes it in one step, up to where it fails', (
   const written = runScript("return redis.call('incr', KEYS[1])", { ...setting, isReadOnly: true });
   t.regex(`${written.reply}`, /^-ERR Write commands are not allowed from read-only scripts/);
   t.regex(`${runScript("return redis.call('eval', 'return 1', 0)").reply}`, /not allowed from script/);
+});
+
+test('math.random follows from the seed of the request alone', (t) => {
+  const draw = (seed: number): unknown => runScript('return {math.random(1e9), math.random(1e9)}', { seed }).reply;
+  const first = draw(7);
+  t.notDeepEqual(draw(7 + 2 ** 40), first);
+  runScript('math.randomseed(3)');
+  t.deepEqual(draw(7), first);
+});
+
+test('a first line with #!lua declares whether a script writes, and its other flags are ignored', (t) => {
+  const incr = "\nreturn redis.call('incr', KEYS[1])";
+  const told = (script: string, isReadOnly = false): string => `${runScript(script, { key: 'a', isReadOnly }).reply}`;
+  t.is(told(`#!lua${incr}`), '1');
+  t.is(told(`#!lua flags=allow-key-locking,allow-oom\r${incr}`), '1');
+  t.regex(told(`#!lua flags=allow-stale,no-writes${incr}`), /^-ERR Write commands are not allowed/);
+  t.is(told('#!lua flags=no-writes\nreturn 2', true), '2');
+  t.regex(told('#!lua\nreturn 2', true), /^-ERR Can not execute a script with write flag/);
+  t.regex(told("#!lua\nerror('no')"), /^-ERR user_script:2: no/);
+  t.is(told('#!lua'), '-ERR Invalid script shebang');
+  t.is(told('#!lua name=a\nreturn 1'), '-ERR Unknown lua shebang option: name=a');
+});
+
+test('a script sees the version that HELLO tells, and is told what MemDB lacks', (t) => {
+  t.deepEqual(runScript('return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}').reply, ['7.2.4', 0x070204]);
+  for (const use of ['cjson.encode(1)', 'cmsgpack.pack(1)', 'bit.bor(1)', "struct.size('b')", "loadstring('')"]) {
+    t.regex(`${runScript(`return ${use}`).reply}`, /MemDB lacks/, use);
+  }
+  t.notRegex(`${runScript('return misspelt').reply}`, /MemDB/);
 });

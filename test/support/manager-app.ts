@@ -21,7 +21,14 @@ export const DATA_TOKEN = 'a-token-for-data-that-the-tests-have-configured';
 const noScript = (): never => {
   throw new Error('no test runs a script here');
 };
-const NO_SCRIPTS = { add: noScript, find: noScript, forgetAll: noScript, compile: noScript, run: noScript };
+const NO_SCRIPTS = {
+  add: noScript,
+  find: noScript,
+  forgetAll: noScript,
+  isValid: noScript,
+  compile: noScript,
+  run: noScript,
+};
 const ADMIN_SECRET = new Uint8Array(32).fill(7);
 const CLIENT_SECRET = new Uint8Array(32).fill(8);
 

@@ -5,7 +5,7 @@ import { allDone } from '../../redis/commands/all-done.js';
 import type { Arguments } from '../../redis/commands/arguments.js';
 import { type Command, checkArity, type ServerContext, unknownCommand } from '../../redis/commands/command.js';
 import { execute } from '../../redis/commands/execute.js';
-import { Fraction, NO_LIST, RedisError, type Reply, Report, Status } from '../../redis/commands/reply.js';
+import { Fraction, NO_LIST, RedisError, type Reply, Report, Resp3Reply, Status } from '../../redis/commands/reply.js';
 import type { Scripts } from '../../redis/commands/scripts.js';
 import { COMMANDS } from '../../redis/commands/table.js';
 import { SERVER_FACTS } from '../../redis/endpoint/connection-state.js';
@@ -142,6 +142,7 @@ function admitted(reply: Reply, command: Command, bound: ReplyBound): Reply {
 /** The approximate size of the values in a reply. */
 function bytesIn(reply: Reply): number {
   if (typeof reply === 'string' || reply instanceof Uint8Array) return reply.length;
+  if (reply instanceof Resp3Reply) return bytesIn(reply.value.plain);
   if (!Array.isArray(reply) && !(reply instanceof Map)) return 0;
   return [...reply.values()].reduce((sum: number, item: Reply) => sum + bytesIn(item), 0);
 }
@@ -162,6 +163,7 @@ function plainReply(reply: Reply): CommandReply {
   if (reply === NO_LIST) return null;
   if (reply instanceof Status) return { status: reply.text };
   if (reply instanceof Report || reply instanceof Fraction) return reply.text;
+  if (reply instanceof Resp3Reply) return plainReply(reply.value.plain);
   if (reply instanceof Map) return [...reply].flatMap(([name, value]) => [name, plainReply(value)]);
   return Array.isArray(reply) ? reply.map(plainReply) : (reply as CommandReply);
 }

@@ -7,12 +7,39 @@ class TextReply {
   }
 }
 
+/** Replaces line breaks with spaces. In a reply that has no length, they would begin the next reply. */
+export function oneLine(text: string): string {
+  return text.replaceAll(/[\r\n]/g, ' ');
+}
+
 /** A simple string of the protocol, such as OK. */
-export class Status extends TextReply {}
+export class Status extends TextReply {
+  constructor(text: string) {
+    super(oneLine(text));
+  }
+}
 /** Text for people, such as the reply to INFO: a verbatim string in RESP3, a bulk string in RESP2. */
 export class Report extends TextReply {}
 /** A decimal number: a double in RESP3, a bulk string in RESP2. */
 export class Fraction extends TextReply {}
+
+/** The types of RESP3 that only scripts return. RESP2 and HTTP have `plain` in their place. */
+export type Resp3<List> =
+  | { readonly type: 'boolean'; readonly plain: number }
+  | { readonly type: 'big-number'; readonly plain: string }
+  /** `format` has a character for each byte. */
+  | { readonly type: 'verbatim'; readonly format: string; readonly plain: Uint8Array }
+  | { readonly type: 'set'; readonly plain: List }
+  /** Keys and values take turns. */
+  | { readonly type: 'map'; readonly plain: List };
+
+export class Resp3Reply {
+  readonly value: Resp3<readonly Reply[]>;
+
+  constructor(value: Resp3<readonly Reply[]>) {
+    this.value = value;
+  }
+}
 
 /** Pub/sub messages, sent one after the other: pushes in RESP3, arrays in RESP2. */
 export class Pushes {
@@ -42,6 +69,7 @@ export type Reply =
   | Status
   | Report
   | Fraction
+  | Resp3Reply
   | Pushes
   | RedisError
   | readonly Reply[]

@@ -54,8 +54,12 @@ async function manage(given: Arguments, { scripts }: ServerContext): Promise<Rep
       await scripts.compile(script);
       return script.sha;
     }
-    case 'EXISTS':
-      return [first, ...more].map((sha) => (scripts.find(byteText(sha).toLowerCase()) === undefined ? 0 : 1));
+    case 'EXISTS': {
+      const found = [first, ...more].map((sha) => scripts.find(byteText(sha).toLowerCase()));
+      const replies: number[] = [];
+      for (const script of found) replies.push(script !== undefined && (await scripts.isValid(script)) ? 1 : 0);
+      return replies;
+    }
     default:
       checkFlushMode(given.slice(1));
       scripts.forgetAll();

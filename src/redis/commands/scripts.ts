@@ -23,6 +23,8 @@ export interface Scripts {
   add(source: Uint8Array): Script;
   find(sha: string): Script | undefined;
   forgetAll(): void;
+  /** Whether the script compiles. One that does not is forgotten as soon as that is known. */
+  isValid(script: Script): Promise<boolean>;
   /** Rejects with a RedisError if the script is not valid Lua. */
   compile(script: Script): Promise<void>;
   /** `content` is the current content of the script's key. */

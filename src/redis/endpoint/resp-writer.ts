@@ -1,5 +1,15 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
-import { Fraction, NO_LIST, Pushes, RedisError, type Reply, Report, Status } from '../commands/reply.js';
+import {
+  Fraction,
+  NO_LIST,
+  oneLine,
+  Pushes,
+  RedisError,
+  type Reply,
+  Report,
+  Resp3Reply,
+  Status,
+} from '../commands/reply.js';
 
 const [CR, LF, ZERO, BULK] = Buffer.from('\r\n0$');
 const LINE_END = '\r\n';
@@ -19,8 +29,13 @@ export function writeReply(out: OutgoingBuffer, reply: Reply, version: number): 
   else if (reply instanceof Fraction) {
     if (version === 3) out.appendText(`,${reply.text}${LINE_END}`);
     else writeText(out, reply.text);
-  } else if (reply instanceof Report) writeReport(out, reply.text, version);
-  else if (reply instanceof Map) writeMap(out, reply, version);
+  } else if (reply instanceof Report) {
+    if (version === 3) writeVerbatim(out, 'txt', Buffer.from(reply.text));
+    else writeText(out, reply.text);
+  } else if (reply instanceof Resp3Reply) {
+    if (version === 3) writeResp3(out, reply.value);
+    else writeReply(out, reply.value.plain, version);
+  } else if (reply instanceof Map) writeMap(out, reply, version);
   else if (reply instanceof Pushes) {
     for (const message of reply.messages) writeList(out, version === 3 ? '>' : '*', message, version);
   } else writeList(out, '*', reply as readonly Reply[], version);
@@ -33,7 +48,7 @@ function writeList(out: OutgoingBuffer, type: string, items: readonly Reply[], v
 
 /** An error has one line, and begins with its code. */
 export function writeError(out: OutgoingBuffer, message: string): void {
-  out.appendText(`-${message.replaceAll(/[\r\n]+/g, ' ')}${LINE_END}`);
+  out.appendText(`-${oneLine(message)}${LINE_END}`);
 }
 
 export function writeNil(out: OutgoingBuffer, version: number): void {
@@ -70,15 +85,24 @@ function writeText(out: OutgoingBuffer, text: string): void {
   writeBulk(out, Buffer.from(text));
 }
 
-function writeReport(out: OutgoingBuffer, text: string, version: number): void {
-  if (version === 2) {
-    writeText(out, text);
-    return;
-  }
-  const bytes = Buffer.from(`txt:${text}`);
-  out.appendText(`=${bytes.length}${LINE_END}`);
-  out.append(bytes);
+/** The format has exactly three bytes. */
+function writeVerbatim(out: OutgoingBuffer, format: string, text: Uint8Array): void {
+  const head = Buffer.from(`${format.slice(0, 3).padEnd(3)}:`, 'latin1');
+  out.appendText(`=${head.length + text.length}${LINE_END}`);
+  out.append(head);
+  out.append(text);
   out.appendText(LINE_END);
+}
+
+function writeResp3(out: OutgoingBuffer, value: Resp3Reply['value']): void {
+  if (value.type === 'boolean') out.appendText(`#${value.plain === 1 ? 't' : 'f'}${LINE_END}`);
+  else if (value.type === 'big-number') out.appendText(`(${value.plain}${LINE_END}`);
+  else if (value.type === 'verbatim') writeVerbatim(out, value.format, value.plain);
+  else if (value.type === 'set') writeList(out, '~', value.plain, 3);
+  else {
+    out.appendText(`%${value.plain.length / 2}${LINE_END}`);
+    for (const item of value.plain) writeReply(out, item, 3);
+  }
 }
 
 function writeMap(out: OutgoingBuffer, map: ReadonlyMap<string, Reply>, version: number): void {

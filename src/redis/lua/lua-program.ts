@@ -4,11 +4,18 @@ export type Pointer = number;
 /** A function that Lua can call. It takes its arguments from the stack of `state` and returns its number of results. */
 export type LuaCallback = (state: Pointer) => number;
 
+/** Types of values (lua.h). */
+export const LuaType = { nil: 0, boolean: 1, number: 3, string: 4, table: 5 } as const;
+/** The stack index that stands for the table of global variables (lua.h). */
+export const GLOBALS = -10002;
+
 /** The C interface of Lua 5.1 (lua.h, lauxlib.h), as far as it is used here. */
 export interface LuaProgram {
   readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): number };
   /** Makes a function for Lua; it can be pushed by `lua_pushcclosure`. */
   addCallback(callback: LuaCallback): Pointer;
+  /** The function behind a pointer from `lua_tocfunction`. */
+  callbackAt(pointer: Pointer): LuaCallback;
   /** The lower and upper end of the C stack, whose content does not matter between two calls. */
   emscripten_stack_get_end(): Pointer;
   emscripten_stack_get_base(): Pointer;
@@ -27,16 +34,22 @@ export interface LuaProgram {
   lua_gettop(state: Pointer): number;
   lua_settop(state: Pointer, index: number): void;
   lua_remove(state: Pointer, index: number): void;
+  lua_replace(state: Pointer, index: number): void;
+  lua_isnumber(state: Pointer, index: number): number;
   lua_type(state: Pointer, index: number): number;
   lua_toboolean(state: Pointer, index: number): number;
   lua_tonumber(state: Pointer, index: number): number;
   lua_tolstring(state: Pointer, index: number, bytes: Pointer): Pointer;
+  lua_tocfunction(state: Pointer, index: number): Pointer;
+  lua_pushnil(state: Pointer): void;
+  lua_pushvalue(state: Pointer, index: number): void;
   lua_pushboolean(state: Pointer, value: number): void;
   lua_pushnumber(state: Pointer, value: number): void;
   lua_pushlstring(state: Pointer, text: Pointer, bytes: number): void;
   lua_pushcclosure(state: Pointer, callback: Pointer, values: number): void;
   lua_newuserdata(state: Pointer, bytes: number): Pointer;
   lua_createtable(state: Pointer, items: number, fields: number): void;
+  lua_next(state: Pointer, table: number): number;
   lua_rawget(state: Pointer, table: number): void;
   lua_rawgeti(state: Pointer, table: number, index: number): void;
   lua_rawset(state: Pointer, table: number): void;
@@ -47,7 +60,7 @@ export interface LuaProgram {
 interface Internals extends LuaProgram {
   readonly __indirect_function_table: {
     readonly length: number;
-    get(index: number): (...given: number[]) => void;
+    get(index: number): (...given: number[]) => number;
     set(index: number, value: unknown): void;
     grow(by: number): number;
   };
@@ -132,7 +145,7 @@ export function startLua(module: object): LuaProgram {
     table.set(index, asCompiled(callback));
     return index;
   };
-  return { ...program, addCallback };
+  return { ...program, addCallback, callbackAt: (pointer) => table.get(pointer) };
 }
 
 const LONG_JUMP: unique symbol = Symbol('longjmp');

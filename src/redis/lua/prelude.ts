@@ -1,3 +1,7 @@
+import { REDIS_VERSION } from '../commands/redis-version.js';
+
+const [MAJOR, MINOR, PATCH] = REDIS_VERSION.split('.').map(Number);
+
 /**
  * Lua code that sets up the environment of scripts. It adds the table `redis`, and removes the functions that load
  * code, print, or inspect the interpreter. Error messages are those of Redis.
@@ -5,15 +9,22 @@
  * It receives the callbacks of `ScriptMachine`, and returns an error handler and a function that runs a script.
  */
 export const PRELUDE: string = String.raw`
-local fetch, command, sha1hex, log, answer = ...
+local fetch, compiled, command, sha1hex, log, answer = ...
 local error, find, format, loadstring, pcall, rawset, select, sub, tostring, type, unpack =
   error, string.find, string.format, loadstring, pcall, rawset, select, string.sub, tostring, type, unpack
 local globals = _G
+local concat, floor, match, tonumber = table.concat, math.floor, string.match, tonumber
 local sha
+local resp = 2
 
+-- What scripts have in Redis or Valkey, but not here.
+local lacking = {}
 for _, name in ipairs({
-  'collectgarbage', 'dofile', 'gcinfo', 'getfenv', 'load', 'loadfile', 'loadstring', 'newproxy', 'print', 'setfenv'
-}) do globals[name] = nil end
+  'bit', 'cjson', 'cmsgpack', 'struct', 'os', 'server', 'collectgarbage', 'gcinfo', 'getfenv', 'load', 'loadstring', 'setfenv'
+}) do globals[name], lacking[name] = nil, true end
+dofile, loadfile, newproxy, print = nil
+
+local function fail(text) error({ err = 'ERR ' .. text }) end
 
 local function ask(...)
   local given, count = { ... }, select('#', ...)
@@ -26,12 +37,23 @@ local function ask(...)
       return { err = 'ERR Lua redis lib command arguments must be strings or integers' }
     end
   end
-  return command(unpack(given, 1, count))
+  return command(resp, unpack(given, 1, count))
 end
 
+local WRONG_ARGUMENTS = 'ERR wrong number or type of arguments'
+
 redis = {
+  REDIS_VERSION = '${REDIS_VERSION}', REDIS_VERSION_NUM = ${(MAJOR << 16) | (MINOR << 8) | PATCH},
   LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
-  log = log,
+  REPL_NONE = 0, REPL_AOF = 1, REPL_REPLICA = 2, REPL_SLAVE = 2, REPL_ALL = 3,
+  log = function(level, ...)
+    local words = {}
+    for index = 1, select('#', ...) do
+      local word = select(index, ...)
+      if type(word) == 'string' or type(word) == 'number' then words[#words + 1] = word end
+    end
+    log(level, concat(words, ' '))
+  end,
   sha1hex = sha1hex,
   pcall = ask,
   call = function(...)
@@ -39,25 +61,46 @@ redis = {
     if type(reply) == 'table' and reply.err then error(reply) end
     return reply
   end,
-  status_reply = function(text) return { ok = text } end,
+  status_reply = function(text) return type(text) == 'string' and { ok = text } or { err = WRONG_ARGUMENTS } end,
   error_reply = function(text)
+    if type(text) ~= 'string' then return { err = WRONG_ARGUMENTS } end
     if sub(text, 1, 1) == '-' then text = sub(text, 2) end
-    return { err = find(text, ' ', 1, true) and text or 'ERR ' .. text }
+    local code, message = match(text, '^(.-) (.*)$')
+    return { err = (code or 'ERR') .. ' ' .. match(message or text, '^[\r\n]*(.-)[\r\n]*$') }
   end,
-  -- Scripts call this before they ask for the time. MemDB only ever replicates effects.
+  setresp = function(...)
+    if select('#', ...) ~= 1 then fail('redis.setresp() requires one argument.') end
+    local version = floor(tonumber((...)) or 0)
+    if version ~= 2 and version ~= 3 then fail('RESP version must be 2 or 3.') end
+    resp = version
+  end,
+  -- MemDB replicates the effects of every write, whatever a script asks for.
   replicate_commands = function() return true end,
+  set_repl = function(...)
+    if select('#', ...) ~= 1 then fail('redis.set_repl() requires one argument.') end
+    local flags = tonumber((...)) or 0
+    if flags <= -1 or flags >= 4 then
+      fail('Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.')
+    end
+  end,
+  -- As in Redis outside its debugger.
+  breakpoint = function() return false end,
+  debug = function() end,
+  acl_check_cmd = function() fail('MemDB lacks redis.acl_check_cmd, since it has no ACL') end,
 }
 
 -- A command's error travels as a table, but a script that catches it gets text.
-local function caught(done, problem, ...)
-  if not done and type(problem) == 'table' and problem.err then return done, problem.err end
-  return done, problem, ...
+local function caught(done, ...)
+  local problem = ...
+  if not done and type(problem) == 'table' and type(problem.err) == 'string' then return done, problem.err end
+  return done, ...
 end
 globals.pcall = function(...) return caught(pcall(...)) end
 
 setmetatable(globals, {
   __index = function(_, name)
-    error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
+    local why = lacking[name] and ': MemDB lacks this part of Lua' or ''
+    error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'" .. why, 2)
   end,
   __newindex = function() error('Attempt to modify a readonly table', 2) end,
 })
@@ -72,15 +115,17 @@ local function inWords(problem)
 end
 
 return inWords, function()
-  local source, keys, arguments
-  source, sha, keys, arguments = fetch()
+  local source
+  source, sha = fetch()
   -- Refuse bytecode, which could do things that no source code can.
-  if find(source, '^\27') then return answer({ err = 'ERR a script is text' }) end
+  if find(source, '^\27') then return answer(resp, { err = 'ERR a script is text' }) end
   local chunk, problem = loadstring(source, '@user_script')
-  if not chunk then return answer({ err = 'ERR Error compiling script (new function): ' .. problem }) end
-  if not keys then return answer(nil) end
+  if not chunk then return answer(resp, { err = 'ERR Error compiling script (new function): ' .. problem }) end
+  local keys, arguments = compiled()
+  if not keys then return end
   rawset(globals, 'KEYS', keys)
   rawset(globals, 'ARGV', arguments)
-  answer((chunk()))
+  local reply = chunk()
+  answer(resp, reply)
 end
 `;

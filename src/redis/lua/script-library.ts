@@ -5,7 +5,7 @@ import type { LogLevel, Telemetry } from '../../ports/telemetry.js';
 import type { Looked } from '../commands/plan.js';
 import { RedisError } from '../commands/reply.js';
 import type { Script, ScriptCall, Scripts } from '../commands/scripts.js';
-import { fromScript, type ScriptLog } from './script.js';
+import { fromScript, type ScriptLog, type ScriptRequest, type ScriptResult } from './script.js';
 import type { ScriptQueue } from './script-queue.js';
 
 /** Limit for the source of all cached scripts together. */
@@ -21,6 +21,8 @@ export class ScriptLibrary implements Scripts {
   readonly #share: ((source: Uint8Array) => Promise<void>) | undefined;
   /** In order of use, most recent last. */
   readonly #kept: Map<string, Script> = new Map();
+  /** Whether a script compiles, once the thread has tried. */
+  readonly #validity: WeakMap<Script, boolean> = new WeakMap();
   #keptBytes = 0;
 
   /** `share` passes a loaded script to the other processes behind the port, since its client may reach any next. */
@@ -40,8 +42,7 @@ export class ScriptLibrary implements Scripts {
     this.#keptBytes += source.length;
     for (const oldest of this.#kept.values()) {
       if (this.#keptBytes <= KEPT_BYTES_MAX) break;
-      this.#kept.delete(oldest.sha);
-      this.#keptBytes -= oldest.source.length;
+      this.#forget(oldest);
     }
     return script;
   }
@@ -59,8 +60,12 @@ export class ScriptLibrary implements Scripts {
     this.#keptBytes = 0;
   }
 
+  async isValid(script: Script): Promise<boolean> {
+    return this.#validity.get(script) ?? (await this.#compile(script)).isValid;
+  }
+
   async compile(script: Script): Promise<void> {
-    const { reply } = await this.#queue.run({ script, call: undefined, content: undefined, seed: 0 });
+    const { reply } = await this.#compile(script);
     const answer = fromScript(reply);
     if (answer instanceof RedisError) throw answer;
     await this.#share?.(script.source);
@@ -68,9 +73,24 @@ export class ScriptLibrary implements Scripts {
 
   async run(script: Script, call: ScriptCall, content: KeyContent | undefined): Promise<Looked> {
     const seed = this.#random.uint32() * 2 ** 16 + (this.#random.uint32() >>> 16);
-    const { reply, next, logs } = await this.#queue.run({ script, call, content, seed });
+    const { reply, next, logs } = await this.#ask({ script, call, content, seed });
     for (const line of logs) this.#log(script.sha, line);
     return { reply: fromScript(reply), ...(next && { next }) };
+  }
+
+  #compile(script: Script): Promise<ScriptResult> {
+    return this.#ask({ script, call: undefined, content: undefined, seed: 0 });
+  }
+
+  async #ask(request: ScriptRequest): Promise<ScriptResult> {
+    const result = await this.#queue.run(request);
+    this.#validity.set(request.script, result.isValid);
+    if (!result.isValid) this.#forget(request.script);
+    return result;
+  }
+
+  #forget({ sha, source }: Script): void {
+    if (this.#kept.delete(sha)) this.#keptBytes -= source.length;
   }
 
   #log(script: string, { level, message }: ScriptLog): void {

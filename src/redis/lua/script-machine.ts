@@ -1,13 +1,20 @@
 import { createHash } from 'node:crypto';
 import { KeyView } from '../commands/key-view.js';
+import { RedisError } from '../commands/reply.js';
+import type { ScriptCall } from '../commands/scripts.js';
 import { type LuaProgram, PAGE_BYTES, type Pointer, startLua } from './lua-program.js';
 import { LENGTH_BYTES, LuaStack } from './lua-stack.js';
 import { PRELUDE } from './prelude.js';
+import { Rand48 } from './rand48.js';
 import { redisCall } from './redis-call.js';
+import { ReplyReader } from './reply-reader.js';
 import { type ScriptLog, type ScriptRequest, type ScriptResult, type ScriptValue, toScript } from './script.js';
+import { splitShebang } from './shebang.js';
+import { openLibraries } from './standard-library.js';
 
 /** LUA_ERRRUN (lua.h): a runtime error, which has passed through the error handler. */
 const ERROR_RUN = 2;
+const WRITES_IN_READ_ONLY = 'ERR Can not execute a script with write flag using *_ro command.';
 const LOG_LINES_MAX = 100;
 const LOG_BYTES_MAX = 1024;
 
@@ -19,7 +26,12 @@ export class ScriptMachine {
   readonly #length: Pointer;
   readonly #stack: Pointer;
   readonly #start: readonly MemoryPart[];
-  #request: ScriptRequest | undefined;
+  readonly #random: Rand48 = new Rand48();
+  #code: Uint8Array = new Uint8Array(0);
+  #sha = '';
+  /** Undefined if the script is only to be compiled. */
+  #call: ScriptCall | undefined;
+  #isValid = false;
   #view: KeyView = new KeyView(undefined);
   #reply: ScriptValue = null;
   #logs: ScriptLog[] = [];
@@ -30,13 +42,10 @@ export class ScriptMachine {
     const state = lua.luaL_newstate();
     this.#lua = lua;
     this.#state = state;
-    lua.luaopen_base(state);
-    lua.luaopen_string(state);
-    lua.luaopen_table(state);
-    lua.luaopen_math(state);
-    lua.lua_settop(state, 0);
     this.#length = lua.lua_newuserdata(state, LENGTH_BYTES + 1);
     new Uint8Array(lua.memory.buffer).fill(0, this.#length, this.#length + LENGTH_BYTES + 1);
+    openLibraries(lua, this.#mainStack(), this.#random);
+    lua.lua_settop(state, 1);
     this.#openPrelude();
     this.#stack = lua.stackSave();
     this.#start = memoryParts(lua);
@@ -47,24 +56,47 @@ export class ScriptMachine {
     return this.#lua.memory.buffer.byteLength;
   }
 
-  run(request: ScriptRequest): ScriptResult {
+  run({ script, call, content, seed }: ScriptRequest): ScriptResult {
+    const parts = splitShebang(script.source);
+    if (parts instanceof RedisError)
+      return { reply: { err: parts.message }, next: undefined, logs: [], isValid: false };
+    const isRefused = parts.writes === true && call?.isReadOnly === true;
+    this.#code = parts.code;
+    this.#sha = script.sha;
+    this.#call =
+      call === undefined || isRefused ? undefined : { ...call, isReadOnly: call.isReadOnly || parts.writes === false };
+    this.#view = new KeyView(content);
+    this.#random.start(seed);
+    const reply = this.#runLua();
+    const isValid = this.#isValid;
+    return {
+      reply: isRefused && isValid ? { err: WRITES_IN_READ_ONLY } : reply,
+      next: this.#view.next,
+      logs: this.#logs,
+      isValid,
+    };
+  }
+
+  #runLua(): ScriptValue {
     const lua = this.#lua;
     const memory = new Uint8Array(lua.memory.buffer);
     for (const { start, bytes } of this.#start) memory.set(bytes, start);
     lua.stackRestore(this.#stack);
-    this.#request = request;
-    this.#view = new KeyView(request.content);
+    this.#isValid = false;
     this.#reply = null;
     this.#logs = [];
     // The prelude has left its error handler at stack index 2, and the function that runs a script on top.
     const status = lua.lua_pcall(this.#state, 0, 0, 2);
     // Other errors, such as lack of memory, bypass the handler and so lack the prefix.
-    const reply = status === 0 ? this.#reply : { err: `${status === ERROR_RUN ? '' : 'ERR '}${this.#problem()}` };
-    return { reply, next: this.#view.next, logs: this.#logs };
+    return status === 0 ? this.#reply : { err: `${status === ERROR_RUN ? '' : 'ERR '}${this.#problem()}` };
+  }
+
+  #mainStack(): LuaStack {
+    return new LuaStack(this.#lua, this.#state, this.#length);
   }
 
   #problem(): string {
-    return Buffer.from(new LuaStack(this.#lua, this.#state, this.#length).bytesAt(-1)).toString();
+    return this.#mainStack().textAt(-1, 'utf8');
   }
 
   #openPrelude(): void {
@@ -74,47 +106,50 @@ export class ScriptMachine {
     new Uint8Array(lua.memory.buffer).set(source, at);
     const problem = lua.luaL_loadbuffer(this.#state, at, source.length - 1, at);
     lua.lua_remove(this.#state, -2);
-    const callbacks = [this.#fetch, this.#command, this.#hash, this.#log, this.#answer];
-    for (const callback of callbacks) {
-      const run = (state: Pointer): number => callback(new LuaStack(lua, state, this.#length), state);
-      lua.lua_pushcclosure(this.#state, lua.addCallback(run), 0);
-    }
+    const callbacks = [this.#fetch, this.#compiled, this.#command, this.#hash, this.#log, this.#answer];
+    for (const callback of callbacks) this.#mainStack().pushFunction(callback);
     if (problem !== 0 || lua.lua_pcall(this.#state, callbacks.length, 2, 0) !== 0) throw new Error(this.#problem());
   }
 
-  /** Pushes the script's source and SHA-1, and then KEYS and ARGV unless it is only to be compiled. */
+  /** Pushes the script's code and SHA-1. */
   readonly #fetch = (stack: LuaStack): number => {
-    const { script, call } = this.#request ?? {};
-    if (script === undefined) return 0;
-    stack.push(script.source);
-    stack.push(Buffer.from(script.sha));
-    if (call === undefined) return 2;
-    stack.push(call.key === undefined ? [] : [call.key]);
-    stack.push(call.arguments);
-    return 4;
+    stack.push(this.#code);
+    stack.push(this.#sha);
+    return 2;
   };
 
-  readonly #command = (stack: LuaStack, state: Pointer): number => {
-    const given = Array.from({ length: this.#lua.lua_gettop(state) }, (_, index) => stack.bytesAt(index + 1));
-    const call = this.#request?.call;
-    stack.push(call === undefined ? null : toScript(redisCall(given, call, this.#view)));
+  /** Notes that the script has compiled. Pushes KEYS and ARGV if it is to run. */
+  readonly #compiled = (stack: LuaStack): number => {
+    const call = this.#call;
+    this.#isValid = true;
+    if (call === undefined) return 0;
+    stack.push(call.key === undefined ? [] : [call.key]);
+    stack.push(call.arguments);
+    return 2;
+  };
+
+  /** Takes the version of RESP, and the words of a command. */
+  readonly #command = (stack: LuaStack): number => {
+    const given = Array.from({ length: stack.size - 1 }, (_, index) => stack.bytesAt(index + 2));
+    const call = this.#call;
+    stack.push(call === undefined ? null : toScript(redisCall(given, call, this.#view), stack.numberAt(1)));
     return 1;
   };
 
   readonly #hash = (stack: LuaStack): number => {
-    stack.push(Buffer.from(createHash('sha1').update(stack.bytesAt(1)).digest('hex')));
+    stack.push(createHash('sha1').update(stack.bytesAt(1)).digest('hex'));
     return 1;
   };
 
-  readonly #log = (stack: LuaStack, state: Pointer): number => {
-    const level = this.#lua.lua_tonumber(state, 1);
+  readonly #log = (stack: LuaStack): number => {
     const message = Buffer.from(stack.bytesAt(2).subarray(0, LOG_BYTES_MAX)).toString();
-    if (this.#logs.length < LOG_LINES_MAX) this.#logs.push({ level, message });
+    if (this.#logs.length < LOG_LINES_MAX) this.#logs.push({ level: stack.numberAt(1), message });
     return 0;
   };
 
+  /** Takes the version of RESP, and what the script has returned. */
   readonly #answer = (stack: LuaStack): number => {
-    this.#reply = stack.top();
+    this.#reply = new ReplyReader(stack, stack.numberAt(1)).pop();
     return 0;
   };
 }

@@ -1,0 +1,24 @@
+const MULTIPLIER = 0x5deece66dn;
+const INCREMENT = 0xbn;
+const OUTPUT_MAX: number = 2 ** 31 - 1;
+
+/** POSIX's `lrand48`, which Redis has behind `math.random`. So `math.randomseed` gives the same sequence as there. */
+export class Rand48 {
+  #state = 0n;
+
+  /** Sets all 48 bits of the state. */
+  start(state: number): void {
+    this.#state = BigInt(state);
+  }
+
+  /** `srand48`. */
+  seed(seed: number): void {
+    this.start((seed >>> 0) * 2 ** 16 + 0x330e);
+  }
+
+  /** At least 0, and less than 1. */
+  fraction(): number {
+    this.#state = BigInt.asUintN(48, this.#state * MULTIPLIER + INCREMENT);
+    return (Number(this.#state >> 17n) % OUTPUT_MAX) / OUTPUT_MAX;
+  }
+}

@@ -1,0 +1,123 @@
+import { toLong } from './c-integers.js';
+import { LuaType } from './lua-program.js';
+import type { LuaStack } from './lua-stack.js';
+import type { ScriptValue } from './script.js';
+
+/**
+ * Limit for tables within tables. Everything that handles a reply later is recursive: the copy between threads, the
+ * writers of RESP and JSON, and most clients. The first of them overflows its stack at about twice this depth.
+ */
+export const DEPTH_MAX = 1000;
+/** Approximate memory overhead of one value. */
+const VALUE_BYTES = 64;
+
+/** Converts what a script returns as Redis does. A reply that is too long or too deep raises a Lua error. */
+export class ReplyReader {
+  readonly #stack: LuaStack;
+  readonly #version: number;
+
+  /** `version` is the one that the script has chosen with `redis.setresp`. */
+  constructor(stack: LuaStack, version: number) {
+    this.#stack = stack;
+    this.#version = version;
+  }
+
+  /** Takes the value at the top off the stack. `depth` tables enclose it. */
+  pop(depth = 0): ScriptValue {
+    this.#stack.take(VALUE_BYTES);
+    const value = this.#top(depth);
+    this.#stack.pop();
+    return value;
+  }
+
+  #top(depth: number): ScriptValue {
+    const stack = this.#stack;
+    switch (stack.typeAt(-1)) {
+      case LuaType.boolean: {
+        const plain = stack.lua.lua_toboolean(stack.state, -1);
+        if (this.#version === 3) return { type: 'boolean', plain };
+        return plain === 1 ? 1 : null;
+      }
+      case LuaType.number: {
+        const whole = Math.trunc(stack.numberAt(-1));
+        return Number.isSafeInteger(whole) ? whole + 0 : toLong(whole);
+      }
+      case LuaType.string:
+        return stack.bytesAt(-1);
+      case LuaType.table:
+        if (depth >= DEPTH_MAX) stack.raise(`ERR the reply has tables nested more than ${DEPTH_MAX} deep`);
+        return (this.#hasStringKey() ? this.#typed(depth + 1) : undefined) ?? this.#list(depth + 1);
+      default:
+        return null;
+    }
+  }
+
+  /** Most tables are lists, and this is much faster than to look for each field that names a type. */
+  #hasStringKey(): boolean {
+    const stack = this.#stack;
+    stack.push(null);
+    while (stack.lua.lua_next(stack.state, -2) !== 0) {
+      stack.pop();
+      if (!stack.isStringAt(-1)) continue;
+      stack.pop();
+      return true;
+    }
+    return false;
+  }
+
+  /** A table with a field that names a type, such as `{ok = 'fine'}`. Of several such fields the first here counts. */
+  #typed(depth: number): ScriptValue | undefined {
+    const stack = this.#stack;
+    const text = (): string => stack.textAt(-1, 'utf8');
+    return (
+      this.#field('err', LuaType.string, () => ({ err: text() })) ??
+      this.#field('ok', LuaType.string, () => ({ ok: text() })) ??
+      this.#field('double', LuaType.number, () => ({ double: stack.numberAt(-1) })) ??
+      this.#field('big_number', LuaType.string, () => ({ type: 'big-number', plain: text() })) ??
+      this.#field('verbatim_string', LuaType.table, () => this.#verbatim()) ??
+      this.#field('map', LuaType.table, () => ({ type: 'map', plain: this.#entries(depth + 1, true) })) ??
+      this.#field('set', LuaType.table, () => ({ type: 'set', plain: this.#entries(depth + 1, false) }))
+    );
+  }
+
+  /** Calls `read` with a field of the table at the top of the stack, if the field has this type. */
+  #field<const Value>(name: string, type: number, read: () => Value): Value | undefined {
+    const value = this.#stack.pushField(name) === type ? read() : undefined;
+    this.#stack.pop();
+    return value;
+  }
+
+  #verbatim(): ScriptValue | undefined {
+    const format = this.#field('format', LuaType.string, () => this.#stack.textAt(-1));
+    const plain = this.#field('string', LuaType.string, () => this.#stack.bytesAt(-1));
+    return format === undefined || plain === undefined ? undefined : { type: 'verbatim', format, plain };
+  }
+
+  /** The keys of a table, each followed by its value if `withValues`. */
+  #entries(depth: number, withValues: boolean): ScriptValue[] {
+    const { lua, state } = this.#stack;
+    const items: ScriptValue[] = [];
+    this.#stack.push(null);
+    while (lua.lua_next(state, -2) !== 0) {
+      // `lua_next` needs the key again, so a copy is read.
+      lua.lua_pushvalue(state, -2);
+      items.push(this.pop(depth));
+      if (withValues) items.push(this.pop(depth));
+      else this.#stack.pop();
+    }
+    return items;
+  }
+
+  /** The items of a table up to the first nil. */
+  #list(depth: number): ScriptValue[] {
+    const stack = this.#stack;
+    const items: ScriptValue[] = [];
+    for (;;) {
+      stack.lua.lua_rawgeti(stack.state, -1, items.length + 1);
+      if (stack.typeAt(-1) === LuaType.nil) break;
+      items.push(this.pop(depth));
+    }
+    stack.pop();
+    return items;
+  }
+}

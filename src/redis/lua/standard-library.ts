@@ -1,0 +1,140 @@
+import { INTEGER_BASES, parseUnsigned, printInteger, toInt, toLong } from './c-integers.js';
+import type { LuaProgram } from './lua-program.js';
+import type { LuaStack } from './lua-stack.js';
+import type { Rand48 } from './rand48.js';
+
+/**
+ * Runs in place of a function of Lua's library. It may change the arguments before it calls `original`, and the results
+ * afterwards. The original checks the arguments, so errors are Lua's own.
+ */
+type Adapter = (stack: LuaStack, original: () => number) => number;
+
+const INT_MAX: number = 2 ** 31 - 1;
+/** A directive as Lua reads it. Lua refuses one with more flags or digits. */
+const DIRECTIVE = /%(?:%|([-+ #0]*)(\d*)(?:\.(\d*))?(.?))/gs;
+/** This C library reads a prefix without digits as 0. */
+const NO_DIGITS = /^\s*[+-]?0x\s*$/i;
+const [FLAGS_MAX, DIGITS_MAX] = [5, 2];
+
+/**
+ * Opens the libraries of Lua that Redis has, and makes them compute as they do there. C's `long` and `ptrdiff_t` have 64
+ * bits in Redis but 32 in WebAssembly, and Redis has its own `math.random`.
+ */
+export function openLibraries(lua: LuaProgram, main: LuaStack, random: Rand48): void {
+  for (const open of [lua.luaopen_base, lua.luaopen_string, lua.luaopen_table, lua.luaopen_math]) open(main.state);
+  const adapters: Readonly<Record<string, Adapter>> = {
+    '_G.select': ints(1),
+    '_G.tonumber': toNumber,
+    '_G.unpack': ints(2, 3),
+    'math.frexp': (stack, original) => {
+      const results = original();
+      // This C library leaves the exponent undefined then.
+      if (!Number.isFinite(stack.numberAt(1))) stack.replace(stack.size, 0);
+      return results;
+    },
+    'math.ldexp': ints(2),
+    'math.random': (stack, original) => draw(stack, original, random),
+    'math.randomseed': (stack, original) => {
+      const results = original();
+      random.seed(toInt(stack.numberAt(1)));
+      return results;
+    },
+    'string.byte': positions(2, 3),
+    'string.char': (stack, original) => {
+      for (let index = stack.size; index > 0; index--) narrow(stack, index, toInt);
+      return original();
+    },
+    'string.find': positions(3),
+    'string.format': format,
+    'string.gsub': ints(4),
+    'string.match': positions(3),
+    'string.rep': ints(2),
+    'string.sub': positions(2, 3),
+    'table.concat': ints(3, 4),
+    'table.insert': (stack, original) => {
+      if (stack.size === 3) narrow(stack, 2, toInt);
+      return original();
+    },
+    'table.remove': ints(2),
+  };
+  for (const [path, adapter] of Object.entries(adapters)) {
+    const [library, name] = path.split('.');
+    main.replaceFunction(library, name, adapter);
+  }
+}
+
+/** Replaces an argument that is a number beyond 32 bits. */
+function narrow(stack: LuaStack, index: number, narrowed: (value: number) => number): void {
+  const value = stack.numberAt(index);
+  if (!(Math.abs(value) <= INT_MAX)) stack.replace(index, narrowed(value));
+}
+
+function narrowing(indexes: readonly number[], narrowed: (value: number) => number): Adapter {
+  return (stack, original) => {
+    for (const index of indexes) narrow(stack, index, narrowed);
+    return original();
+  };
+}
+
+/** For arguments that Lua converts to an `int`. */
+function ints(...indexes: number[]): Adapter {
+  return narrowing(indexes, toInt);
+}
+
+/** For positions in a string, which Lua keeps as a `ptrdiff_t`. All beyond one end of the string mean the same. */
+function positions(...indexes: number[]): Adapter {
+  return narrowing(indexes, (value) => (toLong(value) < 0n ? -INT_MAX : INT_MAX));
+}
+
+function toNumber(stack: LuaStack, original: () => number): number {
+  narrow(stack, 2, toInt);
+  const base = stack.isNumberAt(2) ? toInt(stack.numberAt(2)) : 10;
+  const results = original();
+  if (!stack.isNumberAt(-1) || (base === 10 && stack.numberAt(-1) !== 0)) return results;
+  // Lua reads up to the first zero byte.
+  const [text] = stack.textAt(1).split('\0', 1);
+  if (base <= 16 && NO_DIGITS.test(text)) stack.push(null);
+  else if (base !== 10) stack.push(parseUnsigned(text, base));
+  return results;
+}
+
+/** Prints the integers here, and has the original insert them with `%s`. */
+function format(stack: LuaStack, original: () => number): number {
+  let isNarrow = true;
+  for (let index = stack.size; index > 1 && isNarrow; index--) {
+    const value = stack.numberAt(index);
+    isNarrow = value >= 0 && value <= INT_MAX;
+  }
+  if (isNarrow || !stack.isStringAt(1)) return original();
+  const { size } = stack;
+  let index = 1;
+  const rewritten = stack.textAt(1).replace(DIRECTIVE, (directive, flags, width, precision, conversion) => {
+    if (directive === '%%' || ++index > size) return directive;
+    const isValid = flags.length <= FLAGS_MAX && width.length <= DIGITS_MAX && (precision ?? '').length <= DIGITS_MAX;
+    if (!isValid || !INTEGER_BASES.has(conversion) || !stack.isNumberAt(index)) return directive;
+    const parts = {
+      flags,
+      width: Number(width),
+      precision: precision === undefined ? undefined : Number(precision),
+      conversion,
+    };
+    stack.replace(index, Buffer.from(printInteger(parts, stack.numberAt(index))));
+    return '%s';
+  });
+  stack.replace(1, Buffer.from(rewritten, 'latin1'));
+  return original();
+}
+
+function draw(stack: LuaStack, original: () => number, random: Rand48): number {
+  const fraction = random.fraction();
+  const { size } = stack;
+  for (const index of [1, 2]) narrow(stack, index, toInt);
+  original();
+  if (size === 0) stack.push(fraction);
+  else {
+    const lowest = size === 1 ? 1 : toInt(stack.numberAt(1));
+    const choices = toInt(toInt(stack.numberAt(size)) - lowest + 1);
+    stack.push(Math.floor(fraction * choices) + lowest);
+  }
+  return 1;
+}
