@@ -408,12 +408,15 @@ test('a value that expires keeps its deadline, and one whose time has come is le
   const { disk, clock } = world.createPorts('backup');
   await settle(db.set('short', 'x', { ttlMs: 5000 }));
   await settle(db.set('long', 'x', { ttlMs: 60_000 }));
+  const at = new Date('2100-01-01T00:00:00Z');
+  await settle(db.change('far', { then: { set: 'x' }, expiry: { at } }));
   await settle(backup(db, disk));
   world.run(world.nowMs + 10_000);
   t.is(await settle(db.get('long')), 'x');
   await settle(db.delete('long'));
   const result = await settle(restore(db, disk, 'overwrite', INDEX_BYTES, () => clock.wallMs()));
-  t.deepEqual([result.written, result.expired], [1, 1]);
+  t.deepEqual([result.written, result.expired], [2, 1]);
+  t.deepEqual((await settle(db.getVersion('far'))).expiresAt, at);
   t.is(await settle(db.get('long')), 'x');
   world.run(world.nowMs + 40_000);
   t.is(await settle(db.get('long')), 'x');

@@ -24,7 +24,13 @@ async function write(lines: readonly Line[], keepsExisting = false) {
         .reverse();
     },
   } as unknown as Client;
-  const writer = new BulkWriter({ client, keepsExisting, timeoutMs: 1, onRefused: (place) => refused.push(place) });
+  const writer = new BulkWriter({
+    client,
+    keepsExisting,
+    timeoutMs: 1,
+    nowMs: () => 0,
+    onRefused: (place) => refused.push(place),
+  });
   for (const [index, [key, value]] of lines.entries()) {
     await writer.add(Buffer.from(key), Buffer.from(value), undefined, `line ${index + 1}`);
   }

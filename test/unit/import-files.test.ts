@@ -1,7 +1,9 @@
+import { gzipSync } from 'node:zlib';
 import test from 'ava';
 import { readCsv } from '../../src/cli/exchange/csv.js';
 import type { Imported } from '../../src/cli/exchange/entry.js';
 import { jsonOf, readJsonLines } from '../../src/cli/exchange/json-lines.js';
+import { readFile } from '../../src/cli/exchange/read-file.js';
 import { readText } from '../../src/cli/exchange/read-text.js';
 
 const NOW_MS = Date.parse('2027-01-01T00:00:00Z');
@@ -14,7 +16,7 @@ async function* pieces(bytes: Uint8Array, length: number) {
 /** What is read of a file, whichever way it is cut into pieces: key, value and seconds until it expires, or the refusal. */
 async function read(
   t: import('ava').ExecutionContext,
-  form: 'csv' | 'json',
+  form: 'csv' | 'json' | 'any',
   content: string | Uint8Array,
   encoding?: string,
 ) {
@@ -23,8 +25,12 @@ async function read(
   for (const length of [1, 7, 1 << 20]) {
     const text = readText(pieces(bytes, length), encoding, 'file');
     const rows: string[] = [];
-    for await (const line of form === 'csv' ? readCsv(text, now, 'file') : readJsonLines(text, now))
-      rows.push(show(line));
+    const readers = {
+      csv: () => readCsv(text, now, 'file'),
+      json: () => readJsonLines(text, now),
+      any: () => readFile(pieces(bytes, length), { path: 'file', encoding, nowMs: now }),
+    };
+    for await (const line of readers[form]()) rows.push(show(line));
     results.push(rows);
   }
   t.deepEqual(results[1], results[0]);
@@ -140,7 +146,7 @@ test('a line that is no entry is refused, and says why', async (t) => {
     'line 4: there is no field "id": import',
     'line 5: it needs either value or value',
     'line 6: its value is null: leave the l',
-    'line 7: ttl "10" is no time from 1ms t',
+    'line 7: ttl "10" is no time from 1ms u',
     'line 8: its key has half a character, ',
     'line 9: a counter does not expire',
     'line 10: valueBase64 is not base64',
@@ -159,4 +165,81 @@ test('what is exported is imported as the same bytes', async (t) => {
     read.push('entry' in line ? line.entry : line);
   }
   t.deepEqual(read, [...entries]);
+});
+
+test('a space after each separator of the header belongs to the separator in the rows too', async (t) => {
+  const table = 'key, value, ttl\na, Ada, 1m\nb, " x, y"\nc,  two\nd,none\n';
+  t.deepEqual(await read(t, 'csv', table), ['a=Ada 60s', 'b= x, y', 'c= two', 'd=none']);
+});
+
+test('a table can hold an empty value in base64, and a key of white space in quotes', async (t) => {
+  t.deepEqual(await read(t, 'csv', 'key,valueBase64\na,\n"",""\n , \n" ",\n'), ['a=', ' =']);
+});
+
+test('a file is decoded as it was written, whatever --encoding says against its byte order mark', async (t) => {
+  const table = 'Prices\nkey,value\nä,5 €\n';
+  t.deepEqual(await read(t, 'any', `\ufeff${table}`, 'windows-1252'), ['ä=5 €']);
+  t.deepEqual(await read(t, 'any', Buffer.from(`\ufeff${table}`, 'utf16le').swap16(), 'utf-16'), ['ä=5 €']);
+  t.deepEqual(await read(t, 'any', Buffer.from(table, 'utf16le')), ['ä=5 €']);
+  t.deepEqual(await read(t, 'any', Buffer.from(table.replace('€', '\x80'), 'latin1'), 'windows-1252'), ['ä=5 €']);
+  t.deepEqual(await read(t, 'any', '\ufeff{"key":"a","value":1}\n\ufeff{"key":"b","value":2}'), ['a=1', 'b=2']);
+});
+
+test('an expiry is read in its ordinary spellings and at any distance, and a day that does not exist is refused', async (t) => {
+  const rows = [
+    'a,1,2027-01-01 02:00:00+01,',
+    'b,1,"Fri, 01 Jan 2027 00:01:00 GMT",',
+    'c,1,1798761610,',
+    'd,1,,1h30m',
+    'e,1,,7300 days',
+    'f,1,2027-02-30T00:00:00Z,',
+    'g,1,2027-06-01,',
+  ];
+  t.deepEqual(await read(t, 'csv', `key,value,expiresAt,ttl\n${rows.join('\n')}`), [
+    'a=1 3600s',
+    'b=1 60s',
+    'c=1 10s',
+    'd=1 5400s',
+    'e=1 630720000s',
+    'line 7: expiresAt "2027-02-30T00:00:00',
+    'line 8: expiresAt "2027-06-01" needs a',
+  ]);
+  t.deepEqual(await read(t, 'csv', 'key,value,ttlMs\na,1,1500\nb,1,1.5\nc,1,1s5\nd,1,0'), [
+    'a=1 1.5s',
+    'line 3: ttlMs "1.5" is no whole number',
+    'line 4: ttlMs "1s5" is no whole number',
+    'line 5: ttlMs "0" is no whole number f',
+  ]);
+});
+
+test('a counter has a whole number of 64 bits, and nothing is guessed', async (t) => {
+  const values = ['+42.0', '-9223372036854775808', '9223372036854775808', '42.000', '42.5', '1.23E+15'];
+  t.deepEqual(await read(t, 'csv', `counter,value\n${values.map((value) => `n,${value}`).join('\n')}`), [
+    'counter n=42',
+    'counter n=-9223372036854775808',
+    ...[4, 5, 6, 7].map((line) => `line ${line}: the value of a counter is a wh`),
+  ]);
+});
+
+test('of two members with one name, none is dropped silently', async (t) => {
+  t.deepEqual(await read(t, 'json', '{"key":"a","value":1,"value":2}\n{"key":"a","Key":"b","value":1}'), [
+    'line 1: it has "value" twice: keep one',
+    'line 2: it has "Key" twice: keep one',
+  ]);
+});
+
+test('a JSON list is read with its numbers as they are written, and an export that failed is reported', async (t) => {
+  const list = '[\n  {"key":"a",\n "value":12345678901234567890},\n  7\n]';
+  const rows = ['a=12345678901234567890', 'entry 2: it is not a JSON object such a'];
+  t.deepEqual(await read(t, 'any', list), rows);
+  t.deepEqual(await read(t, 'any', `{"entries":${list},"count":2,"complete":false}`), [
+    ...rows,
+    'file: the export that wrote it faile',
+  ]);
+  await t.throwsAsync(read(t, 'any', list.slice(0, -1)), { message: /^file is neither a JSON list nor/ });
+});
+
+test('a compressed file and a workbook are named as such', async (t) => {
+  await t.throwsAsync(read(t, 'any', gzipSync('key,value\na,1\n')), { message: /gzip -dc file \| memdb import -$/ });
+  await t.throwsAsync(read(t, 'any', Buffer.from('PK\x03\x04\xff', 'latin1')), { message: /^file is a workbook/ });
 });

@@ -57,11 +57,11 @@ interface LogFile {
  * After an interruption, a run with `merge` continues without rewriting the keys that exist.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoreResult> {
-  const { client, existing, indexBytesMax, timeoutMs } = options;
+  const { client, existing, indexBytesMax, timeoutMs, nowMs } = options;
   const files = await survey(options);
   const counts = { counters: 0, countersWritten: 0, countersKept: 0 };
   const result = { keys: 0, written: 0, kept: 0, deleted: 0, expired: 0, passes: 0 };
-  const writer = client && new BulkWriter({ client, keepsExisting: existing === 'merge', timeoutMs });
+  const writer = client && new BulkWriter({ client, keepsExisting: existing === 'merge', timeoutMs, nowMs });
   let counterLow = 0;
   for (let low = 0; low < HASHES_END || counterLow < HASHES_END; result.passes++) {
     const index = new NewestIndex(low, indexBytesMax);
@@ -82,14 +82,13 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
         loaded = file;
       }
       const record = recordAt(content, offset);
-      const ttlMs = record.expiresAtMs === undefined ? undefined : record.expiresAtMs - options.nowMs();
-      if (ttlMs !== undefined && ttlMs <= 0) {
+      if (record.expiresAtMs !== undefined && record.expiresAtMs <= nowMs()) {
         result.expired++;
         continue;
       }
       result.keys++;
       if (writer === undefined) continue;
-      await writer.add(record.key, record.value, ttlMs);
+      await writer.add(record.key, record.value, record.expiresAtMs);
       options.onProgress(writer.written + writer.kept);
     }
     await restoreCounters(client, totals, existing, timeoutMs, counts);

@@ -2,11 +2,8 @@ import type { Command } from 'commander';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, progressNotes } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
-import { readCsv } from '../exchange/csv.js';
-import type { Imported } from '../exchange/entry.js';
 import { type ImportResult, importEntries } from '../exchange/import-entries.js';
-import { readJsonLines } from '../exchange/json-lines.js';
-import { peek, readText } from '../exchange/read-text.js';
+import { readFile } from '../exchange/read-file.js';
 
 interface ImportOptions extends DataOptions {
   readonly from?: string;
@@ -19,8 +16,6 @@ interface ImportOptions extends DataOptions {
 const TIMEOUT_MS = 10_000;
 /** This many refusals are listed; the rest are only counted. */
 const REFUSALS_TOLD = 100;
-/** Characters that are read ahead to detect the format. */
-const START_LENGTH = 1024;
 
 /** `memdb import FILE`, `memdb import -`, `memdb import --from redis://HOST`. */
 export function registerImport(program: Command, context: CliContext): void {
@@ -45,13 +40,16 @@ export function registerImport(program: Command, context: CliContext): void {
       refused.push({ place, reason });
       if (!report.json) report.note(`memdb: ${place}: ${reason}`);
     };
+    const path = file ?? '-';
+    const nowMs = (): number => io.nowMs();
+    const timeoutMs = options.timeout ?? TIMEOUT_MS;
     const source =
       options.from === undefined
-        ? readFile(context, file ?? '-', options.encoding)
+        ? readFile(io.readChunks(path), { path, encoding: options.encoding, nowMs })
         : (await import('../exchange/redis-source.js')).readRedis({
             url: options.from,
             password: io.environment.REDISCLI_AUTH,
-            nowMs: () => io.nowMs(),
+            nowMs,
             onOtherType: (type) => others.set(type, (others.get(type) ?? 0) + 1),
             onNote: (text) => report.note(`memdb: ${text}`),
           });
@@ -62,8 +60,8 @@ export function registerImport(program: Command, context: CliContext): void {
         client,
         source,
         keepsExisting: options.ifAbsent === true,
-        timeoutMs: options.timeout ?? TIMEOUT_MS,
-        nowMs: () => io.nowMs(),
+        timeoutMs,
+        nowMs,
         onProgress: (stored) => showProgress(`${stored} so far`),
         onRefused,
       });
@@ -74,24 +72,6 @@ export function registerImport(program: Command, context: CliContext): void {
       if (!isWhole) context.exitCode = ExitCode.failed;
     });
   });
-}
-
-/** A file that begins with `{` is JSON Lines; any other is CSV. */
-async function* readFile(
-  { io }: CliContext,
-  file: string,
-  encoding: string | undefined,
-): AsyncGenerator<Imported, void, undefined> {
-  const name = file === '-' ? 'standard input' : file;
-  const { start, textFrom } = await peek(readText(io.readChunks(file), encoding, name), START_LENGTH);
-  const first = start.trimStart()[0];
-  if (first === '[') {
-    const message = `${name} is one JSON document: import takes an object a line, which jq -c '.[]' makes of a list`;
-    throw new CliError('not-json-lines', ExitCode.failed, message);
-  }
-  const nowMs = (): number => io.nowMs();
-  if (first === '{') yield* readJsonLines(textFrom(0), nowMs);
-  else if (first !== undefined) yield* readCsv(textFrom(0), nowMs, name);
 }
 
 function asText(

@@ -1,4 +1,5 @@
 import type { Client, MemDbError } from '@memdb/client';
+import { DEADLINE_MS_MAX, TTL_MS_MAX } from '@memdb/protocol';
 import { latin1 } from '../context/value-text.js';
 import { ATTEMPTS } from './attempt.js';
 
@@ -7,8 +8,8 @@ interface Item {
   /** The key as a string that a map can hold. */
   readonly name: string;
   readonly value: Uint8Array;
-  /** Milliseconds that are left; undefined for a value that does not expire. */
-  readonly ttlMs: number | undefined;
+  /** Unix milliseconds; undefined for a value that does not expire. */
+  readonly expiresAtMs: number | undefined;
   /** Where the item comes from, for the message about a refusal. */
   readonly place: string;
 }
@@ -19,6 +20,8 @@ export interface BulkWriterOptions {
   readonly keepsExisting: boolean;
   /** Milliseconds for each request. */
   readonly timeoutMs: number;
+  /** The wall clock. */
+  readonly nowMs: () => number;
   /** Called for an item that the cluster refuses, such as an oversized one. Without it, that error ends the run. */
   readonly onRefused?: (place: string, reason: string) => void;
 }
@@ -51,8 +54,14 @@ export class BulkWriter {
   }
 
   /** Copies key and value. Waits while too many batches are in flight; rejects once a write has failed for good. */
-  async add(key: Uint8Array, value: Uint8Array, ttlMs: number | undefined, place = ''): Promise<void> {
-    this.#batch.push({ key: Uint8Array.from(key), name: latin1(key), value: Uint8Array.from(value), ttlMs, place });
+  async add(key: Uint8Array, value: Uint8Array, expiresAtMs: number | undefined, place = ''): Promise<void> {
+    this.#batch.push({
+      key: Uint8Array.from(key),
+      name: latin1(key),
+      value: Uint8Array.from(value),
+      expiresAtMs,
+      place,
+    });
     this.#batchBytes += key.length + value.length;
     if (this.#batch.length < BATCH_ITEMS && this.#batchBytes < BATCH_BYTES) return;
     this.#send();
@@ -139,16 +148,16 @@ export class BulkWriter {
 
   async #attempt(items: readonly Item[]): Promise<{ item: Item; error: MemDbError }[]> {
     const { client, timeoutMs } = this.#options;
-    const lasting = items.filter(({ ttlMs }) => ttlMs === undefined);
-    const expiring = items.filter(({ ttlMs }) => ttlMs !== undefined);
+    const lasting = items.filter(({ expiresAtMs }) => expiresAtMs === undefined);
+    const expiring = items.filter(({ expiresAtMs }) => expiresAtMs !== undefined);
     const [results, single] = await Promise.all([
       client.setMany(
         lasting.map(({ key, value }) => [key, value] as const),
         { timeoutMs },
       ),
       Promise.all(
-        expiring.map(({ key, value, ttlMs = 0 }) =>
-          client.set(key, value, { timeoutMs, ttlMs: Math.ceil(ttlMs) }).then(
+        expiring.map((item) =>
+          this.#setExpiring(item).then(
             () => undefined,
             (error: MemDbError) => error,
           ),
@@ -158,5 +167,17 @@ export class BulkWriter {
     const errors = [...results.map(({ error }) => error), ...single];
     const sent = [...lasting, ...expiring];
     return errors.flatMap((error, at) => (error === undefined ? [] : { item: sent[at], error }));
+  }
+
+  /**
+   * A plain write carries the time that is left, so its deadline moves by the time in transit. A change carries the
+   * deadline itself, but makes the key serial, which is never evicted. So it is used only where a plain write fails.
+   */
+  #setExpiring({ key, value, expiresAtMs = 0 }: Item): Promise<unknown> {
+    const { client, timeoutMs, nowMs } = this.#options;
+    const ttlMs = Math.max(1, Math.ceil(expiresAtMs - nowMs()));
+    if (ttlMs <= TTL_MS_MAX) return client.set(key, value, { timeoutMs, ttlMs });
+    const at = new Date(Math.min(expiresAtMs, DEADLINE_MS_MAX));
+    return client.change(key, { then: { set: value }, expiry: { at } }, { timeoutMs });
   }
 }

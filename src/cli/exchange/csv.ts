@@ -14,6 +14,8 @@ const QUOTES_ADVICE = 'a cell that begins with a quote ends with one, and a quot
 
 interface Header {
   readonly separator: string;
+  /** A space follows each separator in the header. In the rows, too, it then belongs to the separator. */
+  readonly isSpaced: boolean;
   /** The number of lines above the header. */
   readonly above: number;
   /** The offset of the header in the text. */
@@ -32,6 +34,8 @@ interface Row {
   readonly cells: readonly string[];
   /** The line on which the row begins. */
   readonly line: number;
+  /** The row has only white space, and none of it in quotes. */
+  readonly isBlank: boolean;
   /** The row is quoted correctly. */
   readonly isSound: boolean;
 }
@@ -51,7 +55,7 @@ export async function* readCsv(
   /** Where the next row begins. The parser's own count takes CRLF within a cell for two lines. */
   let nextLine = header.above + 1;
   const options: Options<Row, ParsedRow> = {
-    delimiter: header.separator,
+    delimiter: header.isSpaced ? [`${header.separator} `, header.separator] : header.separator,
     // A file concatenated from two may have both CRLF and LF.
     record_delimiter: header.endsInCr ? ['\r\n', '\n', '\r'] : ['\r\n', '\n'],
     raw: true,
@@ -67,7 +71,8 @@ export async function* readCsv(
       // With broken quotes across lines, it is unclear where the next row begins.
       if (!isSound && lineEnds > 0) throw openQuote(file, line);
       nextLine += lineEnds + 1;
-      return { cells: record, line, isSound };
+      const isBlank = record.every((cell) => cell === '' || (cell.trim() === '' && !raw.includes(`"${cell}"`)));
+      return { cells: record, line, isBlank, isSound };
     },
   };
   // The types of `parse` know only rows that are lists of cells.
@@ -76,8 +81,8 @@ export async function* readCsv(
   pipeline(textFrom(header.start), parser, () => {});
   let names: string[] | undefined;
   try {
-    for await (const { cells, line, isSound } of parser as AsyncIterable<Row>) {
-      if (cells.every((cell) => cell.trim() === '')) continue;
+    for await (const { cells, line, isBlank, isSound } of parser as AsyncIterable<Row>) {
+      if (isBlank) continue;
       if (names === undefined) {
         names = namesOf(cells, file);
         continue;
@@ -107,6 +112,7 @@ function hasSoundQuotes(cells: readonly string[], raw: string): boolean {
   for (const cell of cells) {
     const written = raw[at] === '"' ? `"${cell.replaceAll('"', '""')}"` : cell;
     if (!raw.startsWith(written, at)) return false;
+    // The parser's raw text has only the first character of a separator.
     at += written.length + 1;
   }
   return true;
@@ -117,10 +123,12 @@ function headerOf(text: string): Header | undefined {
   let start = 0;
   for (const [above, line] of text.split(/(?<=\n|\r(?!\n))/).entries()) {
     for (const separator of SEPARATORS) {
-      const names = line.split(separator).map((cell) => fieldName(cell.replaceAll('"', '')));
+      const cells = line.split(separator);
+      const names = cells.map((cell) => fieldName(cell.replaceAll('"', '')));
       const has = (...wanted: readonly string[]): boolean => wanted.some((name) => names.includes(name));
       if (has('key', 'keybase64', 'counter', 'counterbase64') && has('value', 'valuebase64')) {
-        return { separator, above, start, endsInCr: line.endsWith('\r') };
+        const isSpaced = cells.slice(1).every((cell) => cell.startsWith(' '));
+        return { separator, isSpaced, above, start, endsInCr: line.endsWith('\r') };
       }
     }
     start += line.length;
@@ -152,8 +160,9 @@ function rowOf(
       return `it has more cells than the header: a value that contains ${shown} stands in double quotes`;
     }
   }
-  // A table may have columns for keys and counters, text and bytes. So empty cells are ignored, except `value`.
-  for (const [name, cell] of fields) if (cell === '' && name !== 'value') fields.delete(name);
-  if (fields.has('valuebase64') && fields.get('value') === '') fields.delete('value');
+  // A table may have columns for keys and counters, text and bytes. So empty cells are ignored, except for an empty value.
+  const empty = (['value', 'valuebase64'] as const).find((name) => fields.has(name));
+  for (const [name, cell] of fields) if (cell === '') fields.delete(name);
+  if (empty !== undefined && !fields.has('value') && !fields.has('valuebase64')) fields.set(empty, '');
   return entryOf(fields, nowMs);
 }

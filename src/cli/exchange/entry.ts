@@ -1,5 +1,4 @@
-import { TTL_MS_MAX } from '@memdb/protocol';
-import { parseDurationMs } from '../../config/units.js';
+import { bytesOfBase64, isWellFormed, parseDeadlineMs, parseDurationMs } from '@memdb/protocol';
 
 /** One key or counter to import or export. */
 export type Entry =
@@ -43,7 +42,7 @@ export const FIELDS_ADVICE =
 
 /** Makes an entry from fields with normalized names. Returns an error message if they are invalid. */
 export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
-  const broken = [...fields].find(([, text]) => /\p{Surrogate}/u.test(text))?.[0];
+  const broken = [...fields].find(([, text]) => !isWellFormed(text))?.[0];
   if (broken !== undefined) return `its ${broken} has half a character, which is no text: write the bytes as base64`;
   const unknown = [...fields.keys()].find((name) => !isFieldName(name));
   if (unknown !== undefined) return `there is no field "${unknown}": ${FIELDS_ADVICE}`;
@@ -56,9 +55,11 @@ export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Ent
   if (fields.has('value') === fields.has('valuebase64')) return 'it needs either value or valueBase64';
   if (field.startsWith('counter')) {
     if (['expiresat', 'ttl', 'ttlms'].some((field) => fields.has(field))) return 'a counter does not expire';
-    const value = fields.get('value')?.trim() ?? '';
-    if (!/^[+-]?\d+$/.test(value)) return 'the value of a counter is a whole number, such as 42';
-    return { kind: 'counter', name, value: BigInt(value.replace('+', '')) };
+    // Tables write 42.0 or 42.00, but 42.000 may mean thousands.
+    const [, digits] = /^([+-]?\d{1,64})(?:\.00?)?$/.exec(fields.get('value')?.trim() ?? '') ?? [];
+    const value = digits === undefined ? undefined : BigInt(digits);
+    const fits = value !== undefined && BigInt.asIntN(64, value) === value;
+    return fits ? { kind: 'counter', name, value } : 'the value of a counter is a whole number of 64 bits, such as 42';
   }
   const value = bytesOf(fields, 'value');
   if (value === undefined) return 'valueBase64 is not base64';
@@ -68,10 +69,7 @@ export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Ent
 
 function bytesOf(fields: ReadonlyMap<string, string>, name: string): Uint8Array | undefined {
   const text = fields.get(name);
-  if (text !== undefined) return Buffer.from(text);
-  const base64 = fields.get(`${name}base64`)?.trim() ?? '';
-  const isWhole = /^[\w+/-]*={0,2}$/.test(base64) && base64.replaceAll('=', '').length % 4 !== 1;
-  return isWhole ? Buffer.from(base64, 'base64') : undefined;
+  return text === undefined ? bytesOfBase64(fields.get(`${name}base64`) ?? '') : Buffer.from(text);
 }
 
 /** Unix milliseconds, undefined for a value that does not expire, or an error message. */
@@ -81,18 +79,13 @@ function expiryOf(fields: ReadonlyMap<string, string>, nowMs: number): number | 
   const text = fields.get(given[0] ?? '')?.trim() ?? '';
   if (text === '') return undefined;
   if (given[0] === 'expiresat') {
-    // A time without a zone would mean another moment on each machine.
-    const isTime = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?\s?(Z|[+-]\d\d:?\d\d)$/i.test(text);
-    const ms = isTime ? Date.parse(text.replace(/ (?=\d)/, 'T').replaceAll(' ', '')) : Number.NaN;
-    return Number.isNaN(ms) ? `expiresAt "${text}" is no time with its zone, such as 2027-01-31T12:00:00Z` : ms;
+    const deadlineMs = parseDeadlineMs(text);
+    return typeof deadlineMs === 'string' ? `expiresAt "${text}" ${deadlineMs}` : deadlineMs;
   }
-  const ms = given[0] === 'ttlms' ? wholeNumber(text) : parseDurationMs(text);
-  if (ms === undefined || ms < 1 || ms > TTL_MS_MAX) {
-    return `${given[0] === 'ttl' ? 'ttl' : 'ttlMs'} "${text}" is no time from 1ms to 3650d; ttl has a unit, such as 90s or 10m`;
-  }
-  return nowMs + ms;
-}
-
-function wholeNumber(text: string): number | undefined {
-  return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
+  const isInMs = given[0] === 'ttlms';
+  const ms = parseDurationMs(isInMs ? `${text}ms` : text);
+  if (ms !== undefined && ms >= 1 && (!isInMs || /^[\d.]+$/.test(text))) return nowMs + ms;
+  return isInMs
+    ? `ttlMs "${text}" is no whole number from 1 up`
+    : `ttl "${text}" is no time from 1ms up with its unit, such as 90s or 10m`;
 }

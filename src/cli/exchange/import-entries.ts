@@ -1,11 +1,9 @@
-import { TTL_MS_MAX } from '@memdb/protocol';
 import { BulkWriter, type BulkWriterOptions } from './bulk-writer.js';
 import { CounterWriter } from './counter-writer.js';
 import type { Imported } from './entry.js';
 
 export interface ImportOptions extends BulkWriterOptions {
   readonly source: AsyncIterable<Imported>;
-  readonly nowMs: () => number;
   readonly onProgress: (stored: number) => void;
   readonly onRefused: (place: string, reason: string) => void;
 }
@@ -33,10 +31,8 @@ export async function importEntries(options: ImportOptions): Promise<ImportResul
     else if (line.entry.kind === 'counter') await counters.add(line.entry.name, line.entry.value, place);
     else {
       const { key, value, expiresAtMs } = line.entry;
-      const ttlMs = expiresAtMs === undefined ? undefined : expiresAtMs - nowMs();
-      if (ttlMs === undefined || (ttlMs > 0 && ttlMs <= TTL_MS_MAX)) await keys.add(key, value, ttlMs, place);
-      else if (ttlMs <= 0) expired++;
-      else onRefused(place, 'it expires in more than 10 years, the most that a cluster keeps');
+      if (expiresAtMs !== undefined && expiresAtMs <= nowMs()) expired++;
+      else await keys.add(key, value, expiresAtMs, place);
     }
     onProgress(keys.written + keys.kept + counters.written + counters.kept);
   }

@@ -1,3 +1,5 @@
+import { jsonParts, storedText } from '@memdb/protocol';
+import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
 import type { JsonObject } from '../context/report.js';
 import { bytesField } from '../context/value-text.js';
 import { type Entry, entryOf, fieldName, type Imported } from './entry.js';
@@ -21,11 +23,37 @@ export async function* readJsonLines(
   let number = 0;
   for await (const line of linesOf(text)) {
     number++;
-    if (line.trim() === '') continue;
+    // Trimming also drops the byte order mark of a file that was appended to another.
+    const json = line.trim();
+    if (json === '') continue;
     const place = `line ${number}`;
-    const fields = fieldsOf(line);
-    const entry = typeof fields === 'string' ? fields : entryOf(fields, nowMs());
-    yield typeof entry === 'string' ? { place, reason: entry } : { place, entry };
+    const problem = syntaxProblem(json);
+    yield problem === undefined ? importedOf(json, place, nowMs()) : { place, reason: `it is not JSON: ${problem}` };
+  }
+}
+
+/** The entries of one JSON document, which is held in memory: a list of objects, or what `export --json` prints. */
+export async function* readJsonList(
+  text: AsyncIterable<string>,
+  nowMs: () => number,
+  file: string,
+): AsyncGenerator<Imported, void, undefined> {
+  const failure = (problem: string): CliError => new CliError('not-json-lines', ExitCode.failed, `${file} ${problem}`);
+  let json = '';
+  for await (const piece of text) {
+    json += piece;
+    if (json.length > LINE_LENGTH_MAX) throw failure('is too long for one JSON document: write an object a line');
+  }
+  const problem = syntaxProblem(json);
+  if (problem !== undefined) throw failure(`is neither a JSON list nor an object a line: ${problem}`);
+  const parts = jsonParts(json);
+  const isExport = parts[0]?.name === 'entries';
+  if (isExport && !parts[0].source.startsWith('[')) throw failure('has "entries" that are no list');
+  for (const [index, { source }] of (isExport ? jsonParts(parts[0].source) : parts).entries()) {
+    yield importedOf(source, `entry ${index + 1}`, nowMs());
+  }
+  if (parts.some(({ name, source }) => name === 'complete' && source === 'false')) {
+    yield { place: file, reason: 'the export that wrote it failed, so entries are missing' };
   }
 }
 
@@ -48,42 +76,31 @@ async function* linesOf(text: AsyncIterable<string>): AsyncGenerator<string, voi
   yield open.join('');
 }
 
-/** The members of the JSON object in a line, as text. Returns an error message if the line is no object. */
-function fieldsOf(line: string): ReadonlyMap<string, string> | string {
-  let parsed: unknown;
+function syntaxProblem(json: string): string | undefined {
   try {
-    parsed = JSON.parse(line);
+    JSON.parse(json);
+    return undefined;
   } catch (error) {
-    return `it is not JSON: ${(error as Error).message}`;
+    return messageOf(error);
   }
-  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
-    return 'it is not a JSON object such as {"key":"a","value":"1"}';
-  }
-  const fields = new Map<string, string>();
-  for (const [name, value] of Object.entries(parsed)) {
-    if (value === null && name !== 'value') continue;
-    if (value === null) return 'its value is null: leave the line out, or write "" for an empty value';
-    fields.set(fieldName(name), typeof value === 'string' ? value : sourceOf(line, name));
-  }
-  return fields;
 }
 
-/**
- * The source text of a member that is not a string. Parsing would round a number such as 12345678901234567890. `line`
- * must be a valid JSON object with that member.
- */
-function sourceOf(line: string, name: string): string {
-  let depth = 0;
-  let found = '';
-  let previous = '';
-  let start: number | undefined;
-  for (const { 0: token, index } of line.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:,]/g)) {
-    if (depth === 1 && token === ':') start = JSON.parse(previous) === name ? index + 1 : undefined;
-    // Of members with the same name the last one counts, as in JSON.parse.
-    if (depth === 1 && start !== undefined && (token === ',' || token === '}')) found = line.slice(start, index).trim();
-    if (token === '{' || token === '[') depth++;
-    else if (token === '}' || token === ']') depth--;
-    previous = token;
+function importedOf(json: string, place: string, nowMs: number): Imported {
+  const fields = fieldsOf(json);
+  const entry = typeof fields === 'string' ? fields : entryOf(fields, nowMs);
+  return typeof entry === 'string' ? { place, reason: entry } : { place, entry };
+}
+
+/** The members of a JSON object as text, or an error message. What is no string stays as it is written. */
+function fieldsOf(json: string): ReadonlyMap<string, string> | string {
+  if (!json.startsWith('{')) return 'it is not a JSON object such as {"key":"a","value":"1"}';
+  const fields = new Map<string, string>();
+  for (const { name = '', source } of jsonParts(json)) {
+    const field = fieldName(name);
+    if (source === 'null') {
+      if (field === 'value') return 'its value is null: leave the line out, or write "" for an empty value';
+    } else if (fields.has(field)) return `it has ${JSON.stringify(name)} twice: keep one`;
+    else fields.set(field, storedText(source));
   }
-  return found;
+  return fields;
 }

@@ -1,16 +1,24 @@
 import { TextDecoder } from 'node:util';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
-/** Detects UTF-16 by its byte order mark; spreadsheets and PowerShell write it. */
-function encodingOf(start: Uint8Array): string {
+const MARK_BYTES_MAX = 3;
+
+/** The encoding that a byte order mark names; spreadsheets and PowerShell write one. */
+function markedEncoding(start: Uint8Array): string | undefined {
   if (start[0] === 0xff && start[1] === 0xfe) return 'utf-16le';
   if (start[0] === 0xfe && start[1] === 0xff) return 'utf-16be';
-  return 'utf-8';
+  return start[0] === 0xef && start[1] === 0xbb && start[2] === 0xbf ? 'utf-8' : undefined;
+}
+
+/** UTF-16 without a mark is recognized by the zero byte in its first character, which no header or JSON has. */
+function unmarkedEncoding(start: Uint8Array): string {
+  if (start[0] === 0) return 'utf-16be';
+  return start[1] === 0 ? 'utf-16le' : 'utf-8';
 }
 
 /**
- * Decodes a file piece by piece, dropping its byte order mark. Without an `encoding` from the user, it must be UTF-8,
- * or UTF-16 with a byte order mark.
+ * Decodes a file piece by piece, dropping its byte order mark. The mark overrides the `encoding` from the user.
+ * Without either, the file must be UTF-8 or UTF-16.
  *
  * @throws CliError when the bytes are not text in that encoding: a wrong guess would store wrong characters.
  */
@@ -27,7 +35,7 @@ export async function* readText(
       for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) lines++;
       return text;
     } catch (error) {
-      const message = `${file} is not ${encoding ?? 'UTF-8'}, from about line ${lines} on. Save it as UTF-8 ("CSV UTF-8" in Excel), or name its encoding, as in --encoding windows-1252`;
+      const message = `${file} is not ${decoder?.encoding.toUpperCase()}, from about line ${lines} on. Save it as UTF-8 ("CSV UTF-8" in Excel), or name its encoding, as in --encoding windows-1252`;
       throw new CliError('not-text', ExitCode.failed, message, error);
     }
   };
@@ -37,13 +45,16 @@ export async function* readText(
     if (decoder === undefined) {
       // A pipe may give a byte order mark in two pieces.
       next = start = Buffer.concat([start, chunk]);
-      if (start.length < 2) continue;
-      decoder = decoderOf(encoding ?? encodingOf(start));
+      if (start.length < MARK_BYTES_MAX) continue;
+      decoder = decoderOf(markedEncoding(start) ?? encoding ?? unmarkedEncoding(start));
     }
     yield decode(next);
   }
-  decoder ??= decoderOf(encoding ?? 'utf-8');
-  yield decode(start.length < 2 ? start : undefined);
+  if (decoder === undefined) {
+    decoder = decoderOf(markedEncoding(start) ?? encoding ?? 'utf-8');
+    yield decode(start);
+  }
+  yield decode(undefined);
 }
 
 function decoderOf(encoding: string): TextDecoder {

@@ -1,0 +1,75 @@
+import { basename, dirname } from 'node:path';
+import { CliError, ExitCode } from '../context/cli-error.js';
+import { latin1 } from '../context/value-text.js';
+
+/** Enough to recognize each format. */
+const START_BYTES = 32;
+/** Next to the default port of Redis, where the original may be running. */
+const PORT = 6390;
+/** Redis 7 keeps its append-only file as a folder with these parts. */
+const AOF_PART = /^(.+)\.(?:manifest|\d+\.(?:base|incr)\.(?:rdb|aof))$/;
+
+/**
+ * Passes on the bytes of a file.
+ *
+ * @throws CliError that says how to import it, if it is in a well-known format that import does not read.
+ */
+export async function* refuseOtherFormats(
+  chunks: AsyncIterable<Uint8Array>,
+  path: string,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  if (basename(path) === 'appendonlydir') refuse(path, served(path, 'appendonlydir', '--appendonly yes'));
+  let start: Uint8Array | undefined = new Uint8Array(0);
+  for await (const chunk of chunks) {
+    if (start === undefined) yield chunk;
+    else {
+      start = Buffer.concat([start, chunk]);
+      if (start.length < START_BYTES) continue;
+      yield checked(start, path);
+      start = undefined;
+    }
+  }
+  if (start !== undefined) yield checked(start, path);
+}
+
+function checked(start: Uint8Array, path: string): Uint8Array {
+  const advice = adviceFor(latin1(start.subarray(0, START_BYTES)), path === '-' ? 'FILE' : path);
+  return advice === undefined ? start : refuse(path, advice);
+}
+
+function refuse(path: string, advice: string): never {
+  throw new CliError('other-format', ExitCode.failed, `${path === '-' ? 'standard input' : path} ${advice}`);
+}
+
+function adviceFor(start: string, path: string): string | undefined {
+  const isSnapshot = /^(REDIS\d{4}|VALKEY\d{3})/.test(start);
+  const isLog = /^(#TS:\d+\r\n)?\*\d+\r\n\$\d/.test(start);
+  const [, whole] = AOF_PART.exec(basename(path)) ?? [];
+  if (whole !== undefined && (isSnapshot || isLog || start.startsWith('file '))) {
+    return served(dirname(path), 'appendonlydir', `--appendonly yes --appendfilename ${quoted(whole)}`);
+  }
+  // An append-only file may begin with a snapshot. Loaded as a snapshot, it would lack its later writes.
+  if (isLog || (isSnapshot && /\.aof\b/.test(basename(path))))
+    return served(path, 'appendonly.aof', '--appendonly yes');
+  if (isSnapshot) return served(path, 'dump.rdb', '--appendonly no');
+  if (start.startsWith('\x1f\x8b')) return `is compressed. Import it with\n  gzip -dc ${quoted(path)} | memdb import -`;
+  if (start.startsWith('PK\x03\x04') || start.startsWith('\xd0\xcf\x11\xe0')) {
+    return 'is a workbook or a ZIP archive. Save the sheet as CSV ("CSV UTF-8" in Excel), or unpack the archive';
+  }
+  return undefined;
+}
+
+/** Redis gets a copy, because it moves and rewrites the files that it serves. */
+function served(path: string, name: string, options: string): string {
+  return [
+    'is data of Redis, which import reads from a running server. Serve a copy of it with redis-server or valkey-server:',
+    `  copy=$(mktemp -d) && cp -R ${quoted(path)} "$copy/${name}" && redis-server --dir "$copy" --bind 127.0.0.1 --port ${PORT} ${options}`,
+    'and run in another terminal:',
+    `  memdb import --from redis://127.0.0.1:${PORT}`,
+  ].join('\n');
+}
+
+/** As one word for a shell. */
+function quoted(word: string): string {
+  return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

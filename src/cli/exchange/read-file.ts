@@ -1,0 +1,28 @@
+import { readCsv } from './csv.js';
+import type { Imported } from './entry.js';
+import { readJsonLines, readJsonList } from './json-lines.js';
+import { refuseOtherFormats } from './other-formats.js';
+import { peek, readText } from './read-text.js';
+
+export interface FileOptions {
+  /** As the user named it; `-` is standard input. */
+  readonly path: string;
+  readonly encoding: string | undefined;
+  readonly nowMs: () => number;
+}
+
+/** Characters that are read ahead to detect the format. */
+const START_LENGTH = 1024;
+
+/** The entries of a file. It is JSON if it begins with `{` or `[`, and otherwise CSV. */
+export async function* readFile(
+  chunks: AsyncIterable<Uint8Array>,
+  { path, encoding, nowMs }: FileOptions,
+): AsyncGenerator<Imported, void, undefined> {
+  const name = path === '-' ? 'standard input' : path;
+  const { start, textFrom } = await peek(readText(refuseOtherFormats(chunks, path), encoding, name), START_LENGTH);
+  const first = start.trimStart();
+  if (/^(\[|\{\s*"entries"\s*:)/.test(first)) yield* readJsonList(textFrom(0), nowMs, name);
+  else if (first.startsWith('{')) yield* readJsonLines(textFrom(0), nowMs);
+  else if (first !== '') yield* readCsv(textFrom(0), nowMs, name);
+}
