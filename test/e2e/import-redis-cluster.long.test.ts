@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { setTimeout as pause } from 'node:timers/promises';
 import test from 'ava';
 import { Cluster, type Redis } from 'ioredis';
 import type { Imported } from '../../src/cli/exchange/entry.js';
@@ -50,10 +51,25 @@ test('of a Redis Cluster all masters are read, or none is imported as if it were
   t.deepEqual(exported.sort(), names.map((name) => JSON.stringify({ key: name, value: name })).sort());
   t.regex((await importFrom('/1')).stderr, /SELECT is not allowed in cluster mode/);
 
+  const masters = [first, second, third];
+  await Promise.all(masters.map((master) => master.call('ACL', 'SETUSER', 'reader', 'on', '>secret', '~*', '+@read')));
+  const asReader = () => runMemDb(t, ['import', '--from', `redis://reader:secret@${addresses[0]}`], options);
+  const [, rules = ''] = /with ACL (.*)/.exec((await asReader()).stderr) ?? [];
+  await Promise.all(masters.map((master) => master.call('ACL', ...rules.split(' '))));
+  t.like(await asReader(), { code: 0, stdout: Buffer.from(`${KEYS} keys stored\n`) });
+
   // The second is asked of the cluster, and the first is read first. A key of the third goes there meanwhile.
   const ignore = (): void => {};
   const url = `redis://${addresses[1]}`;
-  const source = readRedis({ url, password: undefined, nowMs: Date.now, onOtherType: ignore, onNote: ignore });
+  const source = readRedis({
+    url,
+    password: undefined,
+    timeoutMs: 60_000,
+    nowMs: Date.now,
+    pause,
+    onOtherType: ignore,
+    onNote: ignore,
+  });
   const slot = await third.cluster('KEYSLOT', (await third.randomkey()) ?? '');
   const read: Imported[] = [];
   const cut = await t.throwsAsync(async () => {

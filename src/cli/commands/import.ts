@@ -49,7 +49,9 @@ export function registerImport(program: Command, context: CliContext): void {
         : (await import('../exchange/redis-source.js')).readRedis({
             url: options.from,
             password: io.environment.REDISCLI_AUTH,
+            timeoutMs,
             nowMs,
+            pause: (milliseconds) => io.pause(milliseconds),
             onOtherType: (type) => others.set(type, (others.get(type) ?? 0) + 1),
             onNote: (text) => report.note(`memdb: ${text}`),
           });

@@ -1,29 +1,22 @@
-import { Redis } from 'ioredis';
+import { TTL_MS_MAX } from '@memdb/protocol';
+import type { Redis } from 'ioredis';
 import { prefixOfDatabase } from '../../redis/commands/database-prefix.js';
 import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
-import { visibleText } from '../context/report.js';
 import type { Imported } from './entry.js';
+import { isUnavailable, parseRedisUrl, type RedisAddress, withRedis } from './redis-connection.js';
 
 export interface RedisSourceOptions {
   /** redis://user:password@host:port/database, rediss:// for TLS, or a host alone. */
   readonly url: string;
   /** Used when the URL has no password. */
   readonly password: string | undefined;
+  /** How long a server may be silent while an answer is due. */
+  readonly timeoutMs: number;
   readonly nowMs: () => number;
+  readonly pause: (milliseconds: number) => Promise<void>;
   /** Called for each key that is not a string. MemDB has no lists, hashes and the like. */
   readonly onOtherType: (type: string) => void;
   readonly onNote: (text: string) => void;
-}
-
-/** How one server is reached. */
-interface RedisAddress {
-  readonly host: string;
-  readonly port: number;
-  readonly db: number;
-  readonly username?: string;
-  readonly password?: string;
-  /** Present if TLS is used. */
-  readonly tls?: object;
 }
 
 /** The COUNT of each SCAN. */
@@ -32,16 +25,18 @@ const SCAN_KEYS = 1000;
 const VALUES_BYTES: number = 4 * 1024 * 1024;
 /** No cluster takes a value beyond this. */
 const VALUE_BYTES_MAX: number = 64 * 1024 * 1024;
+/** How often a server that loads its files is asked again. */
+const LOADING_POLL_MS = 200;
 /** The number of slots in a Redis Cluster, and the first field of a CLUSTER NODES line that lists slots. */
 const SLOTS = 16_384;
 const SLOTS_FIELD = 8;
 
 /** Reads the strings of a running Redis or Valkey with their expiry. Its database N becomes database N of MemDB. */
 export async function* readRedis(options: RedisSourceOptions): AsyncGenerator<Imported, void, undefined> {
-  const { password } = options;
-  const first = { ...(password === undefined ? {} : { password }), ...parseRedisUrl(options.url) };
+  const { password, timeoutMs } = options;
+  const first = { ...(password === undefined ? {} : { password }), ...parseRedisUrl(options.url), timeoutMs };
   const prefix = prefixOf(first.db);
-  for await (const line of readServers(first, options)) {
+  for await (const line of withRedis(first, (redis) => readServers(redis, first, options))) {
     if ('entry' in line && line.entry.kind === 'key') {
       yield { place: line.place, entry: { ...line.entry, key: Buffer.concat([prefix, line.entry.key]) } };
     } else yield line;
@@ -62,36 +57,73 @@ function prefixOf(db: number): Uint8Array {
  * would silently be missed.
  */
 async function* readServers(
+  redis: Redis,
   first: RedisAddress,
   options: RedisSourceOptions,
 ): AsyncGenerator<Imported, void, undefined> {
-  const redis = await connectRedis(first);
-  try {
-    const info = await redis.info();
-    if (/^cluster_enabled:1/m.test(info)) {
-      const masters = await mastersOf(redis, first);
-      const slots = await slotsOf(masters);
-      for (const address of masters) {
-        const master = await connectRedis(address);
-        try {
-          yield* readNode(master, options);
-        } finally {
-          master.disconnect();
-        }
-      }
-      if ((await slotsOf(masters)) !== slots) throw moving();
-      return;
+  await untilLoaded(redis, options);
+  const info = await infoOf(redis);
+  if (/^cluster_enabled:1/m.test(info)) {
+    const masters = await mastersOf(redis, first);
+    const slots = await slotsOf(masters);
+    for (const address of masters) {
+      yield* withRedis(address, async function* (master) {
+        await untilLoaded(master, options);
+        yield* readNode(master, options);
+      });
     }
-    const others = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].filter(([, db]) => Number(db) !== first.db);
-    for (const [, db, keys] of others) {
-      options.onNote(`database ${db} holds ${keys} keys, which are not read: import them with /${db} after the port`);
-    }
-    yield* readNode(redis, options);
-  } catch (error) {
-    throw describe(error, first);
-  } finally {
-    redis.disconnect();
+    if ((await slotsOf(masters)) !== slots) throw moving();
+    return;
   }
+  requireInSync(info, first);
+  const others = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].filter(([, db]) => Number(db) !== first.db);
+  for (const [, db, keys] of others) {
+    options.onNote(`database ${db} holds ${keys} keys, which are not read: import them with /${db} after the port`);
+  }
+  if (!/^# Keyspace/m.test(info)) {
+    options.onNote(`only database ${first.db} is read; without INFO, import cannot see whether others hold keys`);
+  }
+  yield* readNode(redis, options);
+  requireInSync(await infoOf(redis), first);
+}
+
+/** Waits while a server that has just started loads its files. */
+async function untilLoaded(redis: Redis, { onNote, pause }: RedisSourceOptions): Promise<void> {
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      await redis.scanBuffer('0', 'COUNT', 1);
+      return;
+    } catch (error) {
+      // A replica without its master says MASTERDOWN, for which `requireInSync` has the advice.
+      if (messageOf(error).startsWith('MASTERDOWN')) return;
+      if (!messageOf(error).startsWith('LOADING')) throw error;
+    }
+    if (isFirst) onNote('waiting until Redis has loaded its data');
+    await pause(LOADING_POLL_MS);
+  }
+}
+
+/** The text of INFO. ACLs count that command as dangerous; a user who lacks it gets the two lines that HELLO can tell. */
+async function infoOf(redis: Redis): Promise<string> {
+  try {
+    return await redis.info();
+  } catch (error) {
+    if (!isUnavailable(error)) throw error;
+    const hello = await redis.hello();
+    const field = (name: string): unknown => hello[hello.indexOf(name) + 1];
+    return `cluster_enabled:${field('mode') === 'cluster' ? 1 : 0}\nrole:${field('role')}\n`;
+  }
+}
+
+/** A replica that has no link to its master answers with old data, or with none. */
+function requireInSync(info: string, { host, port, username = 'default' }: RedisAddress): void {
+  const [, link] = /^master_link_status:(\w+)/m.exec(info) ?? [];
+  if (!/^role:(slave|replica)/m.test(info) || link === 'up') return;
+  const problem =
+    link === undefined
+      ? `and without INFO import cannot see whether it is in sync. Import from its master, or allow INFO with ACL SETUSER ${username} +info`
+      : 'and not in sync with its master, so keys may be old or missing. Import from the master, or when INFO says master_link_status:up. If the master is lost, REPLICAOF NO ONE makes this server one';
+  throw new CliError('source-incomplete', ExitCode.failed, `the Redis at ${host}:${port} is a replica, ${problem}`);
 }
 
 async function* readNode(redis: Redis, options: RedisSourceOptions): AsyncGenerator<Imported, void, undefined> {
@@ -137,15 +169,33 @@ async function* readValues(
   { nowMs, onOtherType }: RedisSourceOptions,
 ): AsyncGenerator<Imported, void, undefined> {
   const [values, times] = await Promise.all([pipelined(redis, keys, 'getBuffer'), pipelined(redis, keys, 'pttl')]);
+  // The clock is read once, because the reader of the entries may pause between them.
+  const readAtMs = nowMs();
+  const far = keys.filter((_, index) => Number(times[index]) > TTL_MS_MAX);
+  const deadlines = await deadlinesOf(redis, far);
   for (const [index, key] of keys.entries()) {
     const value = values[index];
     const leftMs = Number(times[index]);
     // The key may have changed its type or been deleted meanwhile.
     if (value instanceof Error) onOtherType(await redis.type(key));
     else if (value !== null && leftMs !== -2) {
-      const expiresAtMs = leftMs < 0 ? undefined : nowMs() + leftMs;
+      const expiresAtMs = leftMs < 0 ? undefined : (deadlines.get(key) ?? readAtMs + leftMs);
       yield { place: placeOf(key), entry: { kind: 'key', key, value: value as Buffer, expiresAtMs } };
     }
+  }
+}
+
+/**
+ * The exact deadlines of keys, which Redis tells from version 7 on. They suit far expiries; for near ones the time that
+ * is left is better, since it does not depend on the clock of Redis.
+ */
+async function deadlinesOf(redis: Redis, keys: readonly Buffer[]): Promise<ReadonlyMap<Buffer, number>> {
+  try {
+    const deadlines = await pipelined(redis, keys, 'pexpiretime');
+    return new Map(keys.map((key, index) => [key, Number(deadlines[index])] as const).filter(([, ms]) => ms > 0));
+  } catch (error) {
+    if (isUnavailable(error)) return new Map();
+    throw error;
   }
 }
 
@@ -153,7 +203,7 @@ async function* readValues(
 async function pipelined(
   redis: Redis,
   keys: readonly Buffer[],
-  command: 'strlen' | 'getBuffer' | 'pttl' | 'type',
+  command: 'strlen' | 'getBuffer' | 'pttl' | 'pexpiretime' | 'type',
 ): Promise<unknown[]> {
   if (keys.length === 0) return [];
   const pipeline = redis.pipeline();
@@ -190,13 +240,7 @@ async function mastersOf(redis: Redis, asked: RedisAddress): Promise<readonly Re
 async function slotsOf(masters: readonly RedisAddress[]): Promise<string> {
   const owned: string[][] = [];
   for (const address of masters) {
-    const master = await connectRedis(address);
-    const nodes = (await master.cluster('NODES').finally(() => master.disconnect())) as string;
-    const own = nodes
-      .split('\n')
-      .map((line) => line.split(' '))
-      .find(([, , flags]) => flags?.includes('myself'));
-    owned.push(own?.slice(SLOTS_FIELD) ?? []);
+    for await (const slots of withRedis(address, ownSlots)) owned.push(slots);
   }
   const ranges = owned.flat();
   // Both masters of a slot that moves show it so: [slot->-node] and [slot-<-node].
@@ -212,65 +256,15 @@ async function slotsOf(masters: readonly RedisAddress[]): Promise<string> {
   return owned.join(';');
 }
 
+async function* ownSlots(master: Redis): AsyncGenerator<string[], void, undefined> {
+  const own = ((await master.cluster('NODES')) as string)
+    .split('\n')
+    .map((line) => line.split(' '))
+    .find(([, , flags]) => flags?.includes('myself'));
+  yield own?.slice(SLOTS_FIELD) ?? [];
+}
+
 function moving(): CliError {
   const message = 'this Redis Cluster moves slots, so that keys could be missed: import again when it is done';
   return new CliError('source-incomplete', ExitCode.failed, message);
-}
-
-function parseRedisUrl(text: string): RedisAddress {
-  const url = URL.parse(text);
-  const parsed = url !== null && /^(rediss?|valkeys?):$/.test(url.protocol) ? url : URL.parse(`redis://${text}`);
-  if (parsed === null || parsed.hostname === '' || !/^\/?\d*$/.test(parsed.pathname) || parsed.hash !== '') {
-    // The message omits the URL, which may hold a password.
-    const message =
-      '--from takes the address of a running Redis or Valkey, such as redis://localhost:6379/0. A password with characters like / or # is best put into the variable REDISCLI_AUTH';
-    throw new CliError('usage', ExitCode.usage, message);
-  }
-  const { hostname, port, pathname, username, password, protocol } = parsed;
-  return {
-    host: hostname.replace(/^\[(.*)\]$/, '$1'),
-    port: Number(port || 6379),
-    db: Number(pathname.slice(1)),
-    ...(username === '' ? {} : { username: decoded(username) }),
-    ...(password === '' ? {} : { password: decoded(password) }),
-    ...(/^(rediss|valkeys):$/.test(protocol) ? { tls: {} } : {}),
-  };
-}
-
-/** Decodes percent escapes. A `%` that begins no escape is kept. */
-function decoded(text: string): string {
-  return decodeURIComponent(text.replaceAll(/%(?![0-9a-f]{2})/gi, '%25'));
-}
-
-async function connectRedis(options: RedisAddress): Promise<Redis> {
-  const { db, ...address } = options;
-  // No reconnects: an interrupted run is repeated as a whole, and reconnecting would only hide the failure.
-  const redis = new Redis({ ...address, lazyConnect: true, retryStrategy: () => null, maxRetriesPerRequest: 0 });
-  let cause: unknown;
-  redis.on('error', (error: unknown) => {
-    cause = error;
-  });
-  try {
-    await redis.connect();
-    // With its `db` option, ioredis would silently use database 0 if the database does not exist.
-    if (db !== 0) await redis.select(db);
-    return redis;
-  } catch (error) {
-    redis.disconnect();
-    throw describe(cause ?? error, options);
-  }
-}
-
-/** Wraps an error of the source with advice. */
-function describe(error: unknown, { host, port }: RedisAddress): Error {
-  if (error instanceof CliError) return error;
-  const text = messageOf(error);
-  let advice = '';
-  if (/^NOAUTH|^WRONGPASS|invalid password/i.test(text)) {
-    advice = '. Put the password into the variable REDISCLI_AUTH, or into the URL as redis://user:password@host';
-  } else if (/^(MOVED|ASK|CLUSTERDOWN)/.test(text)) {
-    advice = '. The Redis Cluster is moving slots: import again when it is done';
-  }
-  const message = visibleText(`the Redis at ${host}:${port} failed: ${text}${advice}`);
-  return new CliError('source-failed', ExitCode.failed, message, error);
 }
