@@ -1,5 +1,5 @@
 import type { Client, MemDbError } from '@memdb/client';
-import { DEADLINE_MS_MAX, TTL_MS_MAX } from '@memdb/protocol';
+import { expiryAfter } from '@memdb/protocol';
 import { latin1 } from '../context/value-text.js';
 import { ATTEMPTS } from './attempt.js';
 
@@ -174,10 +174,10 @@ export class BulkWriter {
    * deadline itself, but makes the key serial, which is never evicted. So it is used only where a plain write fails.
    */
   #setExpiring({ key, value, expiresAtMs = 0 }: Item): Promise<unknown> {
-    const { client, timeoutMs, nowMs } = this.#options;
-    const ttlMs = Math.max(1, Math.ceil(expiresAtMs - nowMs()));
-    if (ttlMs <= TTL_MS_MAX) return client.set(key, value, { timeoutMs, ttlMs });
-    const at = new Date(Math.min(expiresAtMs, DEADLINE_MS_MAX));
-    return client.change(key, { then: { set: value }, expiry: { at } }, { timeoutMs });
+    const { client, timeoutMs } = this.#options;
+    const nowMs = Math.floor(this.#options.nowMs());
+    const expiry = expiryAfter(Math.max(1, Math.ceil(expiresAtMs - nowMs)), nowMs);
+    if ('ttlMs' in expiry) return client.set(key, value, { timeoutMs, ...expiry });
+    return client.change(key, { then: { set: value }, expiry }, { timeoutMs });
   }
 }
