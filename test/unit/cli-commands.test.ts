@@ -29,6 +29,7 @@ type FakeClient = Partial<
     | 'keysBytes'
     | 'countersBytes'
     | 'counter'
+    | 'change'
     | 'compareAndSet',
     unknown
   >
@@ -174,11 +175,15 @@ test('set --ttl takes a time with its unit', async (t) => {
   t.deepEqual(ttls, [{ ttlMs: 500 }, { ttlMs: 10_000 }, { ttlMs: 7_200_000 }, { ttlMs: 315_360_000_000 }]);
   const json = await run(['set', 'k', 'v', '--ttl', '10s', '--json'], { client });
   t.deepEqual(JSON.parse(json.text), { key: 'k', stored: true, bytes: 1, ttlMs: 10_000 });
-  for (const ttl of ['10', '0s', '3651d', 'soon', '-1s']) {
+  for (const ttl of ['10', '0s', 'soon', '-1s']) {
     const refused = await run(['set', 'k', 'v', `--ttl=${ttl}`], { client });
     t.is(refused.code, 2, ttl);
-    t.regex(refused.errors, /from 1ms to 3650d \(10 years\)/);
+    t.regex(refused.errors, /from 1ms up with its unit/);
   }
+  const changes: unknown[] = [];
+  const far: FakeClient = { change: async (_key: string, change: unknown) => void changes.push(change) };
+  t.is((await run(['set', 'k', 'v', '--ttl', '3651d'], { client: far })).code, 0);
+  t.deepEqual(changes, [{ then: { set: 'v' }, expiry: { at: new Date(1_800_000_000_000 + 3651 * 86_400_000) } }]);
 });
 
 test('set without a value, or with two, is a usage error', async (t) => {

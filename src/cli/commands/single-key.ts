@@ -1,4 +1,4 @@
-import { TTL_MS_MAX } from '@memdb/protocol';
+import { expiryAfter } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
 import { parseDurationMs } from '../../config/units.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
@@ -103,9 +103,11 @@ export function registerSet(program: Command, context: CliContext): void {
       const bytes = typeof value === 'string' ? Buffer.byteLength(value) : value.length;
       context.mayWrite = true;
       await withClient(context, options, async (client) => {
-        const expiry = options.ttl === undefined ? {} : { ttlMs: options.ttl };
-        await client.set(key, value, { ...callOptions(options), ...expiry });
-        context.report.result({ key, stored: true, bytes, ...expiry }, 'stored\n');
+        const expiry = options.ttl === undefined ? undefined : expiryAfter(options.ttl, context.io.nowMs());
+        const { consistency, ...timeout } = callOptions(options);
+        if (expiry !== undefined && 'at' in expiry) await client.change(key, { then: { set: value }, expiry }, timeout);
+        else await client.set(key, value, { ...callOptions(options), ...expiry });
+        context.report.result({ key, stored: true, bytes, ttlMs: options.ttl }, 'stored\n');
       });
     },
   );
@@ -114,8 +116,8 @@ export function registerSet(program: Command, context: CliContext): void {
 /** "10s", "2h", "7d": always with a unit, so that seconds are not taken for milliseconds. */
 function parseTtl(text: string): number {
   const milliseconds = parseDurationMs(text);
-  if (milliseconds === undefined || milliseconds < 1 || milliseconds > TTL_MS_MAX) {
-    throw new InvalidArgumentError('Give a time from 1ms to 3650d (10 years), such as 500ms, 10s, 2h or 7d.');
+  if (milliseconds === undefined || milliseconds < 1) {
+    throw new InvalidArgumentError('Give a time from 1ms up with its unit, such as 500ms, 10s, 2h or 7d.');
   }
   return milliseconds;
 }
