@@ -9,6 +9,7 @@ const WRITE_FAILS = ['storage-full', 'memory-full'];
 export class FailureCounts {
   readonly #telemetry: Telemetry;
   readonly #counters: Map<string, Counter> = new Map();
+  readonly #totals: Map<string, number> = new Map();
 
   /** Creates the series that alerts use at 0, since Prometheus sees no increase in a series that begins at 1. */
   constructor(telemetry: Telemetry) {
@@ -26,7 +27,14 @@ export class FailureCounts {
   /** Counts only operations on the data of clients. */
   count(opcode: number, { code, outcome }: { readonly code: string; readonly outcome: string }): void {
     const operation = operationName(opcode);
-    if (operation !== undefined) this.#counter(operation, code, outcome).value++;
+    if (operation === undefined) return;
+    this.#counter(operation, code, outcome).value++;
+    this.#totals.set(code, this.total(code) + 1);
+  }
+
+  /** How many operations have failed with this code. */
+  total(code: string): number {
+    return this.#totals.get(code) ?? 0;
   }
 
   #counter(operation: string, code: string, outcome: string): Counter {

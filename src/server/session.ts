@@ -126,6 +126,11 @@ export class Session implements ConnectionHandler, ReplyTarget {
     return this.#state;
   }
 
+  /** The UUID that a node gave in its handshake; undefined for other peers. */
+  get identity(): string | undefined {
+    return this.#state.kind === 'open' && this.role === Role.node ? this.#state.peer.identity : undefined;
+  }
+
   /** The role proved in the handshake; 0 before. */
   get role(): number {
     return this.#state.kind === 'open' ? this.#state.peer.role : 0;

@@ -268,6 +268,16 @@ export class Store {
     return this.#log.touchedBytes + this.#compactor.copyBytes + this.#directory.index.bytes;
   }
 
+  /** By how many bytes the log can still grow, whatever the bounds are. At 0, only deletions are taken. */
+  get unusedBytes(): number {
+    return this.#directory.segments.unusedBytes;
+  }
+
+  /** Whether the disk has no space even for the smallest record. */
+  get isDiskFull(): boolean {
+    return this.#log.room(RECORD_HEADER_BYTES) === 'disk-full';
+  }
+
   /** Whether the memory bound is near. A node that evicts stays in this state. */
   get isShortOfMemory(): boolean {
     const max = this.bounds.memoryBytesMax;

@@ -47,6 +47,11 @@ export class SegmentTable {
     return this.#slotsUsed < this.#slotsToFill;
   }
 
+  /** Bytes of the segments that may still be opened for appends. */
+  get unusedBytes(): number {
+    return Math.max(0, this.#slotsToFill - this.#slotsUsed) * this.segmentBytesMax;
+  }
+
   /** Bytes of all live records. */
   get liveBytes(): number {
     return this.#slots.reduce((sum, segment) => sum + (segment?.liveBytes ?? 0), 0);
