@@ -88,6 +88,8 @@ spec:
             - { name: MEMDB_CLUSTER_SEEDS, value: 'memdb-0.memdb:10000,memdb-1.memdb:10000,memdb-2.memdb:10000' }
             - { name: MEMDB_CLUSTER_FOUNDERS, value: '3' }
             - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
+            # At most two thirds of what the memory limit below leaves beyond 128 MiB. Change them together.
+            - { name: MEMDB_STORAGE_MAX_MEMORY, value: 1280MiB }
             # - { name: MEMDB_REDIS_LISTEN, value: '0.0.0.0:6379' }
           livenessProbe:
             httpGet: { path: /livez, port: http }
@@ -103,6 +105,7 @@ spec:
             periodSeconds: 5
           resources:
             requests: { cpu: '1', memory: 2Gi }
+            limits: { memory: 2Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -18,6 +18,17 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} refuses writes: {{ $labels.code }}" }
+      - alert: MemDbLimitReached
+        expr: memdb_limit_state == 2
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} has reached its limit {{ $labels.limit }}: memdb status says what to do" }
+      # The disk and max_memory have rules of their own, which also work for versions without memdb_limit_state.
+      - alert: MemDbLimitNear
+        expr: memdb_limit_used_ratio and memdb_limit_state{limit!~"disk|max_memory"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}" }
       - alert: MemDbDiskFilling
         expr: memdb_disk_free_bytes < clamp_min(0.2 * memdb_log_disk_bytes, 1e9)
         for: 5m

@@ -35,6 +35,7 @@ export {
   type ServerHandshakeResult,
   type ServerHandshakeStep,
 } from './handshake-server.js';
+export * from './health.js';
 export * from './key-change.js';
 export { counterHash, counterSeed, keyHash, partitionOfHash } from './key-hash.js';
 export * from './key-request.js';

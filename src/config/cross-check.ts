@@ -1,6 +1,7 @@
+import { showBytes } from '../model/byte-text.js';
 import { formatAddress, isWildcard } from './address.js';
 import type { MemDbConfig } from './config.js';
-import { memoryOfAProcess, PARTITIONS_OF_A_PROCESS, SEGMENTS_TO_EVICT_IN } from './processes.js';
+import { MEMORY_BYTES_MAX, memoryOfAProcess, PARTITIONS_OF_A_PROCESS, SEGMENTS_TO_EVICT_IN } from './processes.js';
 import type { MachineFacts } from './schema.js';
 import { formatBytes } from './units.js';
 
@@ -12,6 +13,11 @@ const segmentOverheadBytesMax = 128 * 1024;
 
 const PORT_MAX = 65_535;
 
+const MiB = 2 ** 20;
+/** Under load a process needs this many times its `max_memory`, for buffers that wait to be freed, and the runtime. */
+const MEMORY_FACTOR = 1.5;
+const RUNTIME_BYTES = 128 * MiB;
+
 /** A rule that involves more than one setting and is broken. */
 export interface BrokenRule {
   readonly key: string;
@@ -19,8 +25,9 @@ export interface BrokenRule {
 }
 
 /** Warnings about settings that are valid but risky, one sentence each. */
-export function warningsAbout({ node, cluster }: MemDbConfig): string[] {
-  const warnings: string[] = [];
+export function warningsAbout(config: MemDbConfig, { memoryLimitBytes }: MachineFacts): string[] {
+  const { node, cluster } = config;
+  const warnings = memoryLimitBytes === undefined ? [] : memoryWarnings(config, memoryLimitBytes);
   const [first, ...others] = cluster.seeds.map(formatAddress);
   if (cluster.founders === 1 && others.length > 0 && first === formatAddress(node.advertise)) {
     warnings.push(
@@ -35,6 +42,26 @@ export function warningsAbout({ node, cluster }: MemDbConfig): string[] {
     );
   }
   return warnings;
+}
+
+/** Warns if the data may grow until the kernel ends the server. */
+function memoryWarnings({ node, storage }: MemDbConfig, limitBytes: number): string[] {
+  const needs = (bytes: number): number => bytes * MEMORY_FACTOR + node.processes * RUNTIME_BYTES;
+  if (needs(storage.memoryBytesMax || node.processes * MEMORY_BYTES_MAX) <= limitBytes) return [];
+  const fits = Math.floor((limitBytes - needs(0)) / MEMORY_FACTOR / MiB) * MiB;
+  const least = node.processes * memoryOfAProcess(storage);
+  const fewer = node.processes > 1 ? ', or lower node.processes' : '';
+  const remedy =
+    fits >= least
+      ? `set storage.max_memory to "${formatBytes(fits)}" or less, or raise the limit`
+      : `raise the limit to ${formatBytes(needs(least))} and set storage.max_memory to "${formatBytes(least)}"${fewer}`;
+  const bound =
+    storage.memoryBytesMax === 0
+      ? 'storage.max_memory is not set'
+      : `storage.max_memory = "${formatBytes(storage.memoryBytesMax)}" needs up to ${showBytes(needs(storage.memoryBytesMax))}`;
+  return [
+    `the container's memory limit is ${showBytes(limitBytes)}, and ${bound}, so the kernel may end the node as its data grows: ${remedy}`,
+  ];
 }
 
 /** Checks the rules that involve more than one setting. */

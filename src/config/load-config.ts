@@ -69,7 +69,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
       })),
     );
   }
-  return { config, warnings: [...merge.warnings, ...warningsAbout(config)], origins: merge.origins };
+  return { config, warnings: [...merge.warnings, ...warningsAbout(config, sources.machine)], origins: merge.origins };
 }
 
 /** Collects values, origins and everything that is wrong, so that all problems are reported at once. */

@@ -41,6 +41,8 @@ export interface MachineFacts {
   readonly codec?: () => string | undefined;
   /** Cores that a server may use; one by default. */
   readonly cores?: () => number;
+  /** The memory limit of the container that a server runs in, if it has one. */
+  readonly memoryLimitBytes?: number | undefined;
 }
 
 /** Looks up the value of a setting: configured, or its fallback. */

@@ -29,6 +29,7 @@ import { ListenFailure } from './listen-failure.js';
 import type { NodeConfig, NodeOptions } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
 import { makeRedisServer } from './redis.js';
+import { SelfChecks } from './self-checks.js';
 import { makeServer, type Serving } from './serving.js';
 import { nodeStatus, registerGauges } from './status.js';
 
@@ -68,6 +69,7 @@ export class Node {
   #serving: Serving | undefined;
   /** Undefined where no client of Redis can connect. */
   #redis: RedisServer | undefined;
+  #checks: SelfChecks | undefined;
   #founding: Founding | undefined;
   /** Undefined until the cluster is founded. */
   #cluster: ClusterComponents | undefined;
@@ -151,6 +153,10 @@ export class Node {
     return this.#redis;
   }
 
+  get checks(): SelfChecks | undefined {
+    return this.#checks;
+  }
+
   get process(): HostProcess | undefined {
     return this.#options.process;
   }
@@ -205,7 +211,10 @@ export class Node {
   /** Why the node does not serve; undefined while it does. */
   ready(): string | undefined {
     if (this.#phase !== 'running') return `the node is ${this.#phase}`;
-    if (this.#cluster?.membership.admitted === true) return this.#cluster.joining();
+    if (this.#cluster?.membership.admitted === true) {
+      const joining = this.#cluster.joining();
+      return joining && (this.#checks?.address.problem ?? joining);
+    }
     if (this.#cluster !== undefined) return `waiting for ${this.#cluster.membership.waitingFor}`;
     return this.#founding?.waiting ?? 'waiting for the disk';
   }
@@ -266,6 +275,7 @@ export class Node {
     this.#cluster?.replication.stop();
     this.#cluster?.watches.stop();
     this.#serving?.snapshots.stop();
+    this.#checks?.stop();
     this.#founding?.stop();
     this.#cluster?.share?.stop();
     this.#cluster?.changes.stop();
@@ -313,6 +323,11 @@ export class Node {
     });
     this.#serving = serving;
     registerGauges(this, telemetry);
+    this.#checks = new SelfChecks(this, this.#options, this.#recovered(), {
+      server: serving.server,
+      redis: () => this.#redis,
+      connectionsMax: () => this.#limits.connectionsMax,
+    });
     const listenOn = this.#config.node.listen;
     serving.server.listen(listenOn, (error, bound) => {
       if (error !== undefined) {

@@ -1,7 +1,6 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import { LamportClock } from '../model/lamport-clock.js';
 import { LOG_FILE_SHARE } from '../model/limits.js';
-import type { Disk } from '../ports/disk.js';
 import type { Turn } from '../ports/turn.js';
 import { FailureCounts } from '../replies/failure-counts.js';
 import { HeldReplies } from '../replies/held-replies.js';
@@ -9,6 +8,7 @@ import { OperationLog } from '../replies/operation-log.js';
 import { Replies } from '../replies/replies.js';
 import { Store } from '../storage/store.js';
 import { type Identity, takeIdentity } from './identity.js';
+import { freeBytesOf } from './limit-readings.js';
 import type { NodeOptions } from './options.js';
 
 /** The components that need only the data directory, and exist before the node knows a cluster. */
@@ -17,6 +17,7 @@ export interface NodeComponents {
   readonly store: Store;
   readonly lamport: LamportClock;
   readonly replies: Replies;
+  readonly failures: FailureCounts;
   readonly held: HeldReplies;
   readonly operationLog: OperationLog;
 }
@@ -68,9 +69,10 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
       wiring.onLease(done);
     },
   });
-  const replies = new Replies(lamport, turn, new FailureCounts(telemetry), wiring.epoch, wiring.number);
+  const failures = new FailureCounts(telemetry);
+  const replies = new Replies(lamport, turn, failures, wiring.epoch, wiring.number);
   const operationLog = new OperationLog(clock, telemetry);
-  return { identity, store, lamport, replies, held: new HeldReplies(replies), operationLog };
+  return { identity, store, lamport, replies, failures, held: new HeldReplies(replies), operationLog };
 }
 
 /** Gauges of free disk space and the memory limit, which alerts compare with the node's usage. */
@@ -81,15 +83,6 @@ function registerBounds({ disk, telemetry }: NodeOptions, { bounds }: Store): vo
   }
   if (bounds.memoryBytesMax > 0)
     telemetry.gauge('memory_max_bytes', 'storage.max_memory.', () => bounds.memoryBytesMax);
-}
-
-function freeBytesOf(disk: Disk): number | undefined {
-  try {
-    return disk.freeBytes();
-  } catch {
-    // A write to that disk fails and says why. The other metrics do not depend on it.
-    return undefined;
-  }
 }
 
 const LEASE = 'clock-lease';

@@ -1,4 +1,4 @@
-import type { WireTopology } from '@memdb/protocol';
+import type { LimitReport, WireTopology } from '@memdb/protocol';
 import type { Changes } from '../cluster/changes/changes.js';
 import { rowOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
@@ -28,6 +28,7 @@ export interface NodeState {
   readonly transfers: Transfers | undefined;
   readonly changes: Changes | undefined;
   readonly server: Server | undefined;
+  readonly checks: { readonly limits: { report(): LimitReport[] } } | undefined;
   /** Why the node does not serve; undefined while it does. */
   ready(): string | undefined;
 }
@@ -54,6 +55,7 @@ export function nodeStatus(node: NodeState): object {
     waitingChanges: node.changes?.waiting.length ?? 0,
     waiting: node.changes?.waiting ?? [],
     storage: store?.stats(),
+    limits: node.checks?.limits.report() ?? [],
     lastLsn: store?.lastLsn ?? 0,
     durableLsn: store?.durableLsn ?? 0,
     connections: node.server?.sessions.size ?? 0,

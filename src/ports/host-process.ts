@@ -8,6 +8,13 @@ export interface MetricsReading {
   readonly bounds: readonly number[];
 }
 
+/** The memory of a container or service, with all its processes. */
+export interface ContainerMemory {
+  readonly limitBytes: number;
+  /** Without the page cache, which the kernel frees before it ends a process. */
+  readonly usedBytes: number;
+}
+
 /** The process that a node runs in. */
 export interface HostProcess {
   readonly pid: number;
@@ -17,6 +24,8 @@ export interface HostProcess {
   readonly startedAtMs: number;
   /** Memory of the process that is in RAM. */
   residentBytes(): number;
+  /** Undefined where nothing limits the memory of the process. */
+  containerMemory(): ContainerMemory | undefined;
   /** CPU time spent so far, in the process and in the kernel for it. */
   cpuSeconds(): number;
   /** Longest time an event waited for the event loop in the last second or so. */

@@ -104,6 +104,25 @@ tests:
           - exp_labels: { severity: critical, job: memdb, instance: a1, code: storage-full }
             exp_annotations: { summary: "a1 refuses writes: storage-full" }
 
+  - name: a limit comes near and is reached, without a client that is refused
+    interval: 1m
+    input_series:
+      - { series: 'memdb_limit_state{job="memdb",instance="a1",limit="max_entries"}', values: "1x10 2x10" }
+      - { series: 'memdb_limit_used_ratio{job="memdb",instance="a1",limit="max_entries"}', values: "0.9x10 1x10" }
+      - { series: 'memdb_limit_state{job="memdb",instance="cache",limit="max_entries"}', values: "0x20" }
+      - { series: 'memdb_limit_used_ratio{job="memdb",instance="cache",limit="max_entries"}', values: "1x20" }
+    alert_rule_test:
+      - alertname: MemDbLimitNear
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1, limit: max_entries }
+            exp_annotations: { summary: a1 uses 90% of its limit max_entries }
+      - alertname: MemDbLimitReached
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: memdb, instance: a1, limit: max_entries }
+            exp_annotations: { summary: "a1 has reached its limit max_entries: memdb status says what to do" }
+
   - name: a node that falls behind, fails, is slow, damaged or tried
     interval: 1m
     input_series:

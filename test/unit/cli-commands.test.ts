@@ -586,6 +586,34 @@ test('a change that waits for nodes that are away names them, and says what to d
   t.regex(errors, /memdb remove 4, or memdb change abort/);
 });
 
+test('status names the limits that are reached or near, and nodes that answer without serving', async (t) => {
+  const nodes = [1, 2, 3].map((number) => ({ number, uuid: testUuid(number), address: 'h:1', standing: 'member' }));
+  const placed = { partitions: 1, replicas: 3, owners: new Uint16Array([1, 2, 3]), clusterId: new Uint8Array(16) };
+  const topology = async (): Promise<object> => ({ ...SETTLED, ...placed, epoch: 1, nodes });
+  const shown = async (status: (node: number) => object, ...words: string[]): Promise<string> =>
+    (await run(['status', ...words], { client: { admin: { topology, status } } })).text;
+  const at = (state: string) => ({
+    limits: [{ name: 'disk', unit: 'bytes', used: 9, max: 9, state, message: 'free it' }],
+  });
+  t.regex(await shown(() => ({})), /^health +healthy\nepoch/);
+  t.regex(await shown(() => at('near')), /^health +healthy\nwarning +nodes 1, 2, 3: free it\n/);
+  t.regex(
+    await shown((node) => (node === 2 ? at('reached') : {})),
+    /^health +degraded: .*\nproblem +node 2: free it\n/,
+  );
+  t.regex(await shown(() => at('reached')), /^health +unavailable: 1 of 1 partitions refuse writes; reads work\n/);
+  t.like(JSON.parse(await shown(() => at('reached'), '--json')), {
+    health: 'unavailable',
+    partitionsRefusingWrites: 1,
+  });
+  const waiting = await shown((node) => ({ ready: node === 3 ? 'waiting for the disk' : true }));
+  t.regex(waiting, /^health +degraded: .*\nproblem +node 3 does not serve: waiting for the disk\n/);
+  const cut = { members: [{ number: 3, reachable: false }] };
+  t.regex(await shown((node) => (node === 1 ? cut : {})), /^health +degraded: .*\nproblem +node 1 cannot reach node 3/);
+  let asked = 0;
+  t.regex(await shown(() => (asked++ === 0 ? cut : {})), /^health +healthy/, 'the nodes were still connecting');
+});
+
 test('every line of nodes has the same columns, also for one that is dead or has no zone', async (t) => {
   const nodes = [1, 2, 3].map((number) => ({
     ...{ number, uuid: testUuid(number), address: `10.0.0.${number}:10000`, http: '', host: 'h', weight: 1 },

@@ -1,5 +1,5 @@
-import { describeCluster } from '@memdb/clustermanager/parts/cluster/describe.js';
-import { healthOf } from '@memdb/clustermanager/parts/cluster/health.js';
+import { describeCluster, describeNodes } from '@memdb/clustermanager/parts/cluster/describe.js';
+import { healthOf, limitEvents } from '@memdb/clustermanager/parts/cluster/health.js';
 import type { NodeMetrics, NodeStatus } from '@memdb/clustermanager/parts/cluster/node-report.js';
 import {
   type Answer,
@@ -112,6 +112,34 @@ test('health counts partitions without a live majority as critical and those wit
   const after = healthOf({ ...two, settings: [{ name: 'copies.before', value: '3' }] }, both, '');
   t.is(after.health, 'degraded');
   t.regex(after.reasons[0], /Each key has 2 of the 3 copies that it had/);
+});
+
+test('a node at a limit makes the cluster unhealthy, and its limit, the remedy and the failures are shown', (t) => {
+  const limit = { name: 'max_entries', unit: 'keys', used: 9, max: 9, evicts: false, message: 'delete keys' } as const;
+  const view = (state: 'ok' | 'near' | 'reached'): NodeView => {
+    const limits = [{ ...limit, name: 'disk', used: 1, state: 'ok' } as const, { ...limit, state }];
+    return { number: 1, state: 'up', unheardBy: [], status: status(1, {}, { limits }) } as unknown as NodeView;
+  };
+  const placed = { partitions: 1, replicas: 1, owners: new Uint16Array([1]), nodes: [{ number: 1 }] };
+  const topology = { ...SETTLED, ...placed, clusterId: new Uint8Array(16) };
+  const rates = new Rates();
+  const failed = 'operations_failed_total{code="memory-full",operation="set",outcome="not-applied"}';
+  for (const [at, count] of [0, 8, 8, 8].entries()) {
+    rates.add(at * 1000, new Map([[1, { ...metrics, counters: { [failed]: count } }]]));
+  }
+  const watching = (node: NodeView) => ({ topology, nodes: [node], rates }) as unknown as Watcher;
+  const cluster = (node: NodeView) => describeCluster(watching(node), { name: '', lastError: '', nowMs: 0 });
+  t.like(cluster(view('near')), { health: 'ok', reasons: [], warnings: ['Node 1: delete keys.'] });
+  t.like(cluster(view('reached')), {
+    health: 'critical',
+    reasons: ['1 of 1 partitions refuse writes; reads work.', 'Node 1: delete keys.'],
+    tightestLimit: { name: 'max_entries', node: 1 },
+    failuresPerSecond: { 'memory-full': 2 },
+  });
+  t.is(describeNodes(watching(view('near')), 0)[0].tightestLimit?.name, 'max_entries');
+  t.deepEqual(describeNodes(watching({ ...view('near'), state: 'dead' }), 0)[0].limits, [], 'its answer is old');
+  t.deepEqual(limitEvents(view('near'), view('reached')), [['limit-reached', 'critical', 'Node 1: delete keys.']]);
+  t.deepEqual(limitEvents(view('near'), view('near')), []);
 });
 
 test('conflicts and repairs are those of all nodes that serve, whatever labels they count them under', (t) => {

@@ -6,6 +6,7 @@ import type {
   counterSchema,
   eventSchema,
   explanationSchema,
+  limitSchema,
   nodeSchema,
   previewSchema,
   ringSchema,
@@ -15,6 +16,7 @@ import type {
 /** The types of the REST API's responses, derived from its schemas. */
 export type Cluster = (typeof clusterSchema)['_output'];
 export type NodeDocument = (typeof nodeSchema)['_output'];
+export type Limit = (typeof limitSchema)['_output'];
 export type Preview = (typeof previewSchema)['_output'];
 export type Ring = (typeof ringSchema)['_output'];
 export type Sample = (typeof sampleSchema)['_output'];

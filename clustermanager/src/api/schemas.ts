@@ -35,6 +35,18 @@ export const pendingSchema = z
   })
   .openapi('PendingChange');
 
+export const limitSchema = z
+  .object({
+    name: z.string().describe('max_memory, max_entries, log, disk, max_connections or container'),
+    unit: z.enum(['bytes', 'keys', 'connections']),
+    used: z.number(),
+    max: z.number(),
+    state: z.enum(['ok', 'near', 'reached']).describe('reached: the node refuses writes, or connections'),
+    evicts: z.boolean().describe('keys are evicted to stay within it'),
+    message: z.string().describe('the limit and the remedy; empty when it is ok'),
+  })
+  .openapi('Limit');
+
 export const clusterSchema = z
   .object({
     name: z.string(),
@@ -42,6 +54,7 @@ export const clusterSchema = z
     epoch: z.number().int().describe('0: no node has told it yet'),
     health: z.enum(['ok', 'degraded', 'critical', 'unknown']),
     reasons: z.array(z.string()).describe('why it is not ok, worst first'),
+    warnings: z.array(z.string()).describe('limits that are near; they do not change the health'),
     partitions: z.number().int(),
     replicas: z.number().int().describe('owners that each partition has'),
     replicationFactor: z.number().int(),
@@ -53,6 +66,11 @@ export const clusterSchema = z
     residentBytes: z.number(),
     diskBytes: z.number(),
     operationsPerSecond: z.number(),
+    failuresPerSecond: z.record(z.string(), z.number()).describe('by error code, over the last 10 seconds'),
+    tightestLimit: z
+      .object({ ...limitSchema.shape, node: z.number().int() })
+      .optional()
+      .describe('of all nodes: the one in the worst state, and among those the fullest'),
     conflicts: z.number().describe('since each node started'),
     repairs: z
       .object({
@@ -118,6 +136,8 @@ export const nodeSchema = z
         unsyncedRecords: z.number().describe('appended and not durable yet'),
       })
       .optional(),
+    limits: z.array(limitSchema).describe('empty while it does not answer, and for a version that reports none'),
+    tightestLimit: limitSchema.optional(),
     lag: z.array(peerLagSchema).describe('towards each other node'),
   })
   .openapi('Node');
@@ -345,6 +365,7 @@ export const sampleSchema = z
   .object({
     atMs: time,
     operations: z.record(z.string(), z.number()).describe('a second, by kind'),
+    failures: z.record(z.string(), z.number()).describe('failed operations a second, by error code'),
     latency: z
       .record(z.string(), z.object({ p50: z.number(), p99: z.number() }))
       .describe('seconds, by kind, of the last 10 seconds; measured on a sample of the operations'),

@@ -1,9 +1,9 @@
 import type { ClusterTopology } from '@memdb/client';
-import { formatUuid } from '@memdb/protocol';
+import { formatUuid, tightestLimit } from '@memdb/protocol';
 import type { z } from 'zod';
 import type { clusterSchema, nodeSchema, ringSchema } from '../api/schemas.js';
 import { changeText } from './change-text.js';
-import { healthOf, isServing } from './health.js';
+import { healthOf, isServing, limitsOf } from './health.js';
 import type { NodeStatus } from './node-report.js';
 import type { NodeView } from './node-view.js';
 import type { Watcher } from './watcher.js';
@@ -22,7 +22,7 @@ export interface ClusterFacts {
 /** `GET /cluster`. */
 export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: ClusterFacts): Cluster {
   const { topology, nodes, rates } = watcher;
-  const { health, reasons, underReplicated, unavailable } = healthOf(topology, nodes, lastError);
+  const { health, reasons, warnings, underReplicated, unavailable } = healthOf(topology, nodes, lastError);
   const live = nodes.filter(isServing);
   const sum = (read: (node: NodeView) => number | undefined): number =>
     live.reduce((total, node) => total + (read(node) ?? 0), 0);
@@ -38,6 +38,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     epoch: topology?.epoch ?? 0,
     health,
     reasons: [...reasons],
+    warnings: [...warnings],
     partitions: topology?.partitions ?? 0,
     replicas: topology?.replicas ?? 0,
     replicationFactor: topology?.replicationFactor ?? 0,
@@ -49,6 +50,10 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     residentBytes: sum((node) => node.status?.residentBytes),
     diskBytes: sum((node) => node.status?.storage?.logBytesOnDisk),
     operationsPerSecond: operations.reduce((total, rate) => total + rate, 0),
+    failuresPerSecond: rates.failures,
+    tightestLimit: tightestLimit(
+      nodes.flatMap((node) => limitsOf(node).map((limit) => ({ ...limit, node: node.number }))),
+    ),
     conflicts: sum((node) => counted(node, 'conflicts_total')),
     repairs: {
       byReads: sum((node) => counted(node, 'reads_written_back_total') + counted(node, 'counters_written_back_total')),
@@ -101,6 +106,8 @@ function describeNode(node: NodeView, share: number, operationsPerSecond: number
     ...facts,
     unheardBy: [...unheardBy],
     share,
+    limits: [...limitsOf(node)],
+    tightestLimit: tightestLimit(limitsOf(node)),
     ...(status === undefined ? { lag: [] } : describeStatus(status, isServing(node), operationsPerSecond, nowMs)),
   };
 }

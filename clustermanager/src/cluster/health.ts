@@ -1,42 +1,56 @@
 import type { ClusterTopology } from '@memdb/client';
-import { copiesLost } from '@memdb/protocol';
-import type { NodeView } from './node-view.js';
+import { clusterHealth, type LimitReport, type NodeHealth } from '@memdb/protocol';
+import type { Severity } from '../live/event-log.js';
+import { type NodeView, sentenceOf } from './node-view.js';
+
+const SEVERITIES = { ok: 'good', near: 'warning', reached: 'critical' } as const;
 
 export interface Health {
   readonly health: 'ok' | 'degraded' | 'critical' | 'unknown';
   /** Sentences, worst first. */
   readonly reasons: readonly string[];
+  /** Sentences about limits that are near. */
+  readonly warnings: readonly string[];
   /** Partitions with at least one owner that does not answer. */
   readonly underReplicated: number;
   /** Partitions without a majority of owners that answer. */
   readonly unavailable: number;
 }
 
-/** `critical`: some keys cannot be read or written at quorum. `degraded`: some keys have fewer copies than wanted. */
+/** The cluster's health by the rule of `clusterHealth`, with its reasons. */
 export function healthOf(topology: ClusterTopology | undefined, nodes: readonly NodeView[], why: string): Health {
   if (topology === undefined) {
-    return { health: 'unknown', reasons: [`No node has answered yet: ${why}`], underReplicated: 0, unavailable: 0 };
+    const reasons = [`No node has answered yet: ${why}`];
+    return { health: 'unknown', reasons, warnings: [], underReplicated: 0, unavailable: 0 };
   }
-  const serving = new Set(nodes.filter(isServing).map(({ number }) => number));
-  const { underReplicated, unavailable } = countPartitions(topology, serving);
+  const answering = new Map(nodes.filter(isAnswering).map((node) => [node.number, nodeHealthOf(node)]));
+  const {
+    level,
+    underReplicated,
+    unavailable,
+    unwritable,
+    copiesLost: lost,
+    problems,
+    warnings,
+  } = clusterHealth(topology, answering);
   const reasons: string[] = [];
   const of = (count: number): string => `${count} of ${topology.partitions} partitions`;
   if (unavailable > 0) reasons.push(`${of(unavailable)} have no quorum: reads and writes at quorum fail there.`);
+  if (unwritable > 0) reasons.push(`${of(unwritable)} refuse writes; reads work.`);
+  reasons.push(...problems.map(sentenceOf));
   for (const node of nodes) {
     // A joining node owns nothing yet.
     if (!isServing(node) && node.standing !== 'joining')
       reasons.push(`Node ${node.number} (${node.address}) is ${node.state}: ${node.reason ?? ''}`);
   }
   if (underReplicated > 0) reasons.push(`${of(underReplicated)} have fewer than ${topology.replicas} live copies.`);
-  const lost = copiesLost(topology);
   if (lost > 0) {
     const { replicas } = topology;
     reasons.push(
       `Each key has ${replicas} of the ${replicas + lost} copies that it had: start another node, or settle for ${replicas} copies.`,
     );
   }
-  const health = unavailable > 0 ? 'critical' : reasons.length > 0 ? 'degraded' : 'ok';
-  return { health, reasons, underReplicated, unavailable };
+  return { health: level, reasons, warnings: warnings.map(sentenceOf), underReplicated, unavailable };
 }
 
 /** Whether it answers requests. */
@@ -44,20 +58,29 @@ export function isServing({ state }: NodeView): boolean {
   return state === 'up' || state === 'draining';
 }
 
-function countPartitions(
-  { partitions, replicas, owners }: ClusterTopology,
-  serving: ReadonlySet<number>,
-): { readonly underReplicated: number; readonly unavailable: number } {
-  let underReplicated = 0;
-  let unavailable = 0;
-  const majority = Math.floor(replicas / 2) + 1;
-  for (let partition = 0; partition < partitions; partition++) {
-    let live = 0;
-    for (let place = 0; place < replicas; place++) {
-      if (serving.has(owners[partition * replicas + place] ?? 0)) live++;
-    }
-    if (live < replicas) underReplicated++;
-    if (live < majority) unavailable++;
-  }
-  return { underReplicated, unavailable };
+/** The limits in a node's latest answer; none while it does not answer. */
+export function limitsOf(node: NodeView): readonly LimitReport[] {
+  return isAnswering(node) ? (node.status?.limits ?? []) : [];
+}
+
+/** An event for each limit whose state differs from that in the node's previous answer. */
+export function limitEvents(before: NodeView | undefined, after: NodeView): [kind: string, Severity, text: string][] {
+  const stateBefore = (name: string): string =>
+    before?.status?.limits?.find((limit) => limit.name === name)?.state ?? 'ok';
+  return limitsOf(after)
+    .filter(({ name, state }) => state !== stateBefore(name))
+    .map(({ name, state, message }) => [
+      `limit-${state}`,
+      SEVERITIES[state],
+      `Node ${after.number}: ${message || `there is room again (${name})`}.`,
+    ]);
+}
+
+function isAnswering(node: NodeView): boolean {
+  return isServing(node) || node.state === 'starting';
+}
+
+function nodeHealthOf(node: NodeView): NodeHealth {
+  const missing = (node.status?.members ?? []).filter(({ reachable }) => !reachable).map(({ number }) => number);
+  return { serves: isServing(node), missing, limits: limitsOf(node) };
 }

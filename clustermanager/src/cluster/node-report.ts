@@ -24,6 +24,16 @@ const storageSchema = z.looseObject({
   segments: z.number(),
 });
 
+const limitSchema = z.object({
+  name: z.string(),
+  unit: z.enum(['bytes', 'keys', 'connections']),
+  used: z.number(),
+  max: z.number(),
+  state: z.enum(['ok', 'near', 'reached']),
+  evicts: z.boolean(),
+  message: z.string(),
+});
+
 export const statusSchema = z.looseObject({
   uuid: z.string(),
   number: z.number(),
@@ -39,6 +49,7 @@ export const statusSchema = z.looseObject({
   eventLoopDelaySeconds: z.number().optional(),
   members: z.array(memberSchema),
   storage: storageSchema.optional(),
+  limits: z.array(limitSchema).optional(),
   transfer: z.looseObject({ partitions: z.number(), filled: z.number(), bytesTaken: z.number() }).optional(),
   lastLsn: z.number(),
   durableLsn: z.number(),

@@ -115,7 +115,7 @@ export function judge(answer: Answer, opinions: Opinions): Judgement {
 }
 
 /** Turns "it was stopped" into "It was stopped." */
-function sentenceOf(why: string): string {
+export function sentenceOf(why: string): string {
   return `${why.slice(0, 1).toUpperCase()}${why.slice(1)}.`;
 }
 

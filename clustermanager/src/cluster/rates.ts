@@ -3,7 +3,9 @@ import type { NodeMetrics } from './node-report.js';
 
 /** Latencies are computed over this many seconds, since nodes time only a sample of their operations. */
 const LATENCY_WINDOW = 10;
+const FAILURE_WINDOW = 10;
 const OPERATION = /^operations_total\{.*operation="(\w+)".*\}$/;
+const FAILURE = /^operations_failed_total\{.*code="([\w-]+)".*\}$/;
 const LATENCY = /^operation_seconds\{.*operation="(\w+)".*\}$/;
 
 /** One point of the charts. */
@@ -11,6 +13,8 @@ export interface Sample {
   readonly atMs: number;
   /** Operations per second of all nodes together, by kind. */
   readonly operations: Readonly<Record<string, number>>;
+  /** Those of them that failed, per second and by error code. Codes that did not occur are left out. */
+  readonly failures: Readonly<Record<string, number>>;
   /** Seconds, by kind; kinds of which nothing was measured lately are left out. */
   readonly latency: Readonly<Record<string, { readonly p50: number; readonly p99: number }>>;
   /** By node number. */
@@ -38,9 +42,20 @@ export class Rates {
     return this.#samples.at(-1);
   }
 
+  /** Failed operations per second by error code, averaged over the window, so that a single one stays visible. */
+  get failures(): Record<string, number> {
+    const recent = this.#samples.slice(-FAILURE_WINDOW);
+    const mean: Record<string, number> = {};
+    for (const [code, rate] of recent.flatMap(({ failures }) => Object.entries(failures))) {
+      mean[code] = (mean[code] ?? 0) + rate / recent.length;
+    }
+    return mean;
+  }
+
   /** One reading of each node that answered, by number. */
   add(atMs: number, readings: ReadonlyMap<number, NodeMetrics>): void {
     const operations: Record<string, number> = {};
+    const failures: Record<string, number> = {};
     const nodes: Record<number, { operations: number }> = {};
     const counted = new Map<string, number[]>();
     for (const [number, metrics] of readings) {
@@ -51,10 +66,12 @@ export class Rates {
       const seconds = Math.max(0.001, (atMs - last.atMs) / 1000);
       let total = 0;
       for (const [name, value] of Object.entries(metrics.counters)) {
-        const kind = OPERATION.exec(name)?.[1];
-        if (kind === undefined) continue;
         const before = last.metrics.counters[name] ?? 0;
         const rate = (value < before ? value : value - before) / seconds;
+        const code = FAILURE.exec(name)?.[1];
+        if (code !== undefined && rate > 0) failures[code] = (failures[code] ?? 0) + rate;
+        const kind = OPERATION.exec(name)?.[1];
+        if (kind === undefined) continue;
         operations[kind] = (operations[kind] ?? 0) + rate;
         total += rate;
       }
@@ -68,7 +85,7 @@ export class Rates {
     }
     this.#recent.push(counted);
     if (this.#recent.length > LATENCY_WINDOW) this.#recent.shift();
-    this.#samples.push({ atMs, operations, latency: this.#latency(), nodes });
+    this.#samples.push({ atMs, operations, failures, latency: this.#latency(), nodes });
     if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
   }
 

@@ -4,6 +4,7 @@ import type { EventLog, Severity } from '../live/event-log.js';
 import type { World } from '../platform/world.js';
 import { describeChange } from './change-text.js';
 import type { ClusterLink } from './cluster-link.js';
+import { limitEvents } from './health.js';
 import { metricsSchema, type NodeMetrics, statusSchema } from './node-report.js';
 import { type Answer, isForgotten, judge, type NodeState, type NodeView, opinionsOf, sinceOf } from './node-view.js';
 import { Rates } from './rates.js';
@@ -126,7 +127,7 @@ export class Watcher {
   }
 
   #take(answers: ReadonlyMap<number, Answer>): void {
-    const { world } = this.#options;
+    const { world, events } = this.#options;
     const nowMs = world.wallMs();
     const next = new Map<number, NodeView>();
     for (const node of this.#topology?.nodes ?? []) {
@@ -148,6 +149,7 @@ export class Watcher {
       };
       next.set(number, view);
       this.#tellNode(before, view);
+      for (const [kind, severity, text] of limitEvents(before, view)) events.add(kind, severity, text, number);
     }
     this.#nodes = next;
   }

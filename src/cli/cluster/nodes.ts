@@ -1,5 +1,5 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
-import { siblingsOf } from '@memdb/protocol';
+import { type LimitReport, siblingsOf } from '@memdb/protocol';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
 /** A node that does not answer within this time is shown as unreachable. */
@@ -14,6 +14,7 @@ export interface NodeReport {
   readonly lagRecords: number;
   /** The members that this node cannot reach. */
   readonly missing: readonly number[];
+  readonly limits: readonly LimitReport[];
   readonly transfer: Transfer;
   /** Changes that were requested at this node and have not begun. */
   readonly waiting: readonly ClusterChange[];
@@ -71,6 +72,7 @@ function reportOf(status: Readonly<Record<string, unknown>>): NodeReport {
     lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOf(lagRecords))),
     waiting: Array.isArray(status.waiting) ? (status.waiting as ClusterChange[]) : [],
     missing: members.filter(({ reachable }) => reachable === false).map(({ number }) => numberOf(number)),
+    limits: Array.isArray(status.limits) ? (status.limits as LimitReport[]) : [],
     transfer: {
       partitions: numberOf(transfer.partitions),
       filled: numberOf(transfer.filled),

@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { type ConfigSources, type LoadedConfig, loadConfig } from '../../config/load-config.js';
 import { printConfig } from '../../config/print-config.js';
+import { containerMemory } from '../../platform/process/container-memory.js';
 import type { CliContext, RegisterCommand } from '../context/cli-context.js';
 import type { ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
@@ -80,5 +81,6 @@ function checkConfig(loaded: LoadedConfig, context: CliContext): void {
 
 function sourcesOf(options: ServerOptions, io: CliIo): ConfigSources {
   const named = namedFlags.map(([option, key]) => ({ option, key, value: options[option] }));
-  return configSources(options.config, options.set, named, io);
+  const sources = configSources(options.config, options.set, named, io);
+  return { ...sources, machine: { ...sources.machine, memoryLimitBytes: containerMemory()?.limitBytes } };
 }

@@ -1,12 +1,16 @@
 import type { ClusterTopology } from '@memdb/client';
-import { copiesLost } from '@memdb/protocol';
+import { type ClusterHealth, clusterHealth, type NodeHealth } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
 import { changeName, waitingChanges } from '../changes/waiting-changes.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { askNodes, preferenceLists, type Reports, totalTransfer } from '../cluster/nodes.js';
+import { askNodes, type Reports, totalTransfer } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { roundBytes, textTable } from '../context/text-table.js';
+
+const HEALTH = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } as const;
+/** A node that has just started has connected to all others within this time. */
+const CONNECTING_MS = 1000;
 
 /** `memdb status`: whether all is well, and the change that is under way. */
 export function registerStatus(program: Command, context: CliContext): void {
@@ -14,7 +18,11 @@ export function registerStatus(program: Command, context: CliContext): void {
   addDataOptions(command).action((options: DataOptions) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
-      const reports = await askNodes(client, topology);
+      let reports = await askNodes(client, topology);
+      if ([...reports.values()].some((report) => report?.missing.some((node) => reports.get(node) !== undefined))) {
+        await context.io.pause(CONNECTING_MS);
+        reports = await askNodes(client, topology);
+      }
       const status = statusOf(topology, reports);
       const advice = lostMajorityText(topology.nodes, (node) => status.unreachable.includes(node));
       const text = statusText(status);
@@ -28,15 +36,14 @@ type Status = ReturnType<typeof statusOf>;
 /** The document of `memdb status --json`. */
 function statusOf(topology: ClusterTopology, reports: Reports) {
   const away = topology.nodes.map(({ number }) => number).filter((node) => reports.get(node) === undefined);
-  const lacking = preferenceLists(topology.owners, topology.replicas, topology.partitions).map(
-    (row) => row.filter((node) => away.includes(node)).length,
+  const health = healthOf(topology, reports);
+  const unready = [...reports].flatMap(([node, report]) =>
+    typeof report?.ready === 'string' ? [`node ${node} does not serve: ${report.ready}`] : [],
   );
-  const withoutQuorum = lacking.filter((count) => count > (topology.replicas - 1) / 2).length;
-  const withoutAll = lacking.filter((count) => count > 0).length;
-  const lost = copiesLost(topology);
-  const health = withoutQuorum > 0 ? 'unavailable' : withoutAll + lost > 0 ? 'degraded' : 'healthy';
   return {
-    health,
+    health: HEALTH[health.level],
+    problems: [...health.problems, ...unready],
+    warnings: health.warnings,
     epoch: topology.epoch,
     clusterId: Buffer.from(topology.clusterId).toString('hex'),
     nodes: topology.nodes.length,
@@ -45,14 +52,24 @@ function statusOf(topology: ClusterTopology, reports: Reports) {
     partitions: topology.partitions,
     replicas: topology.replicas,
     replicationFactor: topology.replicationFactor,
-    copiesLost: lost,
-    partitionsWithoutAllOwners: withoutAll,
-    partitionsWithoutQuorum: withoutQuorum,
+    copiesLost: health.copiesLost,
+    partitionsWithoutAllOwners: health.underReplicated,
+    partitionsWithoutQuorum: health.unavailable,
+    partitionsRefusingWrites: health.unwritable,
+    limits: [...reports].flatMap(([node, report]) => (report?.limits ?? []).map((limit) => ({ node, ...limit }))),
     pending: pendingOf(topology, reports),
     waiting: waitingChanges(reports).map(changeName),
     departing: topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number),
     settings: Object.fromEntries(topology.settings.map(({ name, value }) => [name, value])),
   };
+}
+
+function healthOf(topology: ClusterTopology, reports: Reports): ClusterHealth {
+  const nodes = new Map<number, NodeHealth>();
+  for (const [node, report] of reports) {
+    if (report !== undefined) nodes.set(node, { ...report, serves: report.ready === true });
+  }
+  return clusterHealth(topology, nodes);
 }
 
 function pendingOf({ pending }: ClusterTopology, reports: Reports) {
@@ -72,6 +89,8 @@ function statusText(status: Status): string {
       : `${pending.changes.join(', ')}: ${pending.filled} of ${pending.copies} copies of partitions, ${roundBytes(pending.bytesTaken)} moved${pending.paused ? '; paused' : ''}`;
   const rows = [
     ['health', healthText(status)],
+    ...status.problems.map((text) => ['problem', text]),
+    ...status.warnings.map((text) => ['warning', text]),
     ['epoch', String(status.epoch)],
     ['nodes', `${status.reachable} of ${status.nodes} answer${away}`],
     ['data', `${status.partitions} partitions, ${replicas} copies each${wanted}`],
@@ -89,15 +108,15 @@ function waitingText(waiting: readonly string[]): string {
 }
 
 function healthText(status: Status): string {
-  const { health, partitions, partitionsWithoutAllOwners, partitionsWithoutQuorum } = status;
+  const { health, replicas, copiesLost: lost } = status;
   if (health === 'healthy') return health;
-  if (health === 'degraded' && partitionsWithoutAllOwners === 0) {
-    const { replicas, copiesLost: lost } = status;
-    return `degraded: each key has ${replicas} of the ${replicas + lost} copies that it had; start another node, or settle for that: memdb replicate ${replicas}`;
+  const some = (count: number, what: string): string =>
+    `${health}: ${count} of ${status.partitions} partitions ${what}`;
+  if (status.partitionsWithoutQuorum > 0) return some(status.partitionsWithoutQuorum, 'have no quorum');
+  if (status.partitionsRefusingWrites > 0) return some(status.partitionsRefusingWrites, 'refuse writes; reads work');
+  if (status.partitionsWithoutAllOwners > 0) {
+    return some(status.partitionsWithoutAllOwners, 'lack an owner; all have a quorum');
   }
-  const what =
-    health === 'degraded'
-      ? `${partitionsWithoutAllOwners} of ${partitions} partitions lack an owner; all have a quorum`
-      : `${partitionsWithoutQuorum} of ${partitions} partitions have no quorum`;
-  return `${health}: ${what}`;
+  if (lost === 0) return `${health}: some requests may fail; all partitions have a quorum`;
+  return `${health}: each key has ${replicas} of the ${replicas + lost} copies that it had; start another node, or settle for that: memdb replicate ${replicas}`;
 }

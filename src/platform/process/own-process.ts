@@ -1,8 +1,11 @@
 import { setFlagsFromString } from 'node:v8';
-import type { HostProcess, MetricsReading } from '../../ports/host-process.js';
+import type { ContainerMemory, HostProcess, MetricsReading } from '../../ports/host-process.js';
 import type { JsonTelemetry } from '../telemetry/json-telemetry.js';
+import { containerMemory } from './container-memory.js';
 
 const MICROSECONDS = 1e6;
+/** What shells and container runtimes report for a process that SIGKILL ended. */
+const KILLED_EXIT_CODE = 137;
 
 /** The process that this code runs in. */
 export class OwnProcess implements HostProcess {
@@ -23,6 +26,10 @@ export class OwnProcess implements HostProcess {
     return process.memoryUsage.rss();
   }
 
+  containerMemory(): ContainerMemory | undefined {
+    return containerMemory();
+  }
+
   cpuSeconds(): number {
     const { user, system } = process.cpuUsage();
     return (user + system) / MICROSECONDS;
@@ -37,6 +44,7 @@ export class OwnProcess implements HostProcess {
   }
 
   kill(): void {
+    if (isFirstProcess()) process.exit(KILLED_EXIT_CODE);
     process.kill(process.pid, 'SIGKILL');
   }
 
@@ -55,7 +63,7 @@ export function onSignals(signals: readonly ProcessSignal[], received: (signal: 
   };
 }
 
-/** Whether this is pid 1 of a container, which the kernel shields from signals that it has no handler for. */
+/** Whether this is pid 1 of a container, which gets no signal that it has no handler for, nor its own SIGKILL. */
 export function isFirstProcess(): boolean {
   return process.pid === 1;
 }

@@ -19,20 +19,31 @@ export function Banner({ cluster, isUp }: { readonly cluster: Cluster | undefine
     );
   }
   if (cluster === undefined) return null;
-  const { health, reasons, pending } = cluster;
+  const { health, reasons, warnings, pending } = cluster;
   return (
     <>
       {health === 'ok' ? null : (
         <Notice kind={health === 'degraded' ? 'warning' : 'critical'} title={HEALTH[health].text}>
-          <ul>
-            {reasons.map((reason) => (
-              <li key={reason}>{reason}</li>
-            ))}
-          </ul>
+          <Sentences sentences={reasons} />
+        </Notice>
+      )}
+      {warnings.length === 0 ? null : (
+        <Notice kind="warning" title="Near a limit">
+          <Sentences sentences={warnings} />
         </Notice>
       )}
       {pending === null ? null : <Change pending={pending} />}
     </>
+  );
+}
+
+function Sentences({ sentences }: { readonly sentences: readonly string[] }) {
+  return (
+    <ul>
+      {sentences.map((sentence) => (
+        <li key={sentence}>{sentence}</li>
+      ))}
+    </ul>
   );
 }
 

@@ -38,10 +38,12 @@ interface ChartProps {
   readonly theme: Theme;
 }
 
-/** Operations per second: of one node, or of the cluster with a line for each of the busiest kinds. */
+/** Operations per second: of one node, or of the cluster with a line for each of the busiest kinds and for failures. */
 export function OperationsChart({ samples, theme, node }: ChartProps & { readonly node?: number }) {
   const lines =
-    node === undefined ? busiest(samples).map((kind) => kindLine(samples, kind)) : [nodeLine(samples, node)];
+    node === undefined
+      ? [...busiest(samples).map((kind) => kindLine(samples, kind)), ...failedLines(samples)]
+      : [nodeLine(samples, node)];
   return (
     <section class="card" aria-labelledby="operations-title">
       <h2 id="operations-title">Operations per second</h2>
@@ -56,6 +58,14 @@ function kindLine(samples: readonly Sample[], kind: string): Line {
     Object.keys(nodes).length === 0 ? null : (operations[kind] ?? 0),
   );
   return { label: kind, color: operationColor(kind), values };
+}
+
+/** No line while nothing has failed. */
+function failedLines(samples: readonly Sample[]): Line[] {
+  const values = samples.map(({ failures, nodes }) =>
+    Object.keys(nodes).length === 0 ? null : Object.values(failures).reduce((total, rate) => total + rate, 0),
+  );
+  return values.some(Boolean) ? [{ label: 'failed', color: '--critical', values, isDashed: true }] : [];
 }
 
 function nodeLine(samples: readonly Sample[], node: number): Line {

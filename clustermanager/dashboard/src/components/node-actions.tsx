@@ -93,7 +93,9 @@ export function ActionDialog({ kind, node, onClose }: ActionDialogProps) {
   const { question, action, path, text } = WORDS[kind];
   const name = `node ${node.number}`;
   const act = async (): Promise<void> => {
-    await call('POST', `/nodes/${node.number}${path}`);
+    const { endedAfterMs } = await call<{ endedAfterMs?: number | null }>('POST', `/nodes/${node.number}${path}`);
+    if (kind === 'kill' && endedAfterMs === null)
+      throw new Error(`Node ${node.number} still runs. End it on its machine.`);
   };
   return (
     <ConfirmDialog title={question(name)} action={action(name)} onConfirm={act} onClose={onClose}>

@@ -4,6 +4,7 @@ import { showBytes, showCount, showDay, showIfKnown, showSeconds, showShare } fr
 import type { Theme } from '../theme.js';
 import { OperationsChart } from './charts.js';
 import { EventFeed } from './event-feed.js';
+import { LimitList } from './headroom.js';
 import { ActionDialog, type ActionKind, NodeButtons } from './node-actions.js';
 import { NodeState } from './node-state.js';
 import { NodeSwatch } from './node-swatch.js';
@@ -55,6 +56,7 @@ export function NodePage({ name, nodes, samples, events, theme }: NodePageProps)
             </div>
           ))}
         </dl>
+        {node.limits.length === 0 ? null : <LimitList limits={node.limits} />}
         {node.lag.length === 0 ? null : (
           <div>
             <div class="tile-label">Records that peers have not acknowledged</div>

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import type { NodeDocument } from '../documents.js';
 import { showBytes, showCount, showIfKnown, showRate, showSeconds } from '../format.js';
 import { addressOf } from '../route.js';
+import { Headroom } from './headroom.js';
 import { ActionDialog, type ActionKind, NodeButtons } from './node-actions.js';
 import { isAnswering, NodeState } from './node-state.js';
 import { NodeSwatch } from './node-swatch.js';
@@ -37,6 +38,9 @@ export function NodeTable({ nodes }: { readonly nodes: readonly NodeDocument[] }
                 {label}
               </th>
             ))}
+            <th scope="col" class="number">
+              Headroom
+            </th>
             <th scope="col">Lag to peers</th>
             <th scope="col">
               <span class="hidden">Actions</span>
@@ -55,7 +59,7 @@ export function NodeTable({ nodes }: { readonly nodes: readonly NodeDocument[] }
 }
 
 function NodeRow({ node, onWant }: { readonly node: NodeDocument; readonly onWant: (kind: ActionKind) => void }) {
-  const { number, address, zone, state, lag } = node;
+  const { number, address, zone, state, lag, tightestLimit } = node;
   return (
     <tr class={isAnswering(node) ? '' : 'away'} data-node={number} data-state={state}>
       <th scope="row" data-label="Node">
@@ -73,6 +77,9 @@ function NodeRow({ node, onWant }: { readonly node: NodeDocument; readonly onWan
           {show(node) ?? '–'}
         </td>
       ))}
+      <td data-label="Headroom" class="number">
+        {tightestLimit === undefined ? '–' : <Headroom limit={tightestLimit} />}
+      </td>
       <td data-label="Lag to peers">
         <PeerLags peers={lag} />
       </td>

@@ -1,5 +1,6 @@
 import type { Cluster } from '../documents.js';
 import { showBytes, showCount, showRate } from '../format.js';
+import { LIMIT_TONES, limitName, showHeadroom } from '../limits.js';
 
 /** The key figures of the cluster. */
 export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
@@ -9,6 +10,8 @@ export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
   const copies = `${replicas} ${replicas === 1 ? 'copy' : 'copies'} each${wanted}`;
   const untold = partitions === 0 ? 'no node has told it yet' : undefined;
   const silence = nodes.up === 0 ? 'no node answers' : undefined;
+  const failures = Object.entries(cluster.failuresPerSecond).sort(([, a], [, b]) => b - a);
+  const limit = cluster.tightestLimit;
   return (
     <section class="tiles" aria-label="Cluster">
       <Tile
@@ -28,6 +31,13 @@ export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
       />
       <Tile label="Operations / s" unknown={silence} value={showRate(cluster.operationsPerSecond)} note="all nodes" />
       <Tile
+        label="Failed / s"
+        unknown={silence}
+        value={showRate(failures.reduce((total, [, rate]) => total + rate, 0))}
+        tone={failures.length > 0 ? 'warning' : undefined}
+        note={failures.map(([code]) => code).join(', ') || 'last 10 seconds'}
+      />
+      <Tile
         label="Keys"
         unknown={silence}
         value={showCount(cluster.keys)}
@@ -38,6 +48,13 @@ export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
         unknown={silence}
         value={showBytes(cluster.residentBytes)}
         note={`${showBytes(cluster.diskBytes)} on disk`}
+      />
+      <Tile
+        label="Headroom"
+        unknown={silence ?? (limit === undefined ? 'no node reports it' : undefined)}
+        value={limit === undefined ? '' : showHeadroom(limit)}
+        tone={limit && LIMIT_TONES[limit.state]}
+        note={limit === undefined ? '' : `${limitName(limit)} of node ${limit.node}`}
       />
       <Tile
         label="Conflicts"

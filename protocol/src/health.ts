@@ -1,0 +1,115 @@
+import { copiesLost, type WireTopology } from './topology.js';
+
+/** How much of one limit a node uses: an entry of `limits` in the answer to `status`. */
+export interface LimitReport {
+  /** `max_memory`, `max_entries`, `log`, `disk`, `max_connections` or `container`. Later releases may add others. */
+  readonly name: string;
+  readonly unit: 'bytes' | 'keys' | 'connections';
+  readonly used: number;
+  readonly max: number;
+  /** `reached`: the node refuses writes because of it, or connections if that is the unit. */
+  readonly state: 'ok' | 'near' | 'reached';
+  /** The node evicts keys to stay within this limit, so being full is its normal state. */
+  readonly evicts: boolean;
+  /** The limit and the remedy, in words; empty in state `ok`. */
+  readonly message: string;
+}
+
+/** What a node that answers says about itself. */
+export interface NodeHealth {
+  /** False while it starts or joins. */
+  readonly serves: boolean;
+  /** The members that it cannot reach. */
+  readonly missing: readonly number[];
+  /** Empty for a release that does not report them. */
+  readonly limits: readonly LimitReport[];
+}
+
+export interface ClusterHealth {
+  /** `critical`: some keys cannot be written at quorum. `degraded`: copies are missing, or a node refuses requests. */
+  readonly level: 'ok' | 'degraded' | 'critical';
+  /** Partitions with an owner that does not serve, or that another owner cannot reach. */
+  readonly underReplicated: number;
+  /** Partitions of which no owner reaches a majority. */
+  readonly unavailable: number;
+  /** Partitions that have a quorum, but a majority of whose owners refuse writes at a limit. */
+  readonly unwritable: number;
+  readonly copiesLost: number;
+  /** Sentences about limits that are reached, and about nodes that answer but cannot reach each other. */
+  readonly problems: readonly string[];
+  /** Sentences about limits that are near. They do not change the level. */
+  readonly warnings: readonly string[];
+}
+
+/** Further nodes are counted, not named. */
+const NAMED_MAX = 5;
+
+/** The health of a cluster, for the command line and the manager alike. `nodes` has those that answer, by number. */
+export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): ClusterHealth {
+  const serves = (node: number): boolean => nodes.get(node)?.serves === true;
+  const reaches = (from: number, to: number): boolean => nodes.has(to) && !nodes.get(from)?.missing.includes(to);
+  const takesWrites = (node: number): boolean =>
+    serves(node) && !nodes.get(node)?.limits.some(({ state, unit }) => state === 'reached' && unit !== 'connections');
+  let underReplicated = 0;
+  let unavailable = 0;
+  let unwritable = 0;
+  for (let partition = 0; partition < topology.partitions; partition++) {
+    const owners = ownersOf(topology, partition);
+    // During a change, a quorum needs a majority of the future owners too. They answer before they serve.
+    const next = ownersOf(topology.pending ?? topology, partition);
+    const hasQuorum = (from: number): boolean =>
+      isMajority(owners, (to) => serves(to) && reaches(from, to)) && isMajority(next, (to) => reaches(from, to));
+    if (!owners.every((from) => serves(from) && owners.every((to) => reaches(from, to)))) underReplicated++;
+    if (!owners.some((from) => serves(from) && hasQuorum(from))) unavailable++;
+    else if (!isMajority(owners, takesWrites)) unwritable++;
+  }
+  const lost = copiesLost(topology);
+  const problems = [...limitTexts(nodes, 'reached'), ...cutTexts(topology, nodes)];
+  // A member that is leaving owns nothing, and may still hold the only copy of a write. A joining one holds none.
+  const isAnyAway = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
+  const isDegraded = isAnyAway || underReplicated + lost + problems.length > 0;
+  const level = unavailable + unwritable > 0 ? 'critical' : isDegraded ? 'degraded' : 'ok';
+  const warnings = limitTexts(nodes, 'near');
+  return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
+}
+
+/** The limit in the worst state, and among those the fullest. */
+export function tightestLimit<Limit extends LimitReport>(limits: readonly Limit[]): Limit | undefined {
+  const urgency = ({ state, used, max }: LimitReport): number =>
+    ['ok', 'near', 'reached'].indexOf(state) * 2 + Math.min(1, used / Math.max(1, max));
+  return limits.toSorted((a, b) => urgency(b) - urgency(a))[0];
+}
+
+function ownersOf({ owners, replicas }: Pick<WireTopology, 'owners' | 'replicas'>, partition: number): number[] {
+  return [...owners.subarray(partition * replicas, (partition + 1) * replicas)];
+}
+
+function isMajority(owners: readonly number[], counts: (node: number) => boolean): boolean {
+  return owners.filter(counts).length > owners.length / 2;
+}
+
+/** One sentence for each limit in that state, with the figures of the fullest node. */
+function limitTexts(nodes: ReadonlyMap<number, NodeHealth>, state: LimitReport['state']): string[] {
+  const found = [...nodes].flatMap(([node, { limits }]) =>
+    limits.filter((limit) => limit.state === state).map((limit) => ({ node, limit })),
+  );
+  return [...new Set(found.map(({ limit }) => limit.name))].map((name) => {
+    const same = found.filter(({ limit }) => limit.name === name);
+    return `${nodesText(same.map(({ node }) => node))}: ${tightestLimit(same.map(({ limit }) => limit))?.message}`;
+  });
+}
+
+/** One sentence for each node that answers, although nodes that serve cannot reach it. */
+function cutTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
+  return topology.nodes.flatMap(({ number, address }) => {
+    const others = [...nodes].filter(([, { serves, missing }]) => serves && missing.includes(number));
+    if (!nodes.has(number) || others.length === 0) return [];
+    const who = nodesText(others.map(([other]) => other));
+    return [`${who} cannot reach node ${number} at ${address}, although it runs: check the network between them`];
+  });
+}
+
+function nodesText(numbers: readonly number[]): string {
+  const more = numbers.length > NAMED_MAX ? ` and ${numbers.length - NAMED_MAX} more` : '';
+  return `${numbers.length === 1 ? 'node' : 'nodes'} ${numbers.slice(0, NAMED_MAX).join(', ')}${more}`;
+}

@@ -1,0 +1,43 @@
+import { formatAddress } from '../ports/address.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import type { NodeState } from './status.js';
+
+/** A member that runs dials at least every four seconds. */
+const CHECKS_MIN = 6;
+
+/**
+ * Notices that other nodes cannot dial the address that this node advertises, as when a container publishes too few
+ * ports. Every member connects to every other, so a member that answers this node must also have connected to it.
+ */
+export class AddressWatch {
+  /** What is wrong and what to do; undefined while all is well. */
+  problem: string | undefined;
+  readonly #node: NodeState;
+  readonly #telemetry: Telemetry;
+  /** By number of such a member: in how many checks in a row it had no connection to this node. */
+  #absent: ReadonlyMap<number, number> = new Map();
+
+  constructor(node: NodeState, telemetry: Telemetry) {
+    this.#node = node;
+    this.#telemetry = telemetry;
+  }
+
+  /** Called once a second. */
+  check(): void {
+    const { topology, membership, server, uuid: self, address } = this.#node;
+    const connected = new Set([self, ...[...(server?.sessions ?? [])].map(({ identity }) => identity)]);
+    const absent = (topology?.nodes ?? []).filter(
+      ({ number, uuid }) => membership?.reachable(number) === true && !connected.has(uuid),
+    );
+    this.#absent = new Map(absent.map(({ number }) => [number, (this.#absent.get(number) ?? 0) + 1]));
+    const [member] = [...this.#absent].find(([, checks]) => checks >= CHECKS_MIN) ?? [];
+    const problem =
+      member === undefined
+        ? undefined
+        : `node ${member} runs, but does not connect to this node at ${formatAddress(address)}: open that port, or correct node.advertise`;
+    if (problem !== undefined && problem !== this.problem) {
+      this.#telemetry.log('warn', 'address-unreachable', { message: problem });
+    }
+    this.problem = problem;
+  }
+}

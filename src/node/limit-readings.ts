@@ -1,0 +1,132 @@
+import { type LimitReport, Role } from '@memdb/protocol';
+import { MEMORY_BYTES_MAX } from '../config/processes.js';
+import { showBytes } from '../model/byte-text.js';
+import type { Disk } from '../ports/disk.js';
+import type { HostProcess } from '../ports/host-process.js';
+import type { RedisServer } from '../redis/endpoint/redis-server.js';
+import type { Server } from '../server/server.js';
+import type { Store } from '../storage/store.js';
+
+/** One limit at this moment. `LimitWatch` adds what happened before. */
+export interface Reading extends Pick<LimitReport, 'name' | 'unit' | 'used' | 'max' | 'evicts'> {
+  /** The limit, as the subject of a sentence. */
+  readonly subject: string;
+  readonly remedy: string;
+  /** An ordinary request would find no room now. */
+  readonly isFull: boolean;
+  /** The error code of refused writes, if this limit can be their cause now. */
+  readonly refusal?: 'memory-full' | 'storage-full' | undefined;
+  /** With less than this left, the limit is near whatever its size. */
+  readonly leftMin?: number;
+}
+
+/** The parts of a node that have limits. */
+export interface Limited {
+  readonly store: Store;
+  readonly evicts: boolean;
+  readonly disk: Disk | undefined;
+  readonly process: HostProcess | undefined;
+  readonly server: Server;
+  readonly redis: () => RedisServer | undefined;
+  readonly connectionsMax: () => number;
+}
+
+/** Other programs may fill a disk quickly, and compaction needs space for its copies. */
+const DISK_LEFT_BYTES_MIN = 1e9;
+const NOT_EVICTED =
+  'eviction frees too little, since serial keys, counters, and deletions that a dead node has not confirmed stay';
+
+/** All limits that apply to the node. */
+export function readLimits(node: Limited): Reading[] {
+  const readings = [memory(node), entries(node), log(node), disk(node), container(node), connections(node)];
+  return readings.filter((reading) => reading !== undefined);
+}
+
+/** Undefined if the file system does not say. A write to that disk then fails, and says why. */
+export function freeBytesOf(disk: Disk): number | undefined {
+  try {
+    return disk.freeBytes();
+  } catch {
+    return undefined;
+  }
+}
+
+function memory({ store, evicts }: Limited): Reading | undefined {
+  const max = store.bounds.memoryBytesMax;
+  if (max === 0) return undefined;
+  // Garbage is not counted as used, because compaction frees it when memory gets short.
+  const { heldBytes: used, versionBytes } = store.candidates;
+  return {
+    ...{ name: 'max_memory', unit: 'bytes', used, max, evicts },
+    subject: `storage.max_memory (${showBytes(max)})`,
+    remedy: storageRemedy(evicts),
+    isFull: store.accountedBytes + versionBytes > max,
+    refusal: store.isShortOfMemory && !store.isFull ? 'memory-full' : undefined,
+  };
+}
+
+function entries({ store, evicts }: Limited): Reading | undefined {
+  const max = store.bounds.entriesMax;
+  if (max === 0) return undefined;
+  return {
+    ...{ name: 'max_entries', unit: 'keys', used: store.keys, max, evicts },
+    subject: `storage.max_entries (${max})`,
+    remedy: storageRemedy(evicts),
+    isFull: store.isFull,
+    refusal: store.isFull ? 'memory-full' : undefined,
+  };
+}
+
+function storageRemedy(evicts: boolean): string {
+  const raise = 'delete keys, or raise it and restart the node';
+  return evicts ? `${NOT_EVICTED}; ${raise}` : `${raise}; for a cache, set storage.eviction = "lru"`;
+}
+
+/** The log can address a fixed number of segments. */
+function log({ store }: Limited): Reading {
+  const { accountedBytes: used, unusedBytes } = store;
+  return {
+    ...{ name: 'log', unit: 'bytes', used, max: used + unusedBytes, evicts: false },
+    subject: `the most that one node can hold (${showBytes(MEMORY_BYTES_MAX)} of log)`,
+    remedy: 'delete keys, raise node.processes, or run more nodes than a key has copies',
+    isFull: unusedBytes === 0,
+  };
+}
+
+function disk({ store, disk }: Limited): Reading | undefined {
+  const free = disk && freeBytesOf(disk);
+  if (free === undefined || free === Number.POSITIVE_INFINITY) return undefined;
+  const used = store.stats().logBytesOnDisk;
+  return {
+    ...{ name: 'disk', unit: 'bytes', used, max: used + free, evicts: false },
+    subject: 'the capacity of the disk',
+    remedy: 'free space on the file system of node.data_dir, or enlarge it',
+    isFull: store.isDiskFull,
+    refusal: 'storage-full',
+    leftMin: DISK_LEFT_BYTES_MIN,
+  };
+}
+
+function container({ process }: Limited): Reading | undefined {
+  const memory = process?.containerMemory();
+  if (memory === undefined) return undefined;
+  return {
+    ...{ name: 'container', unit: 'bytes', used: memory.usedBytes, max: memory.limitBytes, evicts: false },
+    subject: `the memory limit of the container (${showBytes(memory.limitBytes)})`,
+    remedy: 'the kernel ends the node there; raise it, or lower storage.max_memory',
+    isFull: false,
+  };
+}
+
+/** The native port and the Redis port each admit that many. */
+function connections({ server, redis, connectionsMax }: Limited): Reading {
+  const clients = server.guests.filter(({ role }) => role === Role.client).length;
+  const used = Math.max(clients, redis()?.connections ?? 0);
+  const max = connectionsMax();
+  return {
+    ...{ name: 'max_connections', unit: 'connections', used, max, evicts: false },
+    subject: `limits.max_connections (${max})`,
+    remedy: 'let programs share their connections, or raise it: memdb setting limits.max_connections N',
+    isFull: used >= max,
+  };
+}

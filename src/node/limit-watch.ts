@@ -1,0 +1,90 @@
+import type { LimitReport } from '@memdb/protocol';
+import { showBytes } from '../model/byte-text.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import type { FailureCounts } from '../replies/failure-counts.js';
+import { type Limited, type Reading, readLimits } from './limit-readings.js';
+
+type State = LimitReport['state'];
+
+/** A limit is near from the first fraction on, until its use falls below the second. */
+const NEAR_PART = 0.8;
+const CLEAR_PART = 0.75;
+/** A refused write counts for this many checks, so that the state does not change with every request. */
+const REFUSAL_CHECKS = 10;
+const STATES: readonly State[] = ['ok', 'near', 'reached'];
+const LEVELS = { ok: 'info', near: 'warn', reached: 'error' } as const;
+
+/** Tells which limits of a node are near or reached: in its status, its log and its metrics. */
+export class LimitWatch {
+  readonly #node: Limited;
+  readonly #failures: FailureCounts;
+  readonly #telemetry: Telemetry;
+  /** By name, as of the last check. */
+  readonly #checked: Map<string, LimitReport> = new Map();
+  /** By error code: how many writes had been refused at each of the last checks, oldest first. */
+  readonly #refused = { 'memory-full': [0], 'storage-full': [0] };
+  #checkedLsn = 0;
+  /** Nothing was appended between the last two checks. */
+  #isLogIdle = false;
+
+  constructor(node: Limited, failures: FailureCounts, telemetry: Telemetry) {
+    this.#node = node;
+    this.#failures = failures;
+    this.#telemetry = telemetry;
+  }
+
+  report(): LimitReport[] {
+    return readLimits(this.#node).map((reading) => {
+      const { name, unit, used, max, evicts } = reading;
+      const state = this.#stateOf(reading);
+      return { name, unit, used, max, state, evicts, message: state === 'ok' ? '' : messageOf(reading, state) };
+    });
+  }
+
+  /** Logs the limits whose state has changed. Called once a second. */
+  check(): void {
+    const { lastLsn } = this.#node.store;
+    this.#isLogIdle = lastLsn === this.#checkedLsn;
+    this.#checkedLsn = lastLsn;
+    for (const [code, counts] of Object.entries(this.#refused)) {
+      if (counts.push(this.#failures.total(code)) > REFUSAL_CHECKS) counts.shift();
+    }
+    for (const limit of this.report()) {
+      const { name, state, used, max } = limit;
+      const before = this.#checked.get(name);
+      this.#checked.set(name, limit);
+      if (before === undefined) this.#register(name);
+      if (state === (before?.state ?? 'ok')) continue;
+      const message = limit.message || 'there is room again';
+      this.#telemetry.log(LEVELS[state], `limit-${state}`, { limit: name, used, max, message });
+    }
+  }
+
+  #stateOf({ name, used, max, evicts, isFull, refusal, leftMin = 0 }: Reading): State {
+    const before = this.#checked.get(name)?.state ?? 'ok';
+    if (refusal !== undefined && this.#failures.total(refusal) > this.#refused[refusal][0]) return 'reached';
+    // A cache is full whenever writes are ahead of eviction. It is stuck only if the log gets no evictions.
+    if (evicts) return isFull && (this.#isLogIdle || before === 'reached') ? 'reached' : 'ok';
+    if (isFull) return 'reached';
+    const part = before === 'ok' ? NEAR_PART : CLEAR_PART;
+    return used >= max * part || max - used < (leftMin * NEAR_PART) / part ? 'near' : 'ok';
+  }
+
+  #register(name: string): void {
+    const checked = (): LimitReport => this.#checked.get(name) as LimitReport;
+    const labels = { limit: name };
+    const help = '0: there is room; 1: the limit is near; 2: the node refuses writes or connections because of it.';
+    this.#telemetry.gauge('limit_state', help, () => STATES.indexOf(checked().state), labels);
+    const ratio = (): number => checked().used / Math.max(1, checked().max);
+    this.#telemetry.gauge('limit_used_ratio', 'The part of a limit that is used.', ratio, labels);
+  }
+}
+
+function messageOf({ subject, remedy, unit, used, max }: Reading, state: State): string {
+  if (state === 'reached') {
+    const refused = { bytes: 'writes', keys: 'writes of new keys', connections: 'new clients' }[unit];
+    return `${subject} is reached, and ${refused} are refused: ${remedy}`;
+  }
+  const left = Math.max(0, max - used);
+  return `${subject} is nearly reached, with ${unit === 'bytes' ? showBytes(left) : left} left: ${remedy}`;
+}

@@ -1,0 +1,40 @@
+import type { Timer, Timers } from '../ports/timers.js';
+import { AddressWatch } from './address-watch.js';
+import type { Limited } from './limit-readings.js';
+import { LimitWatch } from './limit-watch.js';
+import type { NodeOptions } from './options.js';
+import type { NodeComponents } from './recovery.js';
+import type { NodeState } from './status.js';
+
+const CHECK_MS = 1000;
+
+/** What a node checks about itself once a second, to warn its operator. */
+export class SelfChecks {
+  readonly limits: LimitWatch;
+  readonly address: AddressWatch;
+  readonly #timers: Timers;
+  #timer: Timer | undefined;
+
+  constructor(
+    node: NodeState,
+    { timers, telemetry, disk, process, config }: NodeOptions,
+    { store, failures }: NodeComponents,
+    ports: Pick<Limited, 'server' | 'redis' | 'connectionsMax'>,
+  ) {
+    const evicts = config.storage.eviction === 'lru';
+    this.limits = new LimitWatch({ ...ports, store, evicts, disk, process }, failures, telemetry);
+    this.address = new AddressWatch(node, telemetry);
+    this.#timers = timers;
+    this.#check();
+  }
+
+  stop(): void {
+    if (this.#timer !== undefined) this.#timers.stop(this.#timer);
+  }
+
+  #check(): void {
+    this.limits.check();
+    this.address.check();
+    this.#timer = this.#timers.start(CHECK_MS, () => this.#check());
+  }
+}

@@ -1,0 +1,54 @@
+import { clusterHealth, type LimitReport, type NodeHealth, type WireTopology } from '@memdb/protocol';
+import test from 'ava';
+
+const WELL: NodeHealth = { serves: true, missing: [], limits: [] };
+
+/** One partition on these owners. Other nodes are joining. */
+function topologyOf(owners: number[], next?: number[]): WireTopology {
+  const nodes = [...new Set([...owners, ...(next ?? [])])].map((number) => {
+    return { number, address: `h${number}:1`, standing: owners.includes(number) ? 'member' : 'joining' };
+  });
+  const placed = (row: number[]) => ({ owners: new Uint16Array(row), replicas: row.length });
+  const rest = { partitions: 1, replicationFactor: 3, settings: [], pending: next && placed(next) };
+  return { nodes, ...placed(owners), ...rest } as unknown as WireTopology;
+}
+
+/** The nodes are numbered from 1; undefined is one that does not answer. */
+function healthOf(topology: WireTopology, ...nodes: (Partial<NodeHealth> | undefined)[]) {
+  const answering = nodes.flatMap((node, at) => (node === undefined ? [] : [[at + 1, { ...WELL, ...node }] as const]));
+  return clusterHealth(topology, new Map(answering));
+}
+
+test('nodes that all answer, but cannot reach each other, are not healthy', (t) => {
+  const three = topologyOf([1, 2, 3]);
+  t.like(healthOf(three, {}, {}, {}), { level: 'ok', problems: [] });
+  const cut = healthOf(three, { missing: [3] }, { missing: [3] }, {});
+  t.like(cut, { level: 'degraded', underReplicated: 1, unavailable: 0 });
+  t.regex(cut.problems.join(), /^nodes 1, 2 cannot reach node 3 at h3:1, although it runs/);
+  const apart = healthOf(three, { missing: [2, 3] }, { missing: [1, 3] }, { missing: [1, 2] });
+  t.like(apart, { level: 'critical', unavailable: 1 });
+  t.like(healthOf(three, { missing: [3] }, { missing: [3] }, undefined), { level: 'degraded', problems: [] });
+});
+
+test('a node that answers without serving counts for no quorum', (t) => {
+  t.like(healthOf(topologyOf([1, 2, 3]), {}, { serves: false }, undefined), { level: 'critical', unavailable: 1 });
+});
+
+test('during a change, a quorum needs a majority of the future owners too', (t) => {
+  const growing = topologyOf([1], [1, 2]);
+  t.is(healthOf(growing, {}, { serves: false }).level, 'ok');
+  t.is(healthOf(growing, {}, undefined).level, 'critical');
+  t.is(healthOf(growing, { missing: [2] }, { serves: false }).level, 'critical');
+  t.is(healthOf(topologyOf([1, 2, 3], [1, 2, 4]), {}, {}, {}, undefined).level, 'ok');
+});
+
+test('a limit is critical once it is reached at a majority of the owners, and the fullest node gives the figures', (t) => {
+  const at = (state: LimitReport['state'], used: number): Partial<NodeHealth> => ({
+    limits: [{ name: 'disk', unit: 'bytes', used, max: 100, state, evicts: false, message: `${used} used` }],
+  });
+  const three = topologyOf([1, 2, 3]);
+  t.like(healthOf(three, at('near', 85), at('near', 90), {}), { level: 'ok', warnings: ['nodes 1, 2: 90 used'] });
+  t.like(healthOf(three, at('reached', 99), {}, {}), { level: 'degraded', problems: ['node 1: 99 used'] });
+  t.like(healthOf(three, at('reached', 99), at('reached', 99), {}), { level: 'critical', unwritable: 1 });
+  t.like(healthOf(three, at('reached', 99), undefined, {}), { level: 'critical', unwritable: 1 });
+});
