@@ -1,5 +1,7 @@
 import type { ClientHandshakeOptions, ServerHandshakeOptions } from '@memdb/protocol';
 import { FEATURES_KNOWN, parseUuid, Role, roleName } from '@memdb/protocol';
+import type { PeerLink } from '../cluster/links/peer-link.js';
+import { isSameSecret } from '../model/same-secret.js';
 import { formatAddress } from '../ports/address.js';
 import type { Identity } from './identity.js';
 import type { NodeKeys, NodeOptions } from './options.js';
@@ -18,6 +20,22 @@ export function dialingHandshake(node: NodeState, identity: Identity, options: N
     advertisedAddress: formatAddress(node.address),
     ...common(node, identity, options),
   };
+}
+
+/** Long enough for a link to be up again before the next one goes down. */
+const REDIAL_PAUSE_MS = 200;
+/** The pauses of all links together. It is less than the time for which peers keep a connection whose key is gone. */
+const REDIALS_MS = 2000;
+
+/** Dials again the links that were made with a key that is gone, one at a time, so that the node keeps its quorum. */
+export function redialWithCurrentKey(links: ReadonlySet<PeerLink>, options: NodeOptions): void {
+  const link = [...links].find(({ state, dialledWith }) => {
+    if (dialledWith === undefined || (state.kind !== 'up' && state.kind !== 'handshaking')) return false;
+    return !isSameSecret(options.keys.secret('node', dialledWith.keyId), dialledWith.secret);
+  });
+  if (link === undefined) return;
+  link.reset('its key was removed');
+  options.timers.start(Math.min(REDIAL_PAUSE_MS, REDIALS_MS / links.size), () => redialWithCurrentKey(links, options));
 }
 
 /** How the node introduces itself to a node or client that dialed it. */

@@ -24,7 +24,7 @@ import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
 import { departureOf } from './departure.js';
-import { acceptingHandshake, dialingHandshake } from './handshakes.js';
+import { acceptingHandshake, dialingHandshake, redialWithCurrentKey } from './handshakes.js';
 import { ListenFailure } from './listen-failure.js';
 import type { NodeConfig, NodeOptions } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
@@ -224,8 +224,9 @@ export class Node {
     return nodeStatus(this);
   }
 
-  /** Applies the limits of a configuration that was read again. Its other sections need a restart. */
+  /** Applies the keys and the limits of a configuration that was read again. Its other sections need a restart. */
   reload({ limits }: NodeConfig): void {
+    redialWithCurrentKey(this.#openLinks, this.#options);
     this.#config = { ...this.#config, limits };
     this.#limits = this.#limitsInForce();
   }

@@ -107,6 +107,7 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     telemetry,
     handshake,
     limits,
+    replies,
     clientRequests,
     adminRequests: new AdminRequests({
       replies,

@@ -17,12 +17,14 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Address, Connection, Listener, Transport } from '../ports/transport.js';
 import type { Turn } from '../ports/turn.js';
+import type { Replies } from '../replies/replies.js';
 import type { AdminRequests } from './admin-requests.js';
 import type { ClientRequests } from './client-requests.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import type { Lookahead } from './lookahead.js';
 import type { PeerRequests } from './peer-requests.js';
 import { NO_OPTIONS, type RequestLimits } from './refusals.js';
+import { KEY_REMOVED, RemovedKeys } from './removed-keys.js';
 import { OutgoingPool, Session } from './session.js';
 
 export interface ServerOptions {
@@ -32,6 +34,7 @@ export interface ServerOptions {
   readonly telemetry: Telemetry;
   readonly handshake: () => ServerHandshakeOptions;
   readonly limits: () => RequestLimits & { readonly connectionsMax: number };
+  readonly replies: Replies;
   readonly clientRequests: ClientRequests;
   readonly adminRequests: AdminRequests;
   readonly lookahead: Lookahead;
@@ -55,11 +58,13 @@ export class Server {
   #nextId = 1;
   readonly #buffers: OutgoingPool = new OutgoingPool();
   readonly #handshakes: HandshakeQueue;
+  readonly #removedKeys: RemovedKeys;
 
   constructor(options: ServerOptions) {
     this.#options = options;
     const { telemetry, timers } = options;
     this.#handshakes = new HandshakeQueue(timers);
+    this.#removedKeys = new RemovedKeys(options.replies, telemetry);
     this.#accepted = telemetry.counter('connections_accepted_total', 'Connections accepted.');
     this.#refused = telemetry.counter('connections_refused_total', 'Connections refused at limits.max_connections.');
     this.#unauthenticated = telemetry.counter('authentication_failures_total', 'Handshakes that did not prove a key.');
@@ -111,7 +116,8 @@ export class Server {
       maxFrameBytes: (role) => this.#frameBytesFor(role),
       onRequest: (session, bytes, view, start, end) => {
         const { role } = session;
-        if (session.features !== FEATURES_KNOWN && !isAgreed(session.features, view, start, end)) {
+        if (session.isRefused) clientRequests.refuse(session, view, start, KEY_REMOVED);
+        else if (session.features !== FEATURES_KNOWN && !isAgreed(session.features, view, start, end)) {
           if (role === Role.node)
             throw new ProtocolError('bad-request', start, 'needs a feature that was not agreed on');
           clientRequests.refuse(session, view, start, NO_OPTIONS);
@@ -163,8 +169,9 @@ export class Server {
   }
 
   readonly #sweep = (): void => {
-    const { turn, timers } = this.#options;
+    const { turn, timers, handshake } = this.#options;
     for (const session of this.#sessions) session.sweep(turn.nowMs);
+    this.#removedKeys.sweep(this.#sessions, handshake(), turn.nowMs);
     this.#timer = timers.start(SESSION_SWEEP_MS, this.#sweep);
   };
 }

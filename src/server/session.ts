@@ -91,6 +91,10 @@ export class Session implements ConnectionHandler, ReplyTarget {
   readonly trace: undefined = undefined;
   /** The stream of a peer node; undefined for clients. */
   stream: IncomingStream | undefined;
+  /** The secret that the handshake asks the peer to prove. */
+  secret: Uint8Array | undefined;
+  /** Its key was removed: no further request is served. */
+  isRefused = false;
   #state: SessionState;
   /** The first frame, while it waits in the `HandshakeQueue`. */
   #hello: Uint8Array | undefined;
@@ -110,7 +114,14 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.id = id;
     this.#connection = connection;
     this.#context = context;
-    const handshake = new ServerHandshake(context.handshake());
+    const options = context.handshake();
+    const handshake = new ServerHandshake({
+      ...options,
+      keys: (role, keyId) => {
+        this.secret = options.keys(role, keyId);
+        return this.secret;
+      },
+    });
     this.#state = { kind: 'handshaking', handshake, startedMs: context.turn.nowMs };
     this.#reader = new FrameReader({
       maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX,
@@ -129,6 +140,12 @@ export class Session implements ConnectionHandler, ReplyTarget {
   /** The UUID that a node gave in its handshake; undefined for other peers. */
   get identity(): string | undefined {
     return this.#state.kind === 'open' && this.role === Role.node ? this.#state.peer.identity : undefined;
+  }
+
+  /** The address of the peer, for logs. */
+  get remote(): string {
+    const { host, port } = this.#connection.remote;
+    return `${host}:${port}`;
   }
 
   /** The role proved in the handshake; 0 before. */
@@ -248,10 +265,9 @@ export class Session implements ConnectionHandler, ReplyTarget {
   }
 
   #ended(level: LogLevel, event: string, reason: string): void {
-    const { remote } = this.#connection;
     this.closed = true;
     this.#reader.stop();
-    this.#context.telemetry.log(level, event, { session: this.id, remote: `${remote.host}:${remote.port}`, reason });
+    this.#context.telemetry.log(level, event, { session: this.id, remote: this.remote, reason });
     this.#state = { kind: 'closed' };
     this.#context.onClosed(this);
   }

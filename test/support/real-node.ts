@@ -1,4 +1,5 @@
 import { Role } from '@memdb/protocol';
+import type { KeyRing } from '../../src/config/key-ring.js';
 import { createNode, type Node } from '../../src/node/node.js';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
 import type { OwnProcess } from '../../src/platform/process/own-process.js';
@@ -11,7 +12,7 @@ import type { Timers } from '../../src/ports/timers.js';
 import type { Address, Transport } from '../../src/ports/transport.js';
 import { BareClient, type BareReply } from '../simulator/actors/bare-client.js';
 import { NullTelemetry } from './null-telemetry.js';
-import { TEST_KEYS, TEST_NODE_KEYS } from './test-keys.js';
+import { TEST_KEYS, testKeyRing } from './test-keys.js';
 
 /** Telemetry that keeps log lines. */
 class KeptLog extends NullTelemetry {
@@ -25,6 +26,8 @@ class KeptLog extends NullTelemetry {
 export interface RealNodeOptions {
   readonly disk?: Disk;
   readonly timers?: Timers;
+  /** By default the keys of all tests. */
+  readonly keys?: KeyRing;
   /** By default any free one. */
   readonly port?: number;
   /** The addresses of all founders; by default the node is a cluster of its own. */
@@ -48,7 +51,7 @@ export class RealNode {
   static async start(
     limits: { connectionsMax?: number } = {},
     transport: Transport = new TcpTransport(),
-    { disk, timers = new SystemTimers(), port = 0, seeds = [], process }: RealNodeOptions = {},
+    { disk, timers = new SystemTimers(), port = 0, seeds = [], keys = testKeyRing(), process }: RealNodeOptions = {},
   ): Promise<RealNode> {
     const telemetry = new KeptLog();
     const ports = { random: new SystemRandom(), transport };
@@ -59,11 +62,11 @@ export class RealNode {
       disk,
       ...(process && { process }),
       telemetry,
-      keys: TEST_NODE_KEYS,
+      keys,
       redis: {
         listen: { host: '127.0.0.1', port: 0 },
         transport,
-        clientKeys: () => [TEST_KEYS.client],
+        clientKeys: () => keys.all('client'),
         startScripts: startScriptThread,
       },
       onFatal: (error) => {

@@ -1,3 +1,4 @@
+import { KeyRing, keyRoles } from '../../src/config/key-ring.js';
 import type { NodeKeys } from '../../src/node/options.js';
 
 /** The shared keys of test clusters. */
@@ -11,6 +12,11 @@ export const TEST_NODE_KEYS: NodeKeys = {
   secret: (role, id) => (TEST_KEYS[role].id === id ? TEST_KEYS[role].secret : undefined),
   preferred: (role) => TEST_KEYS[role],
 };
+
+/** The same keys as a keys file holds them. */
+export function testKeyRing(): KeyRing {
+  return new KeyRing(keyRoles.map((role) => ({ ...TEST_KEYS[role], role })));
+}
 
 /** The UUID of a node that is a server of its own, another one for each number. */
 export function testUuid(server: number): string {

@@ -82,6 +82,8 @@ export class PeerLink implements ConnectionHandler {
   askedMs = 0;
   /** Number of the member at the other end; 0 while it is only an address. */
   readonly number: number;
+  /** How this node introduced itself in the last handshake. */
+  dialledWith: ClientHandshakeOptions | undefined;
   #state: LinkState = { kind: 'closed' };
   readonly #whereIs: () => Address;
   #address: Address | undefined;
@@ -252,7 +254,8 @@ export class PeerLink implements ConnectionHandler {
   onOpen(): void {
     if (this.#state.kind !== 'dialing') return;
     this.#state = { kind: 'handshaking' };
-    this.#handshake = new ClientHandshake(this.#context.handshake());
+    this.dialledWith = this.#context.handshake();
+    this.#handshake = new ClientHandshake(this.dialledWith);
     this.#reader = new FrameReader({
       maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX,
       onFrame: (bytes, view, start, end) => this.#onFrame(bytes, view, start, end),

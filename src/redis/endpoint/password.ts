@@ -1,4 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import { isSameSecret } from '../../model/same-secret.js';
 
 /** A client key as the endpoint needs it. */
 export interface ClientKey {
@@ -11,6 +12,11 @@ const LABEL = 'memdb redis password';
 /** The password of a client key. The key itself never crosses the wire, and cannot be derived from the password. */
 export function redisPassword(secret: Uint8Array): string {
   return createHmac('sha256', secret).update(LABEL).digest('base64url');
+}
+
+/** Whether a key is still one of `keys`, with the same secret. */
+export function isAmong({ id, secret }: ClientKey, keys: readonly ClientKey[]): boolean {
+  return keys.some((key) => key.id === id && isSameSecret(key.secret, secret));
 }
 
 /** Finds the key that has this password. Without `id` any key may match, for clients that send no user name. */

@@ -2,7 +2,7 @@ import type { ServerPart, WireTopology } from '@memdb/protocol';
 import type { WatchLimits } from '../../../src/model/limits.js';
 import type { Departure } from '../../../src/node/departure.js';
 import { createNode, type Node } from '../../../src/node/node.js';
-import type { NodeConfig } from '../../../src/node/options.js';
+import type { NodeConfig, NodeKeys } from '../../../src/node/options.js';
 import { StorageError } from '../../../src/storage/log/storage-error.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
 import { slowDrops } from '../faults/slow-drops.js';
@@ -38,6 +38,8 @@ export interface SimClusterOptions {
   readonly features?: ReadonlyMap<string, number>;
   /** The server and process number of a node; default: each node is its own server. Called at each start. */
   readonly partOf?: ((name: string) => ServerPart | undefined) | undefined;
+  /** The keys file of a node; default: the keys of all tests. */
+  readonly keysOf?: (name: string) => NodeKeys;
   /** Time to erase a dropped partition, to imitate one with many keys; default: 0. */
   readonly dropMs?: (() => number) | undefined;
   /** Whether an injected fault, such as a failed sync, explains why a node ended. Such ends are not `fatal`. */
@@ -139,7 +141,7 @@ export class SimCluster {
         ...ports,
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
-        keys: TEST_NODE_KEYS,
+        keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
         part: this.#options.partOf?.(name),
         keyAgreement: simKeyAgreement(() => {
           this.keyPairs++;

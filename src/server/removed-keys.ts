@@ -1,0 +1,53 @@
+import { Role, roleName, type ServerHandshakeOptions } from '@memdb/protocol';
+import { GOODBYE_WAIT_MS } from '../model/limits.js';
+import { isSameSecret } from '../model/same-secret.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
+import type { Session } from './session.js';
+
+/** Clients retry after this code on a new connection, which succeeds if they have another key by then. */
+export const KEY_REMOVED: ReplyError = refusal(
+  'shutting-down',
+  "the key of this connection was removed from the node's keys file, or changed; connect with a current key",
+);
+
+/**
+ * How long another node keeps its connection. It dials anew when it finds the key gone from its own file, one link at a
+ * time. If all its peers closed at once instead, it would lose its quorum for a moment in every rotation.
+ */
+const PEER_GRACE_MS = 3000;
+
+/** Ends the connections whose key was removed from the keys file, or has another secret or role there now. */
+export class RemovedKeys {
+  readonly #replies: Replies;
+  readonly #telemetry: Telemetry;
+  /** When each connection with a removed key is closed. */
+  readonly #closesAtMs: WeakMap<Session, number> = new WeakMap();
+
+  constructor(replies: Replies, telemetry: Telemetry) {
+    this.#replies = replies;
+    this.#telemetry = telemetry;
+  }
+
+  sweep(sessions: Iterable<Session>, { keys, isOfOtherRole }: ServerHandshakeOptions, nowMs: number): void {
+    for (const session of sessions) {
+      const { state, secret } = session;
+      if (state.kind !== 'open') continue;
+      const { role, keyId } = state.peer;
+      const closesAtMs = this.#closesAtMs.get(session);
+      if (closesAtMs !== undefined) {
+        if (nowMs >= closesAtMs) session.close('debug', 'session-ended', 'its key was removed');
+        continue;
+      }
+      const current = isOfOtherRole?.(role, keyId) === true ? undefined : keys(role, keyId);
+      if (isSameSecret(current, secret)) continue;
+      const fields = { session: session.id, remote: session.remote, key: keyId, role: roleName(role) };
+      this.#telemetry.log('info', 'key-removed', fields);
+      this.#closesAtMs.set(session, nowMs + (role === Role.node ? PEER_GRACE_MS : GOODBYE_WAIT_MS));
+      if (role === Role.node) continue;
+      // Requests in flight are still answered, so that their outcome is known.
+      session.isRefused = true;
+      this.#replies.goodbye(session, KEY_REMOVED);
+    }
+  }
+}
