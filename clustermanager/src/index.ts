@@ -1,4 +1,5 @@
 export type {
+  CallerLog,
   CommandReply,
   CommandRunner,
   CommandWords,

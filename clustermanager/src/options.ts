@@ -41,12 +41,19 @@ export interface ReplyBound {
   admitWrite(bytes: number): void;
 }
 
+/** Logs a warning together with the key and the address that a request came from. */
+export type CallerLog = (event: string, fields: LogFields) => void;
+
 /** Runs commands of Redis on the data of a cluster. */
 export interface CommandRunner {
   /** Returns one reply per command. Commands on the same key run in order, all others concurrently. */
-  run(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[]>;
+  run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]>;
   /** Runs the commands as MULTI and EXEC do. Returns an `Error` if the transaction fails as a whole. */
-  transact(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[] | Error>;
+  transact(
+    commands: readonly CommandWords[],
+    bound: ReplyBound,
+    log: CallerLog,
+  ): Promise<readonly CommandReply[] | Error>;
 }
 
 /** Who may use a manager. It can change while the manager runs. */

@@ -32,7 +32,7 @@ export async function httpDoor(t: Teardown, node: RealNode, nowMs: () => number 
   });
   return async (command) => {
     const words = command.map((word) => new Uint8Array(Buffer.from(word, 'latin1')));
-    return fromHttp((await commands.run([words], UNBOUNDED))[0]);
+    return fromHttp((await commands.run([words], UNBOUNDED, () => {}))[0]);
   };
 }
 

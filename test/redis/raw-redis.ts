@@ -9,6 +9,8 @@ const BULKS = '$=!';
 
 /** A connection that speaks the Redis protocol and keeps each reply as the bytes that came. */
 export class RawRedis {
+  /** Resolves when the connection has closed. */
+  readonly closed: Promise<unknown>;
   readonly #socket: Socket;
   #received = '';
   #replies: string[] = [];
@@ -16,6 +18,7 @@ export class RawRedis {
 
   private constructor(socket: Socket) {
     this.#socket = socket;
+    this.closed = new Promise((resolve) => socket.once('close', resolve));
     socket.setEncoding('latin1');
     socket.setNoDelay();
     socket.on('data', (text: string) => {

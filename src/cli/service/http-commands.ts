@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import type { CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
+import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError } from '@memdb/protocol';
 import { allDone } from '../../redis/commands/all-done.js';
 import type { Arguments } from '../../redis/commands/arguments.js';
@@ -34,21 +34,25 @@ export class HttpCommands implements CommandRunner {
     this.#allDatabases = () => new ClientDatabase(client, { nowMs, hasAll: true });
   }
 
-  run(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[]> {
-    const context = this.#context();
+  run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
+    const context = this.#context(log);
     const order = new KeyOrder();
     return Promise.all(
       commands.map(async (words) => plainReply(await settled(() => run(words, context, order, bound)))),
     );
   }
 
-  async transact(commands: readonly CommandWords[], bound: ReplyBound): Promise<readonly CommandReply[] | Error> {
+  async transact(
+    commands: readonly CommandWords[],
+    bound: ReplyBound,
+    log: CallerLog,
+  ): Promise<readonly CommandReply[] | Error> {
     const queue = new TransactionQueue(this.#database);
     queue.open();
     const reply = await settled(async () => {
       const queued = commands.map(commandOf);
       for (const [command, given] of queued) queue.add(command, given);
-      const steps = queue.steps(this.#context());
+      const steps = queue.steps(this.#context(log));
       const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => byteText(key))));
       const writesSeveral = keys.size > 1 && queued.some(([command]) => mayWrite(command));
       const replies = (await inParts(queue.run(steps), writesSeveral)) as readonly Reply[];
@@ -57,11 +61,12 @@ export class HttpCommands implements CommandRunner {
     return reply instanceof Error ? reply : (reply as readonly Reply[]).map(plainReply);
   }
 
-  #context(): ServerContext {
+  #context(log: CallerLog): ServerContext {
     const { nowMs, scripts, keyCount } = this.#options;
     const facts = (): ReturnType<ServerContext['facts']> => new Map([['Server', SERVER_FACTS]]);
     const database = this.#database;
-    return { nowMs: nowMs(), database, allDatabases: this.#allDatabases, scripts, keyCount, facts };
+    const onFlush = (command: string): void => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) });
+    return { nowMs: nowMs(), database, allDatabases: this.#allDatabases, onFlush, scripts, keyCount, facts };
   }
 }
 

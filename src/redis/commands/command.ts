@@ -19,6 +19,8 @@ export interface ServerContext extends ScriptContext {
   readonly database: Database;
   /** The keys of all databases, with their database prefixes. */
   readonly allDatabases: () => Database;
+  /** Called before FLUSHDB or FLUSHALL deletes anything, so that the log says who asked. */
+  readonly onFlush: (command: 'FLUSHDB' | 'FLUSHALL') => void;
   /** An estimate of the number of keys in the cluster. */
   readonly keyCount: () => number;
   /** The sections of INFO, each with its fields. */

@@ -37,8 +37,8 @@ export function serverCommands(commands: () => ReadonlyMap<string, Command>): re
     onAllKeys('dbsize', 1, 'readonly', countKeys),
     onAllKeys('scan', -2, 'readonly', scan),
     onAllKeys('keys', 2, 'readonly', ([pattern], { database }) => allKeys(database, pattern)),
-    onAllKeys('flushdb', -1, 'write', (given, { database }) => flush(given, database)),
-    onAllKeys('flushall', -1, 'write', (given, { allDatabases }) => flush(given, allDatabases())),
+    onAllKeys('flushdb', -1, 'write', (given, context) => flush('FLUSHDB', given, context)),
+    onAllKeys('flushall', -1, 'write', (given, context) => flush('FLUSHALL', given, context)),
     serverCommand('wait', 3, ([copies, timeout]) => {
       integerOf(copies);
       if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)
@@ -102,8 +102,10 @@ export function checkFlushMode(given: Arguments): void {
 }
 
 /** Deletes every key that is there when it begins. */
-async function flush(given: Arguments, database: Database): Promise<Reply> {
+async function flush(command: 'FLUSHDB' | 'FLUSHALL', given: Arguments, context: ServerContext): Promise<Reply> {
   checkFlushMode(given);
+  context.onFlush(command);
+  const database = command === 'FLUSHALL' ? context.allDatabases() : context.database;
   for await (const keys of database.pages(NO_BYTES)) {
     for (let at = 0; at < keys.length; at += FLUSHED_AT_ONCE) {
       await allDone(keys.slice(at, at + FLUSHED_AT_ONCE).map((key) => database.delete(key)));

@@ -1,4 +1,5 @@
 import { byteText } from '@memdb/protocol';
+import type { Telemetry } from '../../ports/telemetry.js';
 import { allDone } from '../commands/all-done.js';
 import type { Arguments } from '../commands/arguments.js';
 import {
@@ -19,7 +20,9 @@ import { type DatabaseSession, NodeDatabase, type NodeDatabaseOptions } from './
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 import { TransactionQueue } from './transaction-queue.js';
 
-export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 'scripts' | 'keyCount' | 'facts'> {}
+export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 'scripts' | 'keyCount' | 'facts'> {
+  readonly telemetry: Telemetry;
+}
 
 /** The command has to wait for earlier ones. The caller offers it again later. */
 export const LATER: unique symbol = Symbol('later');
@@ -174,8 +177,15 @@ export class CommandRunner {
   #serverContext(): ServerContext {
     const { turn, scripts, keyCount, facts } = this.#context;
     const database = this.#database;
-    return { nowMs: turn.beginMs, database, allDatabases: this.#allDatabases, scripts, keyCount, facts };
+    const [allDatabases, onFlush] = [this.#allDatabases, this.#logFlush];
+    return { nowMs: turn.beginMs, database, allDatabases, onFlush, scripts, keyCount, facts };
   }
+
+  readonly #logFlush = (command: string): void => {
+    const { key, remote, database } = this.#state;
+    const fields = { command, key: key?.id, remote, ...(command === 'FLUSHDB' && { database }) };
+    this.#context.telemetry.log('warn', 'flush', fields);
+  };
 }
 
 function notWhileSubscribed(name: string): RedisError {

@@ -1,5 +1,6 @@
 import { byteText } from '@memdb/protocol';
 import { RELEASE } from '../../model/release.js';
+import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
 import { type Arguments, integerOf, OptionReader, optionOf, shownOf, syntaxError } from '../commands/arguments.js';
 import { subcommandOf } from '../commands/command.js';
@@ -25,6 +26,8 @@ const ANY_USER = 'default';
 
 /** The settings of one connection, and the commands that change them. */
 export class ConnectionState {
+  /** The address of the client. */
+  readonly remote: string;
   version = 2;
   isEnding = false;
   prefix: Uint8Array = prefixOfDatabase(0n);
@@ -32,8 +35,7 @@ export class ConnectionState {
   isReadOnly = false;
   readonly #context: ConnectionContext;
   readonly #id: number;
-  readonly #remote: Address;
-  #keyId: string | undefined;
+  #key: ClientKey | undefined;
   #database = 0n;
   #name = '';
   #library = '';
@@ -42,18 +44,26 @@ export class ConnectionState {
   constructor(context: ConnectionContext, id: number, remote: Address) {
     this.#context = context;
     this.#id = id;
-    this.#remote = remote;
+    this.remote = formatAddress(remote);
   }
 
   get isAuthenticated(): boolean {
-    return this.#keyId !== undefined;
+    return this.#key !== undefined;
+  }
+
+  get database(): number {
+    return Number(this.#database);
+  }
+
+  /** The key whose password the client gave. */
+  get key(): ClientKey | undefined {
+    return this.#key;
   }
 
   /** A line of CLIENT LIST. */
   get description(): string {
-    const { host, port } = this.#remote;
     const library = `lib-name=${this.#library} lib-ver=${this.#libraryVersion}`;
-    return `id=${this.#id} addr=${host}:${port} name=${this.#name} db=${this.#database} resp=${this.version} user=${this.#keyId ?? ''} ${library}`;
+    return `id=${this.#id} addr=${this.remote} name=${this.#name} db=${this.#database} resp=${this.version} user=${this.#key?.id ?? ''} ${library}`;
   }
 
   /** Runs a command that is about the connection alone. */
@@ -70,7 +80,7 @@ export class ConnectionState {
         this.version = 2;
         this.#select(0n);
         this.#name = '';
-        this.#keyId = undefined;
+        this.#key = undefined;
         this.isReadOnly = false;
         return new Status('RESET');
       case 'select':
@@ -110,7 +120,7 @@ export class ConnectionState {
       this.#context.onAuthenticationFailed();
       throw new RedisError(WRONG_PASSWORD);
     }
-    this.#keyId = key.id;
+    this.#key = key;
   }
 
   #hello(given: Arguments): Reply {

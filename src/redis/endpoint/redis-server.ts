@@ -1,5 +1,5 @@
 import type { Random } from '../../ports/random.js';
-import type { Counter, Telemetry } from '../../ports/telemetry.js';
+import type { Counter } from '../../ports/telemetry.js';
 import type { StartThread } from '../../ports/thread.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
 import { KeySteps } from '../commands/key-steps.js';
@@ -14,7 +14,6 @@ import { RedisSession, type RedisSessionContext } from './redis-session.js';
 export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'steps'> {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
-  readonly telemetry: Telemetry;
   readonly random: Random;
   readonly startScripts: StartThread<ScriptRequest, ScriptResult>;
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
@@ -128,13 +127,15 @@ export class RedisServer {
     return session;
   }
 
-  /** Closes connections that do not authenticate. */
+  /** Closes connections that do not authenticate, and those whose key was removed. */
   #sweep(): void {
-    const { timers, turn } = this.#options;
+    const { timers, turn, clientKeys } = this.#options;
+    const keys = clientKeys();
     for (const [session, sinceMs] of this.#sessions) {
       // RESET logs a client out, which then gets the full time to authenticate again.
       if (session.isAuthenticated) this.#sessions.set(session, turn.nowMs);
       else if (turn.nowMs - sinceMs > PASSWORD_MS) session.close('info', 'no password came');
+      session.checkKey(keys);
     }
     if (this.#listener !== undefined) timers.start(SWEEP_MS, () => this.#sweep());
   }

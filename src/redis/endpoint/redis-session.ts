@@ -16,7 +16,7 @@ import {
   STAMP_BYTES,
 } from '@memdb/protocol';
 import { SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
-import type { LogLevel, Telemetry } from '../../ports/telemetry.js';
+import type { LogLevel } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
@@ -28,13 +28,13 @@ import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { GatheredReplies } from './gathered-replies.js';
 import { KEYS_AT_ONCE, readLevel } from './node-database.js';
+import { type ClientKey, isAmong } from './password.js';
 import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
 import { beginBulk, writeError, writeNil, writeReply } from './resp-writer.js';
 
 export interface RedisSessionContext extends RunnerContext, ConnectionContext {
-  readonly telemetry: Telemetry;
   /** Most unanswered requests of one connection. */
   readonly inflightMax: () => number;
   readonly onClosed: (session: RedisSession) => void;
@@ -95,6 +95,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   #isReceiving = true;
   /** No more requests are taken, and the connection closes once all replies have left. */
   #isEnding = false;
+  #hasLostKey = false;
   /** Why the client's side of the connection has ended; undefined while it is open. */
   #whyNoMore: string | undefined;
   /** Wakes the subscriptions that wait for the client to read their messages. */
@@ -186,6 +187,18 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#isEnding = true;
     this.#context.turn.wake();
     this.#flushSoon();
+  }
+
+  /** If its key is not among `keys`, the connection takes no more commands. The next call closes it at the latest. */
+  checkKey(keys: readonly ClientKey[]): void {
+    const { key } = this.#state;
+    if (this.#hasLostKey) this.close('debug', 'its key was removed');
+    else if (key !== undefined && !isAmong(key, keys)) {
+      this.#hasLostKey = true;
+      const fields = { session: this.id, remote: this.#state.remote, key: key.id, role: 'client', protocol: 'redis' };
+      this.#context.telemetry.log('info', 'key-removed', fields);
+      this.finish();
+    }
   }
 
   /** Sends an error, and closes. */
@@ -388,11 +401,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   #ended(level: LogLevel, reason: string): void {
-    const { host, port } = this.#connection.remote;
     this.closed = true;
     for (const resolve of this.#pushing.splice(0)) resolve();
     this.#reader.stop();
-    this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: `${host}:${port}`, reason });
+    this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: this.#state.remote, reason });
     this.#context.onClosed(this);
   }
 }

@@ -2,7 +2,7 @@ import { z } from '@hono/zod-openapi';
 import { type Client, MemDbError } from '@memdb/client';
 import { describeCluster } from '../../cluster/describe.js';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
-import type { CommandReply, CommandRunner, CommandWords } from '../../options.js';
+import type { CallerLog, CommandReply, CommandRunner, CommandWords } from '../../options.js';
 import type { Api } from '../environment.js';
 import { badRequest, dataProblemOf } from '../problem.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
@@ -60,10 +60,14 @@ export function registerCommands(api: Api, context: DataContext): void {
     if (last?.db !== db) last = { db, runner: context.options.commands(db, keyCount) };
     return last.runner;
   };
+  const logOf = (request: DataRequest): CallerLog => {
+    const { name, address } = request.get('actor');
+    return (event, fields) => context.options.telemetry.log('warn', event, { ...fields, key: name, remote: address });
+  };
 
   api.openapi(route({ ...one, middleware: limit }), async (request) => {
     const room = new ReplyRoom(context.room, request.env?.outgoing);
-    const [reply = null] = await (await commands()).run([wordsOf(request.req.valid('json'))], room);
+    const [reply = null] = await (await commands()).run([wordsOf(request.req.valid('json'))], room, logOf(request));
     if (reply instanceof Error) return refuse(request, reply) as never;
     return room.answer({ result: inJson(reply, isEncoded(request)) }) as never;
   });
@@ -71,7 +75,7 @@ export function registerCommands(api: Api, context: DataContext): void {
   const pipeline = { path: '/pipeline', operationId: 'runCommands', summary: 'Runs many commands of Redis' } as const;
   api.openapi(route({ ...many, ...pipeline, middleware: limit }), async (request) => {
     const room = new ReplyRoom(context.room, request.env?.outgoing);
-    const replies = await (await commands()).run(request.req.valid('json').map(wordsOf), room);
+    const replies = await (await commands()).run(request.req.valid('json').map(wordsOf), room, logOf(request));
     return room.answer(resultsOf(replies, isEncoded(request))) as never;
   });
 
@@ -82,7 +86,7 @@ export function registerCommands(api: Api, context: DataContext): void {
   } as const;
   api.openapi(route({ ...many, ...transaction, middleware: limit }), async (request) => {
     const room = new ReplyRoom(context.room, request.env?.outgoing);
-    const replies = await (await commands()).transact(request.req.valid('json').map(wordsOf), room);
+    const replies = await (await commands()).transact(request.req.valid('json').map(wordsOf), room, logOf(request));
     if (replies instanceof Error) return refuse(request, replies) as never;
     return room.answer(resultsOf(replies, isEncoded(request))) as never;
   });
