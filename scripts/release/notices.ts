@@ -1,42 +1,90 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { root } from './staging.js';
+import { bundledPackages, filesIn, LUA } from './bundled-packages.js';
 
-/** It is copied as it is, and has Lua in it, whose licence is the same. */
-const LUA = 'wasmoon-lua5.1';
-const LUA_COPYRIGHT = 'Lua 5.1, Copyright (C) 1994-2012 Lua.org, PUC-Rio\n';
+/** The package's licence, MIT, is also that of the Lua in it. */
+const LUA_COPYRIGHT = 'Lua 5.1, Copyright (C) 1994-2012 Lua.org, PUC-Rio';
+
+/** The terms of the Apache licence, without its appendix. */
+export const APACHE_TERMS: RegExp = /Apache License\s+Version 2\.0, January 2004[\s\S]*?END OF TERMS AND CONDITIONS/;
+/** Finds the terms of a licence in the text of a package, by SPDX name. They are the same for all who use it. */
+const TERMS: Readonly<Record<string, RegExp | undefined>> = {
+  'Apache-2.0': APACHE_TERMS,
+  'BSD-3-Clause': /Redistribution and use in source[\s\S]*?Neither the name[\s\S]*?SUCH DAMAGE\./,
+  MIT: /Permission is hereby granted[\s\S]*?DEALINGS IN THE\s+SOFTWARE\./,
+};
+/** A block comment, or a run of line comments, that begins a line. */
+const COMMENT = /^[ \t]*\/\*[\s\S]*?\*\/|(?:^[ \t]*\/\/.*\r?\n)+/gm;
+
+interface Notice {
+  readonly folder: string;
+  readonly title: string;
+  readonly license: string;
+  readonly hasLicenceFile: boolean;
+  readonly texts: readonly string[];
+}
+
+/** Writes the licences and copyright notices of all packages whose code is in the program or its dashboard. */
+export function writeNotices(file: string): void {
+  writeFileSync(file, noticesOf(bundledPackages()));
+}
 
 /**
- * Writes the licences of all packages whose code the bundler put into the program, as most of them ask for, and of those that the
- * dashboard has.
+ * The licence files of the packages in `folders`, and the notices in their code, which the bundler drops.
+ *
+ * @throws if the terms or the copyright holder of a package cannot be found, so that nothing is released without them.
  */
-export function writeNotices(file: string): void {
-  const program = join(root, 'dist/program');
-  const folders = new Set<string>();
-  for (const name of readdirSync(program, { recursive: true, encoding: 'utf8' })) {
-    if (!name.endsWith('.map')) continue;
-    const { sources } = JSON.parse(readFileSync(join(program, name), 'utf8')) as { sources: string[] };
-    for (const source of sources) {
-      const found = /(?:clustermanager\/)?node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(source)?.[0];
-      if (found !== undefined) folders.add(join(root, found));
-    }
-  }
-  folders.add(join(root, 'node_modules', LUA));
-  const require = createRequire(join(root, 'clustermanager/package.json'));
-  for (const name of ['preact', 'uplot', '@fontsource-variable/inter']) {
-    const path = require.resolve(name);
-    folders.add(path.slice(0, path.lastIndexOf(`node_modules/${name}/`) + `node_modules/${name}`.length));
-  }
-  const notices = [...folders].sort().map((folder) => {
-    const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Record<
-      string,
-      string
-    >;
-    const texts = readdirSync(folder).filter((entry) => /^(licen[cs]e|notice|copying)/i.test(entry));
-    const text = texts.map((entry) => readFileSync(join(folder, entry), 'utf8').trim()).join('\n\n');
-    const of = name === LUA ? LUA_COPYRIGHT : '';
-    return `${name} ${version} (${license})\n\n${of}${text || `Licensed under ${license}; the package has no text of it.`}\n`;
+export function noticesOf(folders: readonly string[]): string {
+  const notices = folders.map(noticeOf);
+  const files = notices.flatMap(({ hasLicenceFile, texts }) => (hasLicenceFile ? texts.slice(0, 1) : []));
+  const sections = notices.map((notice) => [notice.title, ...completed(notice, files)].join('\n\n'));
+  return `MemDB contains code of these packages.\n\n${sections.join(`\n\n${'-'.repeat(72)}\n\n`)}\n`;
+}
+
+function noticeOf(folder: string): Notice {
+  const { name, version, license } = JSON.parse(read(folder, 'package.json')) as Record<
+    'name' | 'version' | 'license',
+    string
+  >;
+  const files = readdirSync(folder).filter((entry) => /^(licen[cs]e|notice|copying)/i.test(entry));
+  const inCode = filesIn(folder, /\.([cm]?js|css)$/)
+    .map((file) => read(file))
+    .filter((code) => code.includes('Copyright'))
+    .flatMap((code) => code.match(COMMENT) ?? [])
+    .filter((comment) => /\bCopyright\b/.test(comment))
+    .map((comment) => comment.replaceAll(/^[ \t]*(\/\/|\/\*[*!]*|\*(?!\/)) ?|\**\*\/$/gm, '').trim());
+  const texts = [
+    ...files.sort().map((file) => read(folder, file)),
+    ...(name === LUA ? [LUA_COPYRIGHT] : []),
+    ...inCode,
+  ];
+  const title = `${name} ${version} (${license})`;
+  return { folder, title, license, hasLicenceFile: files.length > 0, texts: [...new Set(texts)] };
+}
+
+/** Some packages only name their licence. They get its terms from the licence file of another. */
+function completed({ folder, title, license, hasLicenceFile, texts }: Notice, files: readonly string[]): string[] {
+  if (hasLicenceFile) return [...texts];
+  const terms = license.split(/ AND |[()]/).flatMap((name) => {
+    const pattern = TERMS[name];
+    if (name === '' || texts.some((text) => pattern?.test(text))) return [];
+    const found = files.map((text) => pattern?.exec(text)?.[0]).find(Boolean);
+    if (found === undefined)
+      throw new Error(`${title} has no licence file, and no other package has the terms of ${name}`);
+    return found;
   });
-  writeFileSync(file, `MemDB contains code of these packages.\n\n${notices.join(`\n${'-'.repeat(72)}\n\n`)}`);
+  return [...(texts.length > 0 ? texts : [`Copyright (c) ${authorOf(folder, title)}`]), ...terms];
+}
+
+function authorOf(folder: string, title: string): string {
+  const readme = readdirSync(folder).includes('README.md') ? read(folder, 'README.md') : '';
+  const [, authors] = /^#+ Authors?\n+((?:.+\n)+)/m.exec(`${readme}\n`) ?? [];
+  if (authors === undefined) throw new Error(`${title} names no copyright holder, and its README no author`);
+  return authors.trim().replaceAll(/^- /gm, '').replaceAll('\n', ', ');
+}
+
+function read(...path: readonly string[]): string {
+  return readFileSync(join(...path), 'utf8')
+    .replaceAll('\r\n', '\n')
+    .trim();
 }
