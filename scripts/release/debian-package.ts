@@ -2,11 +2,13 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import { controlOf, md5sumsOf } from './debian-control.js';
+import { writeDocuments } from './debian-documents.js';
 import { copyProgram, serverManifest } from './server-package.js';
 import { copy, inStaging, readManifest, root, run } from './staging.js';
 
 /** Scripts of the package manager (deb-postinst(5) and its kin), as `etc/debian` has them. */
-const SCRIPTS: readonly string[] = ['postinst', 'prerm', 'postrm'];
+const SCRIPTS: readonly string[] = ['config', 'postinst', 'prerm', 'postrm'];
 /** The question that debconf asks before data are removed. */
 const TEMPLATES = 'templates';
 
@@ -32,19 +34,20 @@ export function packDebian(target: string): string | undefined {
       const text = readFileSync(join(root, 'etc/memdb', unit), 'utf8').replaceAll('/usr/local/bin/', '/usr/bin/');
       writeFileSync(at(`lib/systemd/system/${unit}`), text);
     }
-    mkdirSync(at('usr/share/doc/memdb'), { recursive: true });
-    copy('LICENSE', at('usr/share/doc/memdb/copyright'));
+    writeDocuments(staging, at('usr/lib/memdb/node_modules/lz4-napi'));
+    const control = controlOf(staging, architecture);
     mkdirSync(at('DEBIAN'));
-    const { version, description } = readManifest('.');
-    writeFileSync(at('DEBIAN/control'), controlOf(version, description, architecture));
+    writeFileSync(at('DEBIAN/control'), control);
+    writeFileSync(at('DEBIAN/md5sums'), md5sumsOf(staging));
     writeFileSync(at('DEBIAN/conffiles'), '/etc/memdb/memdb.toml\n');
     copy(`etc/debian/${TEMPLATES}`, at(`DEBIAN/${TEMPLATES}`));
-    for (const script of SCRIPTS) {
-      copy(`etc/debian/${script}`, at(`DEBIAN/${script}`));
-      chmodSync(at(`DEBIAN/${script}`), 0o755);
+    for (const script of SCRIPTS) copy(`etc/debian/${script}`, at(`DEBIAN/${script}`));
+    // The modes do not depend on the umask or on the checkout.
+    run('chmod', ['-R', 'a-x,u=rwX,go=rX', staging]);
+    for (const program of ['usr/lib/memdb/bin/memdb.js', ...SCRIPTS.map((script) => `DEBIAN/${script}`)]) {
+      chmodSync(at(program), 0o755);
     }
-    // 755 whatever the umask says: the folder becomes `/`.
-    chmodSync(staging, 0o755);
+    const { version } = readManifest('.');
     run('dpkg-deb', ['--build', '--root-owner-group', staging, join(target, `memdb_${version}_${architecture}.deb`)]);
   });
   return undefined;
@@ -59,18 +62,4 @@ function copyCodec(modules: string): void {
   for (const name of readdirSync(scope)) {
     cpSync(join(scope, name), join(modules, '@antoniomuso', name), { recursive: true, dereference: true });
   }
-}
-
-function controlOf(version: string, description: string, architecture: string): string {
-  return `Package: memdb
-Version: ${version}
-Architecture: ${architecture}
-Maintainer: MemDB maintainers <maintainers@memdb.invalid>
-Depends: nodejs (>= 20.19), adduser, procps, debconf (>= 0.5) | debconf-2.0
-Recommends: perl
-Section: database
-Priority: optional
-Description: leaderless, durable key-value database
- ${description}
-`;
 }

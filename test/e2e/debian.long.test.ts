@@ -22,6 +22,9 @@ start() {
   until grep -q '"event":"serving"' /tmp/log; do kill -0 $node || { cat /tmp/log; exit 1; }; sleep 0.1; done
 }
 dpkg -i /mnt/memdb_*.deb
+test -s /var/lib/dpkg/info/memdb.md5sums
+same "$(dpkg --verify memdb | grep -v '^missing */usr/share/')" ''
+test "$(dpkg-query -W -f '\${Installed-Size}' memdb)" -gt 1000
 same "$(stat -c '%a %U' /etc/memdb/keys.toml)" '600 memdb'
 ! command -v systemd-analyze || systemd-analyze verify --man=no /lib/systemd/system/memdb.service /lib/systemd/system/memdb-manager.service
 export MEMDB_URL="memdb://$(tr -d '\\n' < /etc/memdb/keys.toml | sed -E 's/.*id = "(client[^"]*)"[^[]*secret = "([^"]*)".*/\\1:\\2/')@127.0.0.1:10000"
@@ -29,14 +32,30 @@ start && memdb set key value --timeout 60s && kill $node && wait $node
 keys=$(sha256sum /etc/memdb/keys.toml)
 echo '# mine' >> /etc/memdb/memdb.toml
 dpkg-deb -R /mnt/memdb_*.deb /tmp/next && sed -i 's/^Version: .*/Version: 99/' /tmp/next/DEBIAN/control
-dpkg-deb --build --root-owner-group /tmp/next /tmp/next.deb && dpkg -i /tmp/next.deb
+dpkg-deb --build -Znone --root-owner-group /tmp/next /tmp/next.deb
+# From here on systemd seems to run, with the node enabled. It notes what it is told, and every restart fails.
+mkdir -p /run/systemd/system /etc/systemd/system/multi-user.target.wants
+enabled=/etc/systemd/system/multi-user.target.wants/memdb.service && ln -s /lib/systemd/system/memdb.service $enabled
+rm -f /bin/systemctl /usr/bin/systemctl
+printf '#!/bin/sh\necho "$*" >> /tmp/told\ncase "$*" in *restart*) exit 1; esac\n' > /usr/bin/systemctl
+printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d && chmod +x /usr/bin/systemctl /usr/sbin/policy-rc.d
+dpkg -i /tmp/next.deb
+same "$(grep -c restart /tmp/told)" 0
+rm /usr/sbin/policy-rc.d
+dpkg-reconfigure memdb
+grep 'try-restart memdb.service' /tmp/told
 same "$(sha256sum /etc/memdb/keys.toml)" "$keys" && tail -1 /etc/memdb/memdb.toml | grep mine
 start && same "$(memdb get key --timeout 60s)" value && kill $node && wait $node
-dpkg -r memdb && test ! -e /usr/bin/memdb && test -e /etc/memdb/keys.toml
-dpkg -P memdb && test ! -e /etc/memdb && test -e /var/lib/memdb/segments -o -n "$(ls /var/lib/memdb)"
-dpkg -i /mnt/memdb_*.deb && test -n "$(ls /var/lib/memdb)"
-echo 'memdb memdb/remove-data boolean true' | debconf-set-selections
-dpkg -P memdb && test ! -e /var/lib/memdb
+dpkg -r memdb
+grep 'stop memdb.service' /tmp/told
+test ! -e /usr/bin/memdb -a -e /etc/memdb/keys.toml -a -L $enabled
+dpkg -P memdb
+test ! -e /etc/memdb -a ! -L $enabled -a -n "$(ls /var/lib/memdb)"
+same "$(debconf-show memdb)" ''
+dpkg -i /mnt/memdb_*.deb
+test -n "$(ls /var/lib/memdb)"
+echo yes | DEBIAN_FRONTEND=teletype dpkg -P memdb
+test ! -e /var/lib/memdb
 echo all steps done
 END
 chroot root bash /steps.sh 2>&1
@@ -44,7 +63,7 @@ chroot root bash /steps.sh 2>&1
 
 test('the Debian package is installed, upgraded with data, removed and purged', async (t) => {
   const isInstalled = (name: string): boolean => spawnSync('sh', ['-c', `command -v ${name}`]).status === 0;
-  const missing = ['dpkg-deb', 'debconf-set-selections', 'adduser', 'unshare', 'ip'].filter(
+  const missing = ['dpkg-deb', 'debconf-show', 'deb-systemd-invoke', 'adduser', 'unshare', 'ip'].filter(
     (name) => !isInstalled(name),
   );
   const hasNode = spawnSync('dpkg', ['-s', 'nodejs']).status === 0;

@@ -1,0 +1,49 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { bundledPackages } from './bundled-packages.js';
+import { MAINTAINER } from './debian-control.js';
+import { APACHE_TERMS, noticesOf } from './notices.js';
+import { readManifest, root } from './staging.js';
+
+/** Writes what Debian's policy wants of every package: copyright, changelog and manual page. `codec` is a package's folder. */
+export function writeDocuments(staging: string, codec: string): void {
+  const write = (name: string, text: string): void => {
+    const path = join(staging, 'usr/share', name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, name.endsWith('.gz') ? gzipSync(text, { level: 9 }) : text);
+  };
+  const notices = noticesOf([...bundledPackages(), codec]).replaceAll(
+    new RegExp(APACHE_TERMS, 'g'),
+    'The Apache License 2.0 is in /usr/share/common-licenses/Apache-2.0.',
+  );
+  write('doc/memdb/copyright', `${readFileSync(join(root, 'LICENSE'), 'utf8')}\n${notices}`);
+  write('doc/memdb/changelog.gz', changelog());
+  write('man/man1/memdb.1.gz', manualPage());
+}
+
+function changelog(): string {
+  const { version } = readManifest('.');
+  const date = statSync(join(root, 'package.json')).mtime.toUTCString().replace('GMT', '+0000');
+  return `memdb (${version}) unstable; urgency=medium\n\n  * MemDB ${version}.\n\n -- ${MAINTAINER}  ${date}\n`;
+}
+
+/** The text of `memdb --help`. */
+function manualPage(): string {
+  const help = execFileSync(process.execPath, [join(root, 'bin/memdb.js'), '--help'], { encoding: 'utf8' });
+  const escaped = help
+    .replaceAll('\\', '\\e')
+    .replaceAll('-', '\\-')
+    .replaceAll(/^(?=[.'])/gm, '\\&');
+  return `.TH MEMDB 1
+.SH NAME
+memdb \\- leaderless, durable key-value database
+.SH DESCRIPTION
+.in 0
+.nf
+${escaped}.fi
+.SH FILES
+/etc/memdb/memdb.toml, /etc/memdb/keys.toml, /var/lib/memdb
+`;
+}

@@ -1,0 +1,48 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test from 'ava';
+import { bundledPackages } from '../../scripts/release/bundled-packages.js';
+import { nodeDependencies } from '../../scripts/release/debian-control.js';
+import { noticesOf } from '../../scripts/release/notices.js';
+import { root } from '../../scripts/release/staging.js';
+
+test('every bundled package has the terms of its licence in the notices, and a copyright line', (t) => {
+  const sections = noticesOf(bundledPackages())
+    .replace(/^.*\n\n/, '')
+    .split(`\n\n${'-'.repeat(72)}\n\n`);
+  const byName = new Map(sections.map((section) => [section.split(' ', 1)[0], section]));
+  for (const name of ['ioredis', 'hono', 'preact', 'uplot', '@fontsource-variable/inter', 'wasmoon-lua5.1']) {
+    t.true(byName.has(name), name);
+  }
+  for (const [name, section] of byName) {
+    t.regex(section, /WITHOUT WARRANT|"AS IS"/i, name);
+    if (/^.*\(MIT\)/.test(section)) t.regex(section, /^\W*Copyright \S/m, name);
+    if (/^.*Apache-2\.0/.test(section)) t.regex(section, /END OF TERMS AND CONDITIONS/, name);
+  }
+  t.regex(byName.get('@bufbuild/protobuf') ?? '', /^Copyright 2008 Google Inc.*\n\nRedistribution and use/m);
+});
+
+test('a package whose terms or copyright holder cannot be found stops the release', (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'memdb-notices-'));
+  t.teardown(() => rmSync(folder, { recursive: true }));
+  const noticesFor = (license: string) => () => {
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'bare', version: '1.0.0', license }));
+    noticesOf([join(root, 'node_modules/commander'), folder]);
+  };
+  t.throws(noticesFor('ISC'), { message: /^bare 1.0.0 \(ISC\) has no licence file/ });
+  t.throws(noticesFor('MIT'), { message: /names no copyright holder/ });
+});
+
+test('the Debian package depends on the versions of Node.js that engines names, and on no others', (t) => {
+  t.deepEqual(nodeDependencies('^20.19 || ^22.20 || >=24.12'), [
+    'nodejs (>= 20.19)',
+    'nodejs (<< 21) | nodejs (>= 22.20)',
+    'nodejs (<< 23) | nodejs (>= 24.12)',
+  ]);
+  t.throws(() => nodeDependencies('~20.19 || >=22'), { message: /cannot turn/ });
+});
+
+test('systemd leaves it to the server to restart a process that was killed for lack of memory', (t) => {
+  t.regex(readFileSync(join(root, 'etc/memdb/memdb.service'), 'utf8'), /^OOMPolicy=continue$/m);
+});
