@@ -38,7 +38,8 @@ function readMapping(memory: number, into: Buffer, start: number): number {
 
 test('a node whose memory is damaged ends with 70, and memdb dev starts it again with all that it had', async (t) => {
   if (process.platform !== 'linux') {
-    t.pass('skipped: it takes /proc');
+    t.log('skipped: it takes /proc');
+    t.pass();
     return;
   }
   const directory = temporaryDirectory(t);

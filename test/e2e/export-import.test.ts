@@ -9,7 +9,6 @@ import { readFile } from '../../src/cli/exchange/read-file.js';
 import { runMemDb } from './memdb-process.js';
 import { prepare, type SingleNode, start } from './single-node.js';
 
-const SEED = 1;
 const COLUMNS = ['key', 'keyBase64', 'counter', 'counterBase64', 'value', 'valueBase64', 'expiresAt'];
 
 type Line = Record<string, string | undefined>;
@@ -56,14 +55,14 @@ test('whatever clients have stored, its export imports to the same export, in ev
   const redisUrl = await run(from, ['redis-url', '--keys', from.keysFile, '--address', `127.0.0.1:${redisPort}`]);
   const redis = new Redis(redisUrl.trim());
   t.teardown(() => redis.disconnect());
-  const keys = fc.sample(key, { seed: SEED, numRuns: 400 });
+  const keys = fc.sample(key, { numRuns: 400 });
   for (const { name, value, expiry, database, isSerial } of keys) {
     await redis.select(database);
     await redis.call('SET', name, value, ...expiry, ...(isSerial ? ['GET'] : []));
   }
   const db = await connect(from.url);
   t.teardown(() => db.close());
-  const sampled = fc.sample(counter, { seed: SEED, numRuns: 30 });
+  const sampled = fc.sample(counter, { numRuns: 30 });
   const counters = new Map(sampled.map((one) => [one.name.toString('hex'), one]));
   for (const { name, amount, consistency } of counters.values()) await db.counter(name).add(amount, { consistency });
 

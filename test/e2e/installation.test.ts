@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { repository, startMemDb, temporaryDirectory } from './memdb-process.js';
 
-/** What the steps change is this test's own: its mounts, its network, and a copy of /etc. */
+/** What the steps change is this test's own: its mounts, its network, and a copy of /etc. npm's PATH is left behind. */
 const machine = `set -e
 mount --make-rprivate /
 cp -a /etc etc && mount --bind etc /etc
@@ -12,7 +12,12 @@ mount -t tmpfs tmpfs /var/lib
 mount -t tmpfs tmpfs /opt
 touch /opt/node && mount --bind "$(readlink -f "$(command -v node)")" /opt/node
 mount -t tmpfs tmpfs /usr/local/bin && ln -s /opt/node /usr/local/bin/node
-mkdir /opt/memdb && mount --bind "$REPOSITORY" /opt/memdb
+export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+mkdir /opt/memdb
+# A checkout that only its owner may read is copied.
+if [ -z "$(find "$REPOSITORY" "$REPOSITORY/dist" -maxdepth 0 ! -perm -o=rx)" ]; then mount --bind "$REPOSITORY" /opt/memdb
+else cp -a "$REPOSITORY/." /opt/memdb && chmod -R a+rX /opt/memdb; fi
+umask 022
 ip link set lo up && ip address add 10.0.0.1/32 dev lo
 as_memdb() { setpriv --reuid memdb --regid memdb --clear-groups "$@"; }
 sudo() { if [ "$1" = -u ]; then shift 2; as_memdb "$@"; else "$@"; fi; }

@@ -151,7 +151,8 @@ test.serial(
 test.serial('without a log all processes begin again when one dies; the shared Redis port speaks TLS', async (t) => {
   const authority = await TlsAuthority.make('authority of the test');
   if (authority === undefined) {
-    t.pass('skipped: there is no openssl to make certificates');
+    t.log('skipped: there is no openssl to make certificates');
+    t.pass();
     return;
   }
   const { node, start, redisUrl } = await prepareServer(t);

@@ -49,7 +49,8 @@ test('a node that is told to reload while it starts does so once it has started'
 
 test('a node that is the first process of a container ends when it is asked to, also while it starts', async (t) => {
   if (process.getuid?.() !== 0) {
-    t.pass('skipped: only root can make a PID namespace');
+    t.log('skipped: only root can make a PID namespace');
+    t.pass();
     return;
   }
   const node = await prepare(t);

@@ -1,6 +1,6 @@
-import { randomInt } from 'node:crypto';
 import type { Client } from '@memdb/client';
 import test from 'ava';
+import { seededRandom } from '../support/seed.js';
 import { ChangeWatch } from './change-watch.js';
 import { hold } from './events.js';
 import { cyclesOf } from './fault-cycles.js';
@@ -9,6 +9,7 @@ import { Load } from './load.js';
 import { agreement, readBack } from './read-back.js';
 import { RealCluster } from './real-cluster.js';
 
+const random = seededRandom('grow');
 const FOUNDERS = 3;
 /** There from the beginning, so that a change has something to move. */
 const KEYS = 4000;
@@ -44,7 +45,7 @@ test('a cluster grows and shrinks under load, a node killed during each change, 
   const change = async (what: string, running: number, members: number): Promise<void> => {
     const begunMs = Date.now();
     const watch = await ChangeWatch.begun(admin);
-    const struck = randomInt(running);
+    const struck = random.below(running);
     const victim = cluster.node(struck);
     const p99 = await load.p99While(async () => {
       await victim.kill();

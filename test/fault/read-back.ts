@@ -4,19 +4,20 @@ import type { Ledger } from './ledger.js';
 
 /** Reads under way at the same time. */
 const WINDOW = 128;
+/** Reading stops after so many problems, since each may have taken a whole deadline. */
+const BROKEN_MAX = 20;
 
 /**
  * Reads every key that was written since `moment` from a majority, and returns each broken promise as a sentence. A
- * cluster that has just healed may refuse for a while: refusals are asked again until the deadline.
+ * cluster that has just healed may refuse for a while: refusals are asked again until the key's own deadline.
  */
 export async function readBack(client: Client, ledger: Ledger, moment: number = 0): Promise<string[]> {
   const keys = ledger.keysSince(moment);
   const broken: string[] = [];
-  const deadline = Date.now() + deadlineMs;
   let next = 0;
   const reader = async (): Promise<void> => {
-    for (let key = keys[next++]; key !== undefined; key = keys[next++]) {
-      const problem = await readOne(client, ledger, key, deadline);
+    for (let key = keys[next++]; key !== undefined && broken.length < BROKEN_MAX; key = keys[next++]) {
+      const problem = await readOne(client, ledger, key);
       if (problem !== undefined) broken.push(problem);
     }
   };
@@ -24,7 +25,8 @@ export async function readBack(client: Client, ledger: Ledger, moment: number = 
   return broken;
 }
 
-async function readOne(client: Client, ledger: Ledger, key: string, deadline: number): Promise<string | undefined> {
+async function readOne(client: Client, ledger: Ledger, key: string): Promise<string | undefined> {
+  const deadline = Date.now() + deadlineMs;
   for (;;) {
     const read = ledger.beginRead(key);
     try {
@@ -38,21 +40,21 @@ async function readOne(client: Client, ledger: Ledger, key: string, deadline: nu
   }
 }
 
-/** Resolves once the owners of each key of the ledger agree on it: all that was missed has been caught up. */
+/** Waits until the owners of each key agree on it. Returns a key on which they did not within its own deadline. */
 export async function agreement(client: Client, keys: readonly string[]): Promise<string | undefined> {
-  const deadline = Date.now() + deadlineMs;
   let next = 0;
   let disagreed: string | undefined;
   const reader = async (): Promise<void> => {
-    for (let key = keys[next++]; key !== undefined; key = keys[next++]) {
-      if (!(await agreesOn(client, key, deadline))) disagreed = key;
+    for (let key = keys[next++]; key !== undefined && disagreed === undefined; key = keys[next++]) {
+      if (!(await agreesOn(client, key))) disagreed = key;
     }
   };
   await Promise.all(Array.from({ length: WINDOW }, reader));
   return disagreed;
 }
 
-async function agreesOn(client: Client, key: string, deadline: number): Promise<boolean> {
+async function agreesOn(client: Client, key: string): Promise<boolean> {
+  const deadline = Date.now() + deadlineMs;
   while (Date.now() < deadline) {
     try {
       if ((await client.quorumGet(key, { replies: 'all' })).agreed) return true;

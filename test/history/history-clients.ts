@@ -1,6 +1,8 @@
 import { type Client, MemDbError } from '@memdb/client';
+import { seededRandom } from '../support/seed.js';
 import type { HistoryLine } from './history-line.js';
 
+const random = seededRandom('history clients');
 /** Keys in use at a time. */
 const KEYS = 4;
 /** Operations on one key, before another takes its place: the checker's work grows fast with them. */
@@ -60,7 +62,7 @@ export class HistoryClients {
   }
 
   #pickKey(): string {
-    const at = Math.floor(Math.random() * KEYS);
+    const at = random.below(KEYS);
     const known = this.#keys[at];
     const count = known === undefined ? KEY_OPERATIONS_MAX : (this.#counts.get(known) ?? 0);
     const key = known === undefined || count >= KEY_OPERATIONS_MAX ? `key-${this.#names++}` : known;
@@ -70,12 +72,12 @@ export class HistoryClients {
   }
 
   #pick(key: string): Asked {
-    const dice = Math.random();
+    const dice = random.between(0, 1);
     const value = `v${++this.#values}`;
     if (dice < 0.35) return { operation: 'get', arguments: {} };
     if (dice < 0.5) return { operation: 'set', arguments: { value } };
     if (dice < 0.55) return { operation: 'delete', arguments: {} };
-    const expected = Math.random() < 0.15 ? null : (this.#seen.get(key) ?? null);
+    const expected = random.chance(0.15) ? null : (this.#seen.get(key) ?? null);
     return { operation: 'cas', arguments: { expected, next: value } };
   }
 
@@ -126,7 +128,7 @@ export class HistoryClients {
 
   /** What became of an operation whose outcome was unknown, as far as it is asked for. */
   async #settle(client: Client, { operationId }: MemDbError): Promise<'applied' | 'not-applied' | 'unknown'> {
-    if (operationId === undefined || Math.random() >= RESOLVED_SHARE) return 'unknown';
+    if (operationId === undefined || !random.chance(RESOLVED_SHARE)) return 'unknown';
     try {
       return await client.resolve(operationId);
     } catch (error) {

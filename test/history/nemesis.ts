@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RealCluster } from '../fault/real-cluster.js';
 import type { TestNetwork } from '../fault/test-network.js';
+import { seededRandom } from '../support/seed.js';
 
+const random = seededRandom('nemesis');
 /** Between two faults, and how long one lasts. */
 const PAUSE_MS = [200, 1500] as const;
 const LASTS_MS = [300, 2500] as const;
@@ -25,11 +27,11 @@ export class Nemesis {
   /** Resolves after `stop`, with everything healed. */
   async run(): Promise<void> {
     while (!this.#isStopping) {
-      await sleep(between(PAUSE_MS));
+      await sleep(random.between(...PAUSE_MS));
       if (this.#isStopping) return;
       const faults: Fault[] = ['kill', 'kill-two', 'pause'];
       if (this.#network !== undefined) faults.push('cut', 'one-way-cut', 'isolate');
-      const fault = pick(faults);
+      const fault = random.pick(faults);
       this.struck[fault] = (this.struck[fault] ?? 0) + 1;
       await this.#strike(fault);
     }
@@ -41,20 +43,20 @@ export class Nemesis {
 
   async #strike(fault: Fault): Promise<void> {
     const { nodes } = this.#cluster;
-    const numbers = nodes.map((_, index) => index).sort(() => Math.random() - 0.5);
+    const numbers = nodes.map((_, index) => index).sort(() => random.between(0, 1) - 0.5);
     const [one = 0, other = 0, ...others] = numbers;
     switch (fault) {
       case 'kill':
       case 'kill-two': {
         const victims = (fault === 'kill' ? [one] : [one, other]).map((index) => this.#cluster.node(index));
         await Promise.all(victims.map((node) => node.kill()));
-        await sleep(between(LASTS_MS));
+        await sleep(random.between(...LASTS_MS));
         await Promise.all(victims.map((node) => node.start()));
         return;
       }
       case 'pause':
         this.#cluster.node(one).program.signal('SIGSTOP');
-        await sleep(between(LASTS_MS));
+        await sleep(random.between(...LASTS_MS));
         this.#cluster.node(one).program.signal('SIGCONT');
         return;
       case 'cut':
@@ -67,17 +69,7 @@ export class Nemesis {
         for (const peer of [other, ...others]) this.#network?.between('cut', one, peer);
         break;
     }
-    await sleep(between(LASTS_MS));
+    await sleep(random.between(...LASTS_MS));
     for (const index of numbers) this.#network?.heal(index);
   }
-}
-
-function between([least, most]: readonly [number, number]): number {
-  return least + Math.random() * (most - least);
-}
-
-function pick<Item>(items: readonly Item[]): Item {
-  const item = items[Math.floor(Math.random() * items.length)];
-  if (item === undefined) throw new Error('nothing to pick from');
-  return item;
 }

@@ -7,7 +7,6 @@ import { startRedis, whyNoRedis } from './redis-process.js';
 import { firstDifference } from './same-reply.js';
 
 const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 2000);
-const SEED = process.env.REDIS_SEED;
 /** In a conversation, about. */
 const COMMANDS_EACH = 35;
 
@@ -54,8 +53,7 @@ test('MemDB answers random commands as Redis does', async (t) => {
       sent += commands.length;
     },
   );
-  const seed = SEED === undefined ? {} : { seed: Number(SEED) };
-  await fc.assert(property, { ...seed, numRuns: Math.ceil(COMMANDS / COMMANDS_EACH), includeErrorInReport: true });
+  await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH), includeErrorInReport: true });
   t.log(`${sent} commands`);
   t.pass();
 });

@@ -1,12 +1,12 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
+import { SEED } from '../support/seed.js';
 import { PASSWORD, startNodeClient } from './node-client.js';
 import { CALLED, isInexact, libraryScripts, replyScripts } from './random-scripts.js';
 import { partsOf, RawRedis, type Words } from './raw-redis.js';
 import { startRedis, whyNoRedis } from './redis-process.js';
 
 const SCRIPTS = Number(process.env.REDIS_SCRIPTS ?? 500);
-const SEED = Number(process.env.REDIS_SEED ?? 1);
 const BATCH = 250;
 const SHOWN_MAX = 10;
 
@@ -33,7 +33,7 @@ function againstRedis(
 
 function* batchesOf(scripts: fc.Arbitrary<string>): Generator<string[]> {
   for (let first = 0; first < SCRIPTS; first += BATCH) {
-    yield fc.sample(scripts, { seed: SEED * 1e7 + first, numRuns: BATCH, unbiased: true });
+    yield fc.sample(scripts, { seed: (SEED * 1e6 + first) | 0, numRuns: BATCH, unbiased: true });
   }
 }
 

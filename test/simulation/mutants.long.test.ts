@@ -1,14 +1,10 @@
 import test from 'ava';
 import { huntMutant, SoundSeeds } from '../mutants/hunt-mutant.js';
 import { mutantOf } from '../mutants/mutants.js';
-import { ROTATION } from '../mutants/rotation.js';
-import { dayNumber } from '../simulator/run/day-number.js';
 
-/** Planted bugs hunted each day; `npm run mutants` hunts them all. */
-const PART = 2;
+/** `npm run mutants` hunts all planted bugs. These few show that planting and hunting work. */
+const part = ['quorum-one-too-small', 'forgotten-id-applied-again'].map(mutantOf);
 const SEEDS_MAX = 500;
-const first = (dayNumber() * PART) % ROTATION.length;
-const part = [...ROTATION, ...ROTATION].slice(first, first + PART).map(mutantOf);
 
 const sound = new SoundSeeds();
 test.after.always(() => sound.close());

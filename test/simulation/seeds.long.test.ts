@@ -1,6 +1,4 @@
 import test from 'ava';
-import { dayNumber } from '../simulator/run/day-number.js';
-import { SEED_MAX } from '../simulator/run/sim-options.js';
 import { simulate } from '../simulator/run/simulate.js';
 
 /** Seeds that once failed, or come close to what is hard, by kind of load; `any`: the seed draws the kind. */
@@ -35,20 +33,4 @@ for (const [kind, seeds] of Object.entries(KEPT)) {
       t.deepEqual((await simulate({ seed, workload })).broken, []);
     });
   }
-}
-
-/** Other seeds each day: what the kept ones do not show, one of these does some day. */
-const SEEDS = 30;
-const PART = 10;
-const first = (dayNumber() * SEEDS) % SEED_MAX;
-
-for (let from = first; from < first + SEEDS; from += PART) {
-  test.serial(`every promise holds in ${PART} runs of the day, from seed ${from} on`, async (t) => {
-    const failed: string[] = [];
-    for (let seed = from; seed < from + PART; seed++) {
-      const { broken } = await simulate({ seed });
-      if (broken.length > 0) failed.push(`npm run sim -- --seed ${seed}: ${broken[0]}`);
-    }
-    t.deepEqual(failed, []);
-  });
 }

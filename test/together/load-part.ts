@@ -9,7 +9,6 @@ const PARTS = 3;
  * loading and compiling the product takes as long as the tests themselves.
  */
 export async function loadPart(part: number): Promise<void> {
-  // The sources are listed, because `dist/` still has the files of tests that were deleted.
   const files = FOLDERS.flatMap((folder) =>
     readdirSync(new URL(`../../../test/${folder}`, import.meta.url))
       .filter((name) => name.endsWith('.test.ts') && !name.endsWith('.long.test.ts'))

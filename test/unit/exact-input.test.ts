@@ -49,7 +49,7 @@ test('a point in time is read as programs and people write it', (t) => {
 
 test('every deadline is read back from the text that an export has for it', (t) => {
   const isReadBack = (ms: number) => parseDeadlineMs(new Date(ms).toISOString()) === ms;
-  fc.assert(fc.property(fc.integer({ min: 1, max: DEADLINE_MS_MAX }), isReadBack), { seed: 1 });
+  fc.assert(fc.property(fc.integer({ min: 1, max: DEADLINE_MS_MAX }), isReadBack));
   t.true(isReadBack(DEADLINE_MS_MAX));
 });
 
@@ -102,7 +102,7 @@ test('the parts of a JSON text are cut out as they are written', (t) => {
     const sources = jsonParts(JSON.stringify(items, undefined, 1)).map(({ source }) => source);
     return JSON.stringify(sources.map((source) => JSON.parse(source))) === JSON.stringify(items);
   };
-  fc.assert(fc.property(fc.array(fc.jsonValue()), isCutRight), { seed: 1 });
+  fc.assert(fc.property(fc.array(fc.jsonValue()), isCutRight));
 });
 
 test('a JSON number survives if parsing and printing give the same number', (t) => {

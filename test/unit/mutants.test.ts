@@ -1,21 +1,16 @@
-import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { transformSync } from 'esbuild';
+import { misfitOf } from '../mutants/misfit.js';
 import { MUTANTS } from '../mutants/mutants.js';
 import { replaceOnce } from '../mutants/replace-once.js';
 
-for (const { name, why, also = [], ...edit } of MUTANTS) {
-  test(`the mutant ${name} finds its place in the compiled code, and leaves code that can run`, (t) => {
-    const mutated = new Map<string, string>();
-    for (const { file, find, replace } of [edit, ...also]) {
-      const source = mutated.get(file) ?? readFileSync(file, 'utf8');
-      mutated.set(file, replaceOnce(source, find, replace));
-      t.not(mutated.get(file), source);
-    }
-    for (const source of mutated.values()) t.notThrows(() => transformSync(source, { logLevel: 'silent' }));
-    t.regex(why, /^[A-Z].*\.$/);
-  });
-}
+test('a mutant fits if its text is there once, and what it leaves can run', (t) => {
+  const planted = (find: string, replace: string): string | undefined =>
+    misfitOf({ name: 'some', why: 'Why.', file: 'file.js', find, replace }, () => 'if (a) go();');
+  t.is(planted('if (a)', 'if (!a)'), undefined);
+  t.regex(planted('if (b)', '') ?? '', /0 times/);
+  t.regex(planted('if (a)', 'if (a)') ?? '', /changes nothing/);
+  t.regex(planted('if (a)', 'if (a') ?? '', /Expected/);
+});
 
 test('there are at least 25 mutants, each with a name of its own', (t) => {
   t.true(MUTANTS.length >= 25, `${MUTANTS.length}`);

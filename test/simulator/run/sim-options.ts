@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { PROFILES } from './profiles.js';
 import { SCENARIOS } from './simulate.js';
 
-const WORKLOADS: readonly string[] = [...Object.keys(PROFILES), ...SCENARIOS.keys()];
+export const WORKLOADS: readonly string[] = [...Object.keys(PROFILES), ...SCENARIOS.keys()];
 
 export const USAGE: string = `npm run sim -- [options]
   --seed N         run this seed alone (with --seeds: begin there)
