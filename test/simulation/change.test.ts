@@ -123,3 +123,13 @@ test('what is no change is refused with what to write', async (t) => {
     await t.throwsAsync(() => db.change('k', change as Change), { code: 'bad-request', message } as object);
   }
 });
+
+test('after a refused serial write to a key without a value, explain says that its owners agree', async (t) => {
+  const { world, db, change } = running(9);
+  t.false((await change('never', { if: 'present', then: { set: 'x' } })).applied);
+  world.run(world.nowMs + 100);
+  const { agreed, isSerial, bytes, why } = await world.settle(db.explain('never'), world.nowMs + 5000);
+  t.deepEqual([agreed, isSerial, bytes], [true, true, undefined]);
+  t.regex(why, /^The key has no value, and no write to it was applied: .* 3 of the 3 owners/);
+  t.notRegex(why, /behind/);
+});

@@ -76,3 +76,29 @@ test('a bare promise makes a key serial, and a deletion can be decided', async (
   t.is(deleted.bytes, undefined);
   t.false((await explained([state(0, 0, 'a'), state(0, 0, 'a'), state(0, 0, 'a')])).isSerial);
 });
+
+test('an owner that holds nothing is behind only if the key has a version', async (t) => {
+  const never = (accepted: number) => ({
+    ...state(accepted, accepted, undefined),
+    content: SerialContent.never,
+    stamp: { counter: 0, node: 0 },
+  });
+  const empty = await explained([never(7), never(7), never(0)]);
+  t.true(empty.agreed);
+  t.notRegex(empty.why, /behind|deletion/);
+  const lagging = await explained([state(7, 7, 'new'), state(7, 7, 'new'), never(5)]);
+  t.false(lagging.agreed);
+  t.regex(lagging.why, /Node 3 is behind/);
+});
+
+test('a plain version that an owner lacks is not said to be held by all', async (t) => {
+  const stamp = { counter: 3, node: 1 };
+  const responses = [1, 2, 3].map((node) => ({ node, stamp: node === 2 ? { counter: 0, node: 0 } : stamp }));
+  const result = { bytes: Buffer.from('v'), stamp, agreed: false, responses } as unknown as QuorumGetResult;
+  const { why } = await explain(
+    place,
+    async () => result,
+    async () => state(0, 0, 'v'),
+  );
+  t.is(why, 'This value was stamped 3 by node 1. It is the only version; node 2 is without it.');
+});

@@ -129,6 +129,8 @@ function whyOf({ stamp, bytes }: QuorumGetResult, versions: readonly OwnerVersio
   const stamped = `${what} was stamped ${stamp.counter} by node ${stamp.node}`;
   const rival = versions.find(({ holds }) => holds === 'older');
   if (rival?.stamp === undefined) {
+    const empty = versions.filter(({ holds }) => holds === 'nothing');
+    if (empty.length > 0) return `${stamped}. It is the only version; ${subjectOf(empty)} without it.`;
     const holders = versions.filter(({ holds }) => holds === 'newest').length;
     return `${stamped}; every replica that answered (${holders}) holds it, and none holds anything newer.`;
   }
@@ -160,8 +162,19 @@ function explainSerial(
   const { bytes, stamp } = isDecided ? { bytes: bytesOf(top), stamp: top.stamp } : read;
   const expiresAtMs = isDecided ? top.expiresAtMs : Number(read.expiresAt ?? 0);
   const expiry = expiresAtMs === 0 ? {} : { expiresAt: new Date(expiresAtMs) };
-  const agreed = versions.every(({ holds }) => holds === 'newest' || holds === 'no-answer');
+  const agreed = behindOf(top, versions).length === 0;
   return { bytes, stamp, ...expiry, agreed, owners: versions, why: serialWhy(top, votes, isDecided, versions) };
+}
+
+/** The owners that lack the newest version. If the key never had one, holding nothing is up to date. */
+function behindOf(top: SerialState, versions: readonly OwnerVersion[]): OwnerVersion[] {
+  const hasVersion = top.content !== SerialContent.never;
+  return versions.filter(({ holds }) => holds === 'older' || (holds === 'nothing' && hasVersion));
+}
+
+/** "node 1 is", or "node 1 and node 3 are". */
+function subjectOf(owners: readonly OwnerVersion[]): string {
+  return `${owners.map(({ node }) => `node ${node}`).join(' and ')} ${owners.length === 1 ? 'is' : 'are'}`;
 }
 
 /** Orders by accepted ballot, then by stamp. */
@@ -208,17 +221,21 @@ function serialWhy(top: SerialState, votes: number, isDecided: boolean, versions
   if (top.accepted.counter === 0) {
     return `This is a serial key, and nothing was accepted yet: the next round starts from the newest plain version that a majority of its ${owners} owners holds.${next}`;
   }
-  const what = top.content === SerialContent.value ? 'This value' : 'The deletion';
   const accepted = `${nameOf(top.accepted)} was accepted by ${votes} of the ${owners} owners`;
   if (!isDecided) {
     return `This is a serial key. ${accepted}, which is no majority as far as they answer: the next round settles whether it was decided.${next}`;
   }
-  const late = versions.filter(({ holds }) => holds === 'older' || holds === 'nothing').map(({ node }) => node);
+  const late = behindOf(top, versions);
   const behind =
     late.length === 0
       ? ''
-      : ` Node ${late.join(' and node ')} ${late.length === 1 ? 'is' : 'are'} behind; a lower ballot decides nothing any more, and repair brings this one.`;
-  return `${what} is decided: this is a serial key, and ${lowerFirst(accepted)}, a majority, so every later round starts from it.${behind}${next}`;
+      : ` ${upperFirst(subjectOf(late))} behind; a lower ballot decides nothing any more, and repair brings this one.`;
+  return `${decisionOf(top)}: this is a serial key, and ${lowerFirst(accepted)}, a majority, so every later round starts from it.${behind}${next}`;
+}
+
+function decisionOf({ content }: SerialState): string {
+  if (content === SerialContent.never) return 'The key has no value, and no write to it was applied';
+  return content === SerialContent.value ? 'This value is decided' : 'The deletion is decided';
 }
 
 function nameOf({ counter, node, generation }: Ballot): string {
@@ -227,4 +244,8 @@ function nameOf({ counter, node, generation }: Ballot): string {
 
 function lowerFirst(text: string): string {
   return text.slice(0, 1).toLowerCase() + text.slice(1);
+}
+
+function upperFirst(text: string): string {
+  return text.slice(0, 1).toUpperCase() + text.slice(1);
 }
