@@ -5,6 +5,7 @@ import {
   decodeSerialRequest,
   ErrorCode,
   type ErrorCodeName,
+  encodeCasReply,
   errorDefaults,
   keyHash,
   MemDbError,
@@ -66,6 +67,15 @@ export class FaultyNodes {
     const [name, code = name] = fault.split(':');
     switch (name) {
       case 'silence':
+        return;
+      case 'serve':
+        serve(request);
+        return;
+      case 'mismatch':
+        session.sendBody(
+          request,
+          encodeCasReply({ stamp: { counter: 1, node: 1 }, applied: false, actual: undefined }),
+        );
         return;
       case 'drop':
         session.connection.destroy();

@@ -53,6 +53,22 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     replace: 'if (operation.state !== State.sent && nowMs >= operation.deadlineAt) {',
   },
   {
+    name: 'client-trusts-overtaken-refusal',
+    why: 'A serial call reports that its first attempt failed the comparison, while a hedge may still be applied.',
+    workload: 'hedges',
+    file: `${CLIENT}/calls/serial-call.js`,
+    find: 'if (isOvertaken && isRefusal(result)) {',
+    replace: 'if (false) {',
+  },
+  {
+    name: 'client-ignores-slow-answer',
+    why: 'The answer to a serial attempt is ignored once it was hedged.',
+    workload: 'hedges',
+    file: `${CLIENT}/calls/serial-call.js`,
+    find: 'if (isOvertaken && isRefusal(result)) {',
+    replace: 'if (isOvertaken) {',
+  },
+  {
     name: 'client-dial-time-stands-still',
     why: 'A client gives each handshake the same time, and begins anew behind all others when that is over.',
     workload: 'reconnects',

@@ -31,6 +31,7 @@ import { Activity } from './activity.js';
 import { MUST_RISE, PROFILES, type Profile, profileNameOf } from './profiles.js';
 import { simulateContest } from './simulate-contest.js';
 import { simulateGossip } from './simulate-gossip.js';
+import { simulateHedges } from './simulate-hedges.js';
 import { simulateMemory } from './simulate-memory.js';
 import { simulateOverload } from './simulate-overload.js';
 import { simulatePipelines } from './simulate-pipelines.js';
@@ -108,6 +109,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['wishes', simulateWishes],
   ['servers', simulateServers],
   ['overload', simulateOverload],
+  ['hedges', simulateHedges],
   ['reconnects', simulateReconnects],
   ['pipelines', simulatePipelines],
   ['memory', simulateMemory],

@@ -10,7 +10,8 @@ import { Form, type Operation } from '../request/operation.js';
 import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 import { checkedBytes, checkOptionNames, checkSignal, problemOf, sizeProblem } from './arguments.js';
-import { keyAsk, type SendAttempt, type SerialAsk, SerialOperations } from './serial-operation.js';
+import { SerialCall, type SerialContext } from './serial-call.js';
+import { keyAsk, OperationIds, type SerialAsk } from './serial-operation.js';
 import { checkTimeoutMs, checkTtlMs, levelOf } from './settings.js';
 
 export interface CallsContext {
@@ -34,7 +35,7 @@ export class Calls {
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
   readonly #settings: Settings;
-  readonly #serials: SerialOperations;
+  readonly #serials: SerialContext;
   #isClosed = false;
   /** Unfinished serial operations. They are counted here because the dispatcher has none of them between attempts. */
   #serialsUnderWay = 0;
@@ -49,7 +50,7 @@ export class Calls {
     this.#dispatcher = dispatcher;
     this.#statistics = statistics;
     this.#settings = settings;
-    this.#serials = new SerialOperations(session, ports);
+    this.#serials = { dispatcher, ports, statistics, ids: new OperationIds(session, ports.random) };
   }
 
   /** Refuses new calls, and calls `callback` once all earlier ones have ended. */
@@ -85,13 +86,8 @@ export class Calls {
     return this.#launch(operation, Opcode.quorumGet, Form.quorum, key, '');
   }
 
-  /** `isUnderWay`: the request continues an earlier call, so it is sent even if the client is closing. */
-  async prepared<Result>(
-    request: PreparedRequest<Result>,
-    options: OperationOptions | undefined,
-    isUnderWay: boolean = false,
-  ): Promise<Result> {
-    const operation = this.#prepare(options, undefined, isUnderWay);
+  async prepared<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {
+    const operation = this.#prepare(options);
     operation.prepared = request;
     return this.#launch(operation, request.opcode, Form.prepared, '', '');
   }
@@ -138,14 +134,15 @@ export class Calls {
   }
 
   /** Any serial operation. Resolves with the result of `read`. */
-  async serial<Result>(ask: SerialAsk, options: OperationOptions | undefined, read: ReadBody<Result>): Promise<Result> {
+  async serial<Result>(ask: SerialAsk, options: ReadOptions | undefined, read: ReadBody<Result>): Promise<Result> {
     if (this.#isClosed) throw closedError();
-    const timeoutMs = options?.timeoutMs === undefined ? this.#settings.timeoutMs : checkTimeoutMs(options.timeoutMs);
-    const send: SendAttempt<Result> = (request, attemptMs) =>
-      this.prepared(request, { ...options, timeoutMs: attemptMs }, true);
+    const timeoutMs = this.#timeoutOf(options);
+    if (options?.consistency !== undefined) levelOf(options.consistency);
     this.#serialsUnderWay++;
     try {
-      return await this.#serials.run(ask, timeoutMs, options?.signal, send, read);
+      return await new Promise((resolve, reject) => {
+        new SerialCall(this.#serials, { ask, read, timeoutMs, signal: options?.signal, resolve, reject }).start();
+      });
     } finally {
       if (--this.#serialsUnderWay === 0) this.#whenSerialsEnd();
     }
@@ -186,19 +183,11 @@ export class Calls {
   }
 
   /** Takes an operation from the pool and applies the options. Throws MemDbError before it takes one. */
-  #prepare(options: ReadOptions | undefined, ttlMs?: number, isUnderWay = false): Operation {
-    if (this.#isClosed && !isUnderWay) throw closedError();
-    let { level } = this;
-    let timeoutMs = this.#settings.timeoutMs;
-    if (options !== undefined) {
-      checkOptionNames(options);
-      if (options.consistency !== undefined) level = levelOf(options.consistency);
-      if (options.timeoutMs !== undefined) timeoutMs = checkTimeoutMs(options.timeoutMs);
-      if (options.signal !== undefined) {
-        checkSignal(options.signal);
-        if (options.signal.aborted) throw abortedBeforeError(options.signal);
-      }
-    }
+  #prepare(options: ReadOptions | undefined, ttlMs?: number): Operation {
+    if (this.#isClosed) throw closedError();
+    const timeoutMs = this.#timeoutOf(options);
+    const level = options?.consistency === undefined ? this.level : levelOf(options.consistency);
+    if (options?.signal?.aborted === true) throw abortedBeforeError(options.signal);
     const ttl = ttlMs === undefined ? 0 : checkTtlMs(ttlMs);
     const operation = this.#dispatcher.operations.pool.take();
     operation.ttlMs = ttl;
@@ -206,6 +195,14 @@ export class Calls {
     operation.timeoutMs = timeoutMs;
     operation.signal = options?.signal;
     return operation;
+  }
+
+  /** Checks the options that every call takes, and returns its time limit. Throws MemDbError. */
+  #timeoutOf(options: OperationOptions | undefined): number {
+    if (options === undefined) return this.#settings.timeoutMs;
+    checkOptionNames(options);
+    if (options.signal !== undefined) checkSignal(options.signal);
+    return options.timeoutMs === undefined ? this.#settings.timeoutMs : checkTimeoutMs(options.timeoutMs);
   }
 
   #launch<Result>(operation: Operation, opcode: Opcode, form: Form, key: Key, value: Value): Promise<Result> {

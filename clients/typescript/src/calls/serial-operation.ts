@@ -17,11 +17,10 @@ import {
 } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
 import type { Key } from '../options.js';
-import type { ClientPorts } from '../ports.js';
+import type { Random } from '../ports.js';
 import { badArgument, keyError } from '../request/failures.js';
 import { isSoundKeyLength } from '../request/key-scratch.js';
-import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
-import { backoffMs, pause, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
+import type { PreparedRequest } from '../request/prepared-request.js';
 import { bytesOf } from '../request/text.js';
 import { problemOf } from './arguments.js';
 
@@ -58,80 +57,26 @@ export function addAsk(name: Uint8Array, amount: bigint): SerialAsk {
   return { opcode: Opcode.counterAdd, namespace: Namespace.counter, key: name, encode };
 }
 
-/** Sends one attempt, which may take `timeoutMs`. */
-export type SendAttempt<Result> = (request: PreparedRequest<Result>, timeoutMs: number) => Promise<Result>;
-
 /** Bytes before the key in the text that names an operation. */
 const NAME_BYTES: number = OPERATION_ID_BYTES + 1;
-/** An attempt may take this fraction of the remaining time, but at least ATTEMPT_MS_MIN, before the next is sent. */
-const ATTEMPT_PART = 0.4;
-const ATTEMPT_MS_MIN = 100;
-/** How often an operation gets a new id because its id is older than the key's memory. Each costs a round trip. */
-const FRESH_IDS_MAX = 3;
 
-/**
- * Gives each serial operation an id and resends it until it is answered. Nodes recognize retries by the id, so the
- * operation takes effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once).
- */
-export class SerialOperations {
+/** The ids of one client's serial operations. */
+export class OperationIds {
   readonly #session: Session;
-  readonly #ports: ClientPorts;
   readonly #low: number;
   readonly #high: number;
-  #sequence = 0;
 
-  constructor(session: Session, ports: ClientPorts) {
+  constructor(session: Session, random: Random) {
     this.#session = session;
-    this.#ports = ports;
-    this.#low = ports.random.uint32();
-    this.#high = ports.random.uint32();
+    this.#low = random.uint32();
+    this.#high = random.uint32();
   }
 
-  /** Resolves with the result of `read`. Errors carry the operation's id. `send` must use the same `signal`. */
-  async run<Result>(
-    ask: SerialAsk,
-    timeoutMs: number,
-    signal: AbortSignal | undefined,
-    send: SendAttempt<Result>,
-    read: ReadBody<Result>,
-  ): Promise<Result> {
-    const { clock, timers, random } = this.#ports;
-    const endMs = clock.monotonicMs() + timeoutMs;
-    let id = this.#nextId();
-    let freshIds = 0;
-    let isRepeated = false;
-    for (let attempt = 0; ; attempt++) {
-      const leftMs = Math.max(1, endMs - clock.monotonicMs());
-      const attemptMs = Math.min(leftMs, Math.max(ATTEMPT_MS_MIN, leftMs * ATTEMPT_PART));
-      try {
-        const body = ask.encode(id, isRepeated);
-        const target = { kind: 'owners', name: ask, skip: attempt } as const;
-        return await send({ opcode: ask.opcode, acts: true, hasId: true, body, target, read }, Math.ceil(attemptMs));
-      } catch (error) {
-        if (!(error instanceof MemDbError)) throw error;
-        // The first retry is immediate. Later ones back off, because a node without a majority refuses at once.
-        const pauseMs = attempt === 0 ? 0 : backoffMs(attempt - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random);
-        const isOver = endMs - clock.monotonicMs() < Math.max(1, pauseMs);
-        if (error.code === 'operation-forgotten' && error.outcome === 'not-applied' && !isRepeated) {
-          // No node has seen this id, but it is older than all that the key remembers. A newer one is needed.
-          if (isOver || ++freshIds > FRESH_IDS_MAX) throw error;
-          id = this.#nextId();
-          continue;
-        }
-        const isLost = error.outcome === 'unknown' && error.retryable;
-        if (isLost) isRepeated = true;
-        if (!isLost && !(isRepeated && error.retryable)) throw withId(error, isRepeated, id, ask);
-        if (isOver || error.code === 'aborted') throw withId(error, isRepeated, id, ask);
-        if (pauseMs !== 0) await pause(timers, pauseMs, signal);
-      }
-    }
-  }
-
-  #nextId(): OperationId {
-    // Above every counter seen, so that it is newer than the ids that the key has forgotten, and never repeats.
-    this.#sequence = Math.max(this.#sequence, this.#session.counter) + 1;
-    this.#session.observe(this.#sequence);
-    return clientOperationId(this.#sequence, this.#low, this.#high);
+  /** Above every counter seen, so that it is newer than the ids that the key has forgotten, and never repeats. */
+  next(): OperationId {
+    const sequence = this.#session.counter + 1;
+    this.#session.observe(sequence);
+    return clientOperationId(sequence, this.#low, this.#high);
   }
 }
 
@@ -192,7 +137,7 @@ export function parseOperation(text: string): NamedOperation {
 }
 
 /** Adds the id to an error. If an earlier attempt may have been applied, the outcome becomes `unknown`. */
-function withId(error: MemDbError, isRepeated: boolean, id: OperationId, name: SerialName): MemDbError {
+export function withId(error: MemDbError, isRepeated: boolean, id: OperationId, name: SerialName): MemDbError {
   // Every attempt of an add that overflows is refused, so none can have been applied.
   const outcome = isRepeated && error.code !== 'counter-overflow' ? 'unknown' : error.outcome;
   const message =

@@ -64,7 +64,7 @@ export class Dispatcher implements OperationHandler {
     this.operations = new Operations(
       context,
       (operation, nowMs) => this.#due(operation, nowMs),
-      (operation) => this.#abort(operation),
+      (operation) => this.abort(operation),
     );
     this.turn = this.operations.turn;
     this.#batches = new Batches(this.operations, context.scratch, (operation) => this.dispatch(operation));
@@ -74,6 +74,13 @@ export class Dispatcher implements OperationHandler {
   start(operation: Operation): void {
     this.operations.begin(operation);
     this.dispatch(operation);
+  }
+
+  /** `start` for one of several attempts that share a deadline. */
+  startUntil(operation: Operation, deadlineAt: number): void {
+    this.operations.begin(operation);
+    operation.deadlineAt = deadlineAt;
+    this.#tryAgain(operation);
   }
 
   /** Sends an internal request (topology, ping) on the given connection. It is not retried. */
@@ -271,7 +278,8 @@ export class Dispatcher implements OperationHandler {
     return nodeAwayError(target.node, entry?.address, timeoutMs);
   }
 
-  #abort(operation: Operation): void {
+  /** Ends an operation whose caller no longer waits for it. */
+  abort(operation: Operation): void {
     const isSent = operation.state === State.sent;
     const error = abortedError(operation, isSent);
     if (isSent) operation.link?.abandon(operation);

@@ -105,6 +105,11 @@ export class Routes {
     return silent ?? this.any();
   }
 
+  /** How many different nodes the attempts of one request can go to now. */
+  ownersAtHand(): number {
+    return Math.min(this.replicas, this.nodes.filter(({ ready }) => ready.length > 0).length);
+  }
+
   /** Not hot. */
   placeOf(key: Uint8Array): KeyPlace {
     const hash = hashOf({ namespace: Namespace.key, key }, this.hashSeed);

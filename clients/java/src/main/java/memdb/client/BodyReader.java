@@ -24,6 +24,12 @@ final class BodyReader {
     return end - at;
   }
 
+  /** The byte that many places ahead, without reading it. */
+  int peek(int ahead) {
+    if (ahead >= remaining()) throw new MalformedException("a body that ends too early");
+    return bytes[at + ahead] & 0xff;
+  }
+
   int u8() {
     return bytes[skip(1)] & 0xff;
   }

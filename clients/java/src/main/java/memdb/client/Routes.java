@@ -35,6 +35,11 @@ final class Routes {
     return owner(KeyHash.partition(hash, topology.partitions()), skip);
   }
 
+  /** How many different nodes the attempts of one request can go to now. */
+  int ownersAtHand() {
+    return (int) Math.min(replicas, nodes.stream().filter(node -> node.up != null).count());
+  }
+
   /** A different node each time, and a silent one only if there is no other. */
   Link any() {
     Link silent = null;

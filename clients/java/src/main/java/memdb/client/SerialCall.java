@@ -1,13 +1,21 @@
 package memdb.client;
 
+import java.util.ArrayList;
+import java.util.List;
+
 /**
  * Gives a serial operation its id, and sends attempts ("copies") until one is answered. Nodes recognize them by the id,
- * so that the operation has its effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once).
+ * so that the operation has its effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once). A lost copy
+ * is replaced. A slow one is hedged: it stays open while another goes to the next owner.
+ *
+ * <p>The rule that nothing here may break: <b>once a copy was repeated, the first copy counts only if it was
+ * applied</b>. Nodes do not remember that a first copy failed, so a later one could take effect after the caller was
+ * told that it had not.
  */
 final class SerialCall<T> extends Call<T> {
-  /** An unanswered copy is repeated after this fraction of the remaining time, and COPY_MS_MIN at the earliest. */
-  private static final double COPY_PART = 0.4;
-  private static final double COPY_MS_MIN = 100;
+  /** An unanswered copy is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
+  private static final double HEDGE_PART = 0.4;
+  private static final double HEDGE_MS_MIN = 100;
   /**
    * How often an operation gets a new id because the key has forgotten all ids of that age. Each costs a round trip.
    */
@@ -16,19 +24,51 @@ final class SerialCall<T> extends Call<T> {
   private final SerialRequest<T> request;
   private final long timeoutMs;
   private final Loop.Timer pause;
+  private final Loop.Timer hedge;
+  private final List<Copy> open = new ArrayList<>();
   private double endMs;
   private byte[] id;
   private int freshIds;
   /** An earlier copy may have been applied. */
   private boolean isRepeated;
   private int copies;
-  private Operation<T> copy;
+  /** Set once no more copies are sent: the error for the caller, unless an open copy still succeeds. */
+  private MemDbException failure;
+  private boolean isOver;
 
   SerialCall(Engine engine, SerialRequest<T> request, long timeoutMs) {
     super(engine);
     this.request = request;
     this.timeoutMs = timeoutMs;
     pause = engine.loop.timer(this::sendCopy);
+    hedge = engine.loop.timer(this::hedgeIfDue);
+  }
+
+  /** One attempt. The dispatcher is amid a change when it ends one, so the call goes on at the end of the step. */
+  private final class Copy implements Receiver<SerialRequest.Answer<T>> {
+    private final boolean isFirst = !isRepeated;
+    /** Null once it has ended. */
+    private Operation<?> operation;
+    /** The operation's {@code attempts} at the last look. */
+    private int refusals;
+
+    @Override
+    public void succeed(SerialRequest.Answer<T> answer) {
+      later(() -> onAnswer(answer, isFirst && isRepeated));
+    }
+
+    @Override
+    public void fail(MemDbException error) {
+      later(() -> onFailure(error, isFirst && isRepeated));
+    }
+
+    private void later(Runnable goOn) {
+      operation = null;
+      engine.loop.soon(() -> {
+        open.remove(this);
+        if (!isOver) goOn.run();
+      });
+    }
   }
 
   @Override
@@ -40,49 +80,112 @@ final class SerialCall<T> extends Call<T> {
 
   @Override
   void abort() {
-    if (pause.isSet()) {
-      pause.stop();
-      failWithId(Failures.abortedUnsent());
-    } else {
-      engine.dispatcher.abort(copy);
-    }
+    boolean isSent = open.stream().anyMatch(copy -> copy.operation.state == Operation.State.SENT);
+    failWithId(Failures.aborted(Request.Kind.SERIAL, isSent));
+  }
+
+  private double leftMs() {
+    return endMs - engine.loop.nowMs();
   }
 
   private void sendCopy() {
-    double leftMs = Math.max(1, endMs - engine.loop.nowMs());
-    long copyMs = (long) Math.ceil(Math.min(leftMs, Math.max(COPY_MS_MIN, leftMs * COPY_PART)));
-    Receiver<T> receiver = Receiver.soon(engine.loop, this::succeed, this::onFailure);
-    copy = new SingleOperation<>(engine, request.copy(id, isRepeated, copies++), copyMs, receiver);
-    engine.dispatcher.start(copy);
+    Copy copy = new Copy();
+    Operation<?> operation = new SingleOperation<>(engine, request.copy(id, isRepeated, copies++), timeoutMs, copy);
+    operation.deadlineMs = endMs;
+    copy.operation = operation;
+    open.add(copy);
+    planHedge();
+    engine.dispatcher.start(operation);
   }
 
-  private void onFailure(MemDbException error) {
-    // The second copy is sent at once. Later ones back off, since without a majority each is refused at once.
-    double pauseMs = copies == 1 ? 0 : Retry.backoffMs(copies - 2);
-    boolean isOver = endMs - engine.loop.nowMs() < Math.max(1, pauseMs);
-    if (error.code() == ErrorCode.OPERATION_FORGOTTEN && error.outcome() == Outcome.NOT_APPLIED && !isRepeated) {
-      // No node has seen this id, but it is older than all that the key remembers. A newer one is needed.
-      if (isOver || ++freshIds > FRESH_IDS_MAX) {
-        fail(error);
-      } else {
-        id = engine.session.nextOperationId();
-        sendCopy();
-      }
+  private void planHedge() {
+    if (leftMs() > HEDGE_MS_MIN) hedge.after(Math.max(HEDGE_MS_MIN, leftMs() * HEDGE_PART));
+  }
+
+  /**
+   * Hedges only while all copies await an answer, and another owner can be asked. A copy that waits in the client or is
+   * being refused has had no effect, and a hedge would make its outcome unknown.
+   */
+  private void hedgeIfDue() {
+    boolean isDue = leftMs() >= 1 && open.size() < engine.dispatcher.routes.ownersAtHand();
+    for (Copy copy : open) {
+      if (copy.operation.state != Operation.State.SENT || copy.operation.attempts != copy.refusals) isDue = false;
+      copy.refusals = copy.operation.attempts;
+    }
+    if (isDue) {
+      isRepeated = true;
+      sendCopy();
+    } else {
+      planHedge();
+    }
+  }
+
+  private void onAnswer(SerialRequest.Answer<T> answer, boolean isOvertaken) {
+    if (isOvertaken && !answer.isApplied()) {
+      failIfAlone();
       return;
     }
+    finish();
+    succeed(answer.result());
+  }
+
+  private void onFailure(MemDbException error, boolean isOvertaken) {
+    boolean isStale = error.code() == ErrorCode.OPERATION_FORGOTTEN && error.outcome() == Outcome.NOT_APPLIED;
+    // A repeated add that overflows is remembered as refused, so no other copy can succeed.
+    if (error.code() == ErrorCode.COUNTER_OVERFLOW && !isOvertaken) failWithId(error);
+    else if (isOvertaken || failure != null) failIfAlone();
+    else if (isStale && !isRepeated) renewId(error);
+    else replace(error);
+  }
+
+  /** No node has seen this id, but it is older than all that the key remembers. A newer one is needed. */
+  private void renewId(MemDbException error) {
+    if (leftMs() < 1 || ++freshIds > FRESH_IDS_MAX) {
+      finish();
+      fail(error);
+      return;
+    }
+    id = engine.session.nextOperationId();
+    sendCopy();
+  }
+
+  private void replace(MemDbException error) {
+    hedge.stop();
+    pause.stop();
     if (error.outcome() == Outcome.UNKNOWN && error.isRetryable()) isRepeated = true;
-    if (isOver || !isRepeated || !error.isRetryable()) failWithId(error);
-    else if (pauseMs == 0) sendCopy();
-    else pause.after(pauseMs);
+    // The second copy is sent at once. Later ones back off, since without a majority each is refused at once.
+    double pauseMs = copies == 1 ? 0 : Retry.backoffMs(copies - 2);
+    if (!isRepeated || !error.isRetryable() || leftMs() < Math.max(1, pauseMs)) {
+      failure = error;
+      failIfAlone();
+    } else if (pauseMs == 0) {
+      sendCopy();
+    } else {
+      pause.after(pauseMs);
+    }
+  }
+
+  private void failIfAlone() {
+    if (failure != null && open.isEmpty()) failWithId(failure);
   }
 
   /** If an earlier copy may have been applied, the outcome is unknown, whatever the answer to the last copy was. */
   private void failWithId(MemDbException error) {
+    finish();
     // Every copy of an add that overflows is refused, so none can have been applied.
     Outcome outcome = isRepeated && error.code() != ErrorCode.COUNTER_OVERFLOW ? Outcome.UNKNOWN : error.outcome();
     String earlier = outcome == error.outcome()
         ? ""
         : "An earlier copy of the operation may have been applied, or may yet be: resolve tells. The last one: ";
     fail(error.ofOperation(request.operationId(id), outcome, earlier + error.getMessage()));
+  }
+
+  private void finish() {
+    isOver = true;
+    hedge.stop();
+    pause.stop();
+    for (Copy copy : open) {
+      if (copy.operation != null) engine.dispatcher.abort(copy.operation);
+    }
   }
 }

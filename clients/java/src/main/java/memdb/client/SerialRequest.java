@@ -11,6 +11,9 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   private static final int ID_BYTES = Wire.OPERATION_ID_BYTES;
   private static final byte[] NOTHING = {};
 
+  /** {@code isApplied} is false if the operation's condition did not hold. */
+  record Answer<T>(T result, boolean isApplied) {}
+
   static SerialRequest<Void> set(byte[] key, byte[] value, long ttlMs) {
     return onKey(Wire.SET, 0, key, ttlMs, NOTHING, value, KeyRequests::confirmed);
   }
@@ -59,11 +62,17 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   }
 
   /** The request for attempt number {@code copy}. Each attempt goes to the next owner. */
-  Request<T> copy(byte[] id, boolean isRepeated, int copy) {
+  Request<Answer<T>> copy(byte[] id, boolean isRepeated, int copy) {
     byte[] filled = body.clone();
     System.arraycopy(id, 0, filled, idAt, ID_BYTES);
     if (isRepeated) filled[1] |= Wire.OPTION_REPEATED;
-    return new Request<>(opcode, Request.Kind.SERIAL, filled, target.skipping(copy), reader);
+    return new Request<>(opcode, Request.Kind.SERIAL, filled, target.skipping(copy), this::answer);
+  }
+
+  /** In the reply to a cas or a change, the flag "applied" follows the stamp. */
+  private Answer<T> answer(Frame frame) {
+    boolean isRefused = (opcode == Wire.CAS || opcode == Wire.CHANGE) && frame.body().peek(Wire.STAMP_BYTES) == 0;
+    return new Answer<>(reader.apply(frame), !isRefused);
   }
 
   /** Id, namespace and key as text. The TypeScript client uses the same format, so either can resolve it. */

@@ -151,7 +151,7 @@ class ClusterTest {
     engine.open();
     byte[] sent = engine.loop.get(engine.session::nextOperationId);
     byte[] neverSent = engine.loop.get(engine.session::nextOperationId);
-    assertTrue(new PlainCall<>(engine, cas.copy(sent, false, 0), Checks.PATIENCE.toMillis()).await().applied());
+    assertTrue(new PlainCall<>(engine, cas.copy(sent, false, 0), Checks.PATIENCE.toMillis()).await().isApplied());
     engine.close();
     assertEquals(Resolution.APPLIED, db.resolve(cas.operationId(sent)));
     assertEquals(Resolution.NOT_APPLIED, db.resolve(cas.operationId(neverSent)));

@@ -80,6 +80,29 @@ class ConnectionsTest extends WithFakeNodes {
   }
 
   @Test
+  void aSerialCallWaitsForAConnectionAndForItsAnswerAsLongAsItsCallerSaid() {
+    connect(1);
+    node(1).stop();
+    untilStatistics("the connection is lost", statistics -> statistics.connectionsLost() == 1);
+    CompletableFuture<Boolean> cas = async.cas("k", null, "v");
+    pass(1999);
+    assertEquals(1, db.statistics().inProgress());
+    pass(1);
+    Checks.says("within 2000 ms", failure(ErrorCode.UNAVAILABLE, Outcome.NOT_APPLIED, cas));
+  }
+
+  @Test
+  void aSerialCallThatNoOwnerAnswersNamesTheTimeOfItsCaller() {
+    connect(2);
+    CompletableFuture<Boolean> cas = async.cas("k", null, "v");
+    asked(1);
+    pass(800);
+    asked(2);
+    pass(1200);
+    Checks.says("No answer came within 2000 ms", failure(ErrorCode.TIMEOUT, Outcome.UNKNOWN, cas));
+  }
+
+  @Test
   void aNodeThatComesBackAtAnotherAddressIsFoundThere() {
     connect(2);
     node(1).stop();

@@ -1,0 +1,220 @@
+import type { MemDbError, OperationId } from '@memdb/protocol';
+import { Alarm } from '../connection/alarm.js';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
+import type { Statistics } from '../dispatch/statistics.js';
+import type { ClientPorts } from '../ports.js';
+import { abortedBeforeError } from '../request/failures.js';
+import { Form, type Operation, State } from '../request/operation.js';
+import type { ReadBody } from '../request/prepared-request.js';
+import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
+import { type OperationIds, type SerialAsk, withId } from './serial-operation.js';
+
+/** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
+const HEDGE_PART = 0.4;
+const HEDGE_MS_MIN = 100;
+/** How often an operation gets a new id because its id is older than the key's memory. Each costs a round trip. */
+const FRESH_IDS_MAX = 3;
+
+export interface SerialContext {
+  readonly dispatcher: Dispatcher;
+  readonly ports: ClientPorts;
+  readonly ids: OperationIds;
+  readonly statistics: Statistics;
+}
+
+export interface SerialCallOptions<Result> {
+  readonly ask: SerialAsk;
+  readonly read: ReadBody<Result>;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly resolve: (result: Result) => void;
+  readonly reject: (error: MemDbError) => void;
+}
+
+interface Attempt {
+  /** Undefined once it has ended, because the pool reuses the object. */
+  operation: Operation | undefined;
+  /** `operation.attempts` at the last look. */
+  refusals: number;
+}
+
+/**
+ * Sends attempts of one serial operation until one is answered. Nodes recognize them by their id, so the operation
+ * takes effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once). A lost attempt is replaced. A slow
+ * one is hedged: it stays open while another goes to the next owner.
+ *
+ * Invariant: **once an attempt was repeated, the first attempt counts only if it was applied**. Nodes do not remember
+ * that a first attempt failed, so a later one could take effect after the caller was told that it had not.
+ */
+export class SerialCall<Result> {
+  readonly #context: SerialContext;
+  readonly #options: SerialCallOptions<Result>;
+  readonly #endMs: number;
+  /** Runs until the next attempt: a hedge, or a replacement. */
+  readonly #next: Alarm;
+  readonly #open: Set<Attempt> = new Set();
+  #id: OperationId;
+  #freshIds = 0;
+  #attempts = 0;
+  /** An earlier attempt may have been applied. */
+  #isRepeated = false;
+  /** Set once no more attempts are sent: the error for the caller, unless an open attempt still succeeds. */
+  #failure: MemDbError | undefined = undefined;
+  #isPausing = false;
+  #isEnded = false;
+
+  constructor(context: SerialContext, options: SerialCallOptions<Result>) {
+    this.#context = context;
+    this.#options = options;
+    this.#endMs = context.dispatcher.turn.nowMs() + options.timeoutMs;
+    this.#next = new Alarm(context.ports.timers);
+    this.#id = context.ids.next();
+  }
+
+  start(): void {
+    this.#send();
+  }
+
+  get #leftMs(): number {
+    return this.#endMs - this.#context.ports.clock.monotonicMs();
+  }
+
+  readonly #send = (): void => {
+    const { dispatcher } = this.#context;
+    const { ask, read, timeoutMs, signal } = this.#options;
+    this.#stopTimer();
+    if (signal?.aborted === true) {
+      this.#fail(abortedBeforeError(signal));
+      return;
+    }
+    let body: Uint8Array;
+    try {
+      body = ask.encode(this.#id, this.#isRepeated);
+    } catch (error) {
+      this.#end();
+      this.#options.reject(error as MemDbError);
+      return;
+    }
+    const isFirst = !this.#isRepeated;
+    const target = { kind: 'owners', name: ask, skip: this.#attempts++ } as const;
+    const operation = dispatcher.operations.pool.take();
+    const attempt: Attempt = { operation, refusals: 0 };
+    // The dispatcher is amid a change when it ends an operation, so the call goes on in a microtask.
+    const later = (goOn: (isOvertaken: boolean) => void): void => {
+      attempt.operation = undefined;
+      void Promise.resolve().then(() => {
+        this.#open.delete(attempt);
+        if (!this.#isEnded) goOn(isFirst && this.#isRepeated);
+      });
+    };
+    operation.opcode = ask.opcode;
+    operation.form = Form.prepared;
+    operation.isWrite = false;
+    operation.prepared = { opcode: ask.opcode, acts: true, hasId: true, body, target, read };
+    operation.timeoutMs = timeoutMs;
+    operation.signal = signal;
+    operation.resolve = (result: Result): void => later((isOvertaken) => this.#onResult(result, isOvertaken));
+    operation.reject = (error): void => later((isOvertaken) => this.#onError(error, isOvertaken));
+    this.#open.add(attempt);
+    this.#planHedge();
+    this.#context.statistics.operations++;
+    dispatcher.startUntil(operation, this.#endMs);
+  };
+
+  #planHedge(): void {
+    const leftMs = this.#leftMs;
+    if (leftMs > HEDGE_MS_MIN) this.#next.start(Math.ceil(Math.max(HEDGE_MS_MIN, leftMs * HEDGE_PART)), this.#hedge);
+  }
+
+  /**
+   * Hedges only while all attempts await an answer, and another owner can be asked. An attempt that waits in the
+   * client or is being refused has had no effect, and a hedge would make its outcome `unknown`.
+   */
+  readonly #hedge = (): void => {
+    let isDue = this.#leftMs >= 1 && this.#open.size < (this.#context.dispatcher.routes?.ownersAtHand() ?? 0);
+    for (const attempt of this.#open) {
+      const { operation, refusals } = attempt;
+      if (operation?.state !== State.sent || operation.attempts !== refusals) isDue = false;
+      attempt.refusals = operation?.attempts ?? 0;
+    }
+    if (!isDue) {
+      this.#planHedge();
+      return;
+    }
+    this.#isRepeated = true;
+    this.#send();
+  };
+
+  #onResult(result: Result, isOvertaken: boolean): void {
+    if (isOvertaken && isRefusal(result)) {
+      this.#failIfAlone();
+      return;
+    }
+    this.#end();
+    this.#options.resolve(result);
+  }
+
+  #onError(error: MemDbError, isOvertaken: boolean): void {
+    // A repeated add that overflows is remembered as refused, so no other attempt can succeed.
+    const isFinal = error.code === 'aborted' || (error.code === 'counter-overflow' && !isOvertaken);
+    if (isFinal) this.#fail(error);
+    else if (isOvertaken || this.#failure !== undefined) this.#failIfAlone();
+    else if (error.code === 'operation-forgotten' && error.outcome === 'not-applied' && !this.#isRepeated) {
+      this.#renewId(error);
+    } else this.#replace(error);
+  }
+
+  /** No node has seen this id, but it is older than all that the key remembers. A newer one is needed. */
+  #renewId(error: MemDbError): void {
+    if (this.#leftMs < 1 || ++this.#freshIds > FRESH_IDS_MAX) {
+      this.#end();
+      this.#options.reject(error);
+      return;
+    }
+    this.#id = this.#context.ids.next();
+    this.#send();
+  }
+
+  #replace(error: MemDbError): void {
+    this.#stopTimer();
+    if (error.outcome === 'unknown' && error.retryable) this.#isRepeated = true;
+    // The first retry is immediate. Later ones back off, because a node without a majority refuses at once.
+    const { random } = this.#context.ports;
+    const pauseMs = this.#attempts === 1 ? 0 : backoffMs(this.#attempts - 2, RETRY_FIRST_MS, RETRY_MAX_MS, random);
+    if (!this.#isRepeated || !error.retryable || this.#leftMs < Math.max(1, pauseMs)) {
+      this.#failure = error;
+      this.#failIfAlone();
+    } else if (pauseMs === 0 || this.#options.signal?.aborted === true) this.#send();
+    else {
+      this.#isPausing = true;
+      this.#options.signal?.addEventListener('abort', this.#send);
+      this.#next.start(pauseMs, this.#send);
+    }
+  }
+
+  #failIfAlone(): void {
+    if (this.#failure !== undefined && this.#open.size === 0) this.#fail(this.#failure);
+  }
+
+  #fail(error: MemDbError): void {
+    this.#end();
+    this.#options.reject(withId(error, this.#isRepeated, this.#id, this.#options.ask));
+  }
+
+  #stopTimer(): void {
+    this.#next.stop();
+    if (this.#isPausing) this.#options.signal?.removeEventListener('abort', this.#send);
+    this.#isPausing = false;
+  }
+
+  #end(): void {
+    this.#isEnded = true;
+    this.#stopTimer();
+    for (const { operation } of this.#open) if (operation !== undefined) this.#context.dispatcher.abort(operation);
+  }
+}
+
+/** Whether the result of a cas or a change says that its condition failed. */
+function isRefusal(result: unknown): boolean {
+  return typeof result === 'object' && result !== null && 'applied' in result && result.applied === false;
+}
