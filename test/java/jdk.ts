@@ -46,7 +46,9 @@ export async function junit(
   selection: readonly string[],
   properties: Readonly<Record<string, string>> = {},
 ): Promise<number> {
-  const defined = Object.entries(properties).map(([name, value]) => `-D${name}=${value}`);
+  const defined = Object.entries({ 'jdk.net.hosts.file': 'src/test/hosts', ...properties }).map(
+    ([name, value]) => `-D${name}=${value}`,
+  );
   const launcher = ['org.junit.platform.console.ConsoleLauncher', '--disable-banner', '--disable-ansi-colors'];
   const options = ['--fail-if-no-tests', '--config=junit.jupiter.execution.timeout.default=90s', ...selection];
   const printed = await run('java', [...SHORT_RUN, ...defined, '-cp', classPath, ...launcher, ...options]);

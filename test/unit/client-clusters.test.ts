@@ -1,3 +1,4 @@
+import { dialFailedError } from '@memdb/client/parts/request/failures.js';
 import test from 'ava';
 import { FakeCluster, FakeServer } from '../support/fake-server.js';
 import { FakeWorld } from '../support/fake-world.js';
@@ -95,4 +96,48 @@ test('contacts under other names than in the topology are one cluster, and their
   for (const server of fake.cluster.servers) server.address = { host: `n${server.number}`, port: 10_000 };
   const db = await fake.connect({ seeds: ['alias1:10000', 'alias2:10000', 'alias3:10000'] });
   t.is(db.stats.connections, 3);
+});
+
+/** Three nodes that listen at alias1 to alias3, and advertise names at which nobody answers. */
+function behindAliases(): { fake: FakeWorld; seeds: string[] } {
+  const fake = new FakeWorld();
+  for (const server of fake.cluster.servers) {
+    server.listen({ host: `alias${server.number}`, port: 10_000 }, () => {
+      server.address = { host: `inner${server.number}`, port: 10_000 };
+    });
+  }
+  fake.world.run(1);
+  return { fake, seeds: [1, 2, 3].map((number) => `alias${number}:10000`) };
+}
+
+test('a client that cannot reach the advertised addresses uses those of its seeds, also after a loss', async (t) => {
+  const { fake, seeds } = behindAliases();
+  const db = await fake.connect({ seeds, connectionsPerNode: 2 });
+  await fake.pass(500);
+  t.is(db.stats.connections, 6);
+  const taken = () => fake.cluster.servers.map(({ connectionsTaken }) => connectionsTaken);
+  t.deepEqual(taken(), [2, 2, 2]);
+  for (const session of fake.server(2).sessions) session.connection.destroy();
+  await fake.pass(500);
+  t.is(db.stats.connections, 6);
+  t.deepEqual(taken(), [2, 4, 2]);
+});
+
+test('a node that only its seed leads to is found when it answers late, and the others are not dialled meanwhile', async (t) => {
+  const { fake, seeds } = behindAliases();
+  fake.server(3).refusesKeys = true;
+  const db = await fake.connect({ seeds });
+  const errors: Error[] = [];
+  db.on('error', (error) => errors.push(error));
+  await fake.pass(3000);
+  t.is(db.stats.connections, 2);
+  fake.server(3).refusesKeys = false;
+  await fake.pass(1100);
+  t.is(db.stats.connections, 3);
+  t.deepEqual([fake.server(1).connectionsTaken, fake.server(2).connectionsTaken, errors], [1, 1, []]);
+});
+
+test('when all addresses of a name refuse, the error names each', (t) => {
+  const cause = new AggregateError([new Error('ECONNREFUSED ::1:9'), new Error('ECONNREFUSED 127.0.0.1:9')]);
+  t.regex(dialFailedError({ host: 'localhost', port: 9 }, cause).message, /: ECONNREFUSED ::1:9; ECONNREFUSED 127/);
 });

@@ -37,7 +37,10 @@ export interface NodeEvent {
   readonly error: MemDbError | undefined;
 }
 
-/** Finds a node through the seeds, learns the topology from it, and keeps connections to every node that it names. */
+/**
+ * Finds a node through the seeds, learns the topology from it, and keeps connections to every node that it names. A
+ * node without a connection is dialled at its advertised address, and sought among the seeds that have other names.
+ */
 export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   readonly #context: LinkContext;
   readonly #dispatcher: Dispatcher;
@@ -54,6 +57,8 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   #topology: TopologyDescription | undefined = undefined;
   /** Connections to seeds that no dialer owns yet, because the topology has not identified their nodes. */
   readonly #guests: Set<Link> = new Set();
+  /** The number of the node that last answered at a seed. */
+  readonly #nodeAt: Map<string, number> = new Map();
   /** `settling`: the topology is known, and `#settleTimer` limits the wait for the other nodes. */
   #opening: 'searching' | 'settling' | 'open' = 'searching';
   readonly #settleTimer: Alarm;
@@ -135,15 +140,20 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     for (const link of this.#guests) link.drain();
   }
 
-  isDialled(seed: Address): boolean {
-    const wanted = formatSeed(seed);
-    for (const { address } of this.#nodes.values()) if (formatSeed(address) === wanted) return true;
-    return false;
+  isWanted(seed: Address): boolean {
+    const name = formatSeed(seed);
+    const nodes = [...this.#nodes.values()];
+    if (nodes.some(({ address }) => formatSeed(address) === name)) return false;
+    if (this.up === 0) return true;
+    const known = this.#nodeAt.get(name);
+    const { connectionsPerNode } = this.#context.settings;
+    return nodes.some(({ number, ready }) => ready.length < connectionsPerNode && (known ?? number) === number);
   }
 
   onFound(link: Link): void {
     link.owner = this;
     this.#guests.add(link);
+    if (link.peer?.nodeNumber) this.#nodeAt.set(formatSeed(link.address), link.peer.nodeNumber);
     if (this.#isClosed) link.drain();
     else {
       // A known node can serve requests at once. It may also know the new addresses of other nodes.
@@ -154,7 +164,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   onHopeless(error: MemDbError): void {
     if (this.#opening === 'searching') this.#open(error);
-    else this.#events.emit('error', error);
+    else if (this.up === 0) this.#events.emit('error', error);
   }
 
   /** Never called: a guest is ready before this class owns it. */
@@ -164,13 +174,13 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   onClosed(link: Link): void {
     this.#guests.delete(link);
-    this.#searchIfAlone();
+    this.#searchIfWanted();
   }
 
   onUp(node: NodeEntry, _link: Link, isFirst: boolean): void {
     if (!isFirst) this.#statistics.reconnects++;
     if (node.ready.length === 1) this.#tell(node, 'up', undefined);
-    this.#seeds.stop();
+    this.#searchIfWanted();
     this.#dialError = undefined;
     this.#dispatcher.unpark();
     this.#openIfSettled();
@@ -183,7 +193,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (wasUp && node.ready.length === 0) this.#tell(node, 'down', error);
     if (isLasting(error)) this.#events.emit('error', error);
     if (!wasUp) this.#refreshFromAny();
-    this.#searchIfAlone();
+    this.#searchIfWanted();
     this.#openIfSettled();
   }
 
@@ -236,6 +246,9 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     for (const node of fresh) this.#dialers.set(node, this.#newDialers(node));
     this.#seatGuests();
     for (const node of [...fresh, ...moved]) for (const dialer of this.#dialersOf(node)) dialer.dial();
+    // Another node may have taken the address of one that is gone.
+    if (isNew) for (const [seed, number] of this.#nodeAt) if (!this.#nodes.has(number)) this.#nodeAt.delete(seed);
+    this.#searchIfWanted();
     if (isNew || moved.size > 0) {
       this.#topology = describeTopology(topology);
       this.#events.emit('topology', this.#topology);
@@ -280,8 +293,9 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#request.send(link);
   }
 
-  #searchIfAlone(): void {
-    if (!this.#isClosed && this.#guests.size === 0 && this.up === 0) this.#seeds.start();
+  #searchIfWanted(): void {
+    if (this.#isClosed || !this.#contacts.some((seed) => this.isWanted(seed))) this.#seeds.stop();
+    else if (this.#guests.size === 0) this.#seeds.start();
   }
 
   /** The client is open once a node is connected, and each other node is connected or has failed once. */

@@ -79,7 +79,7 @@ export class ContactCheck implements LinkOwner {
       if (clusterId === undefined || clusterId.every((byte) => byte === 0)) continue; // Not founded yet.
       const name = formatUuid(clusterId);
       const cluster = clusters.get(name) ?? { clusterId, links: [], at: [] };
-      clusters.set(name, { clusterId, links: [...cluster.links, link], at: [...cluster.at, link.address] });
+      clusters.set(name, { ...cluster, links: [...cluster.links, link], at: [...cluster.at, link.address] });
     }
     const [most, second] = [...clusters.values()].sort((one, other) => other.at.length - one.at.length);
     if (most === undefined) throw new Error('invariant: the first contact belongs to a cluster');

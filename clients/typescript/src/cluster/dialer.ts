@@ -73,7 +73,11 @@ export class Dialer implements LinkOwner {
       if (this.#isStopped || link.peer?.nodeNumber !== this.#node.number) link.drain();
       else this.adopt(link);
     };
-    new Link(this.#context, this.#node.address, { onReady, onDraining: () => {}, onClosed: () => {} });
+    new Link(this.#context, (this.#upLink ?? this.#node).address, {
+      onReady,
+      onDraining: () => {},
+      onClosed: () => {},
+    });
   }
 
   /** Stops dialling. The connection closes once its outstanding replies have arrived. */

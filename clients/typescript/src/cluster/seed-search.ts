@@ -14,8 +14,8 @@ const ROUND_MAX_MS = 1000;
 const REFUSED_ROUNDS = 3;
 
 export interface SeedSearchEvents {
-  /** Whether a dialer tries this address already. The search skips it then. */
-  isDialled(seed: Address): boolean;
+  /** Whether this seed may lead to a node that lacks a connection. The search skips it otherwise. */
+  isWanted(seed: Address): boolean;
   /** A seed answered and the search is over. The listener must take ownership of the link. */
   onFound(link: Link): void;
   /** Every seed that answers refuses this client for a lasting reason. Others may be unreachable. */
@@ -115,7 +115,7 @@ export class SeedSearch implements LinkOwner {
   #nextSeed(): Address | undefined {
     while (this.#tried < this.#seeds.length) {
       const seed = this.#seeds[(this.#first + this.#tried++) % this.#seeds.length] as Address;
-      if (!this.#events.isDialled(seed)) return seed;
+      if (this.#events.isWanted(seed)) return seed;
     }
     return undefined;
   }

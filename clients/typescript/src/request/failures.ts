@@ -91,11 +91,16 @@ export function dialFailedError(address: Address, cause: Error | undefined): Mem
 }
 
 export function connectionLostError(address: Address, cause: Error | undefined): MemDbError {
-  const why = cause === undefined ? 'it was closed' : cause.message;
+  const why = cause === undefined ? 'it was closed' : reasonOf(cause);
   return new MemDbError('connection-lost', `The connection to ${formatSeed(address)} was lost: ${why}.`, {
     node: formatSeed(address),
     cause,
   });
+}
+
+/** When every address of a name fails, Node.js reports an AggregateError without a message. */
+function reasonOf(cause: Error): string {
+  return cause instanceof AggregateError ? cause.errors.map(reasonOf).join('; ') : cause.message;
 }
 
 export function malformedReplyError(address: Address, cause: ProtocolError): MemDbError {

@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** Finds a node through the seeds, learns the topology from it, and keeps a connection to every node that it names. */
+/**
+ * Finds a node through the seeds, learns the topology from it, and keeps a connection to every node that it names. A
+ * node without a connection is dialed at its advertised address, and sought among the seeds that have other names.
+ */
 final class Connections implements Link.Owner {
   /**
    * How long connect waits for the other nodes after the first one answered, so that requests go straight to owners.
@@ -25,6 +28,8 @@ final class Connections implements Link.Owner {
   private final Loop.Timer settleTimer;
   /** Connections to seeds, until the topology tells which nodes they are. */
   private final Set<Link> guests = new LinkedHashSet<>();
+  /** The number of the node that last answered at a seed. */
+  private final Map<Address, Integer> nodeAt = new HashMap<>();
   private Map<Integer, Dialer> nodes = Map.of();
   private ContactCheck check;
   /** Why the last dial to a node failed; null once one succeeded. */
@@ -73,14 +78,19 @@ final class Connections implements Link.Owner {
     request.send(link);
   }
 
-  boolean isDialed(Address seed) {
-    return nodes.values().stream().anyMatch(node -> node.address.equals(seed));
+  /** Whether this seed may lead to a node that lacks a connection, and no dialer tries it already. */
+  boolean isWanted(Address seed) {
+    if (nodes.values().stream().anyMatch(node -> node.address.equals(seed))) return false;
+    Integer known = nodeAt.get(seed);
+    return up() == 0
+        || nodes.values().stream().anyMatch(node -> node.up == null && (known == null || known == node.number));
   }
 
   /** A seed has answered. */
   void onFound(Link link) {
     link.owner = this;
     guests.add(link);
+    if (link.peer.number() != 0) nodeAt.put(link.address, link.peer.number());
     if (isClosed) {
       link.drain();
       return;
@@ -93,20 +103,20 @@ final class Connections implements Link.Owner {
   /** Every seed that answers refuses this client permanently. */
   void onHopeless(MemDbException error) {
     if (engine.dispatcher.routes == null) engine.onOpened(error);
-    else engine.callbacks.tell(listener -> listener.onError(error));
+    else if (up() == 0) engine.callbacks.tell(listener -> listener.onError(error));
   }
 
   /** Called only for the links in {@code guests}. */
   @Override
   public void onClosed(Link link, MemDbException error) {
     guests.remove(link);
-    searchIfAlone();
+    searchIfWanted();
   }
 
   void onUp(Dialer node) {
     String address = node.address.toString();
     engine.callbacks.tell(listener -> listener.onNodeUp(node.number, address));
-    seeds.stop();
+    searchIfWanted();
     dialError = null;
     engine.dispatcher.unpark();
     openIfSettled();
@@ -123,7 +133,7 @@ final class Connections implements Link.Owner {
       refreshFromAny();
     }
     if (Failures.isLasting(error)) engine.callbacks.tell(listener -> listener.onError(error));
-    searchIfAlone();
+    searchIfWanted();
     openIfSettled();
   }
 
@@ -172,6 +182,9 @@ final class Connections implements Link.Owner {
     if (known == null) settleTimer.after(SETTLE_MS);
     seatGuests();
     freshOrMoved.forEach(Dialer::dial);
+    // Another node may have taken the address of one that is gone.
+    if (known == null || topology.epoch() > known.topology.epoch()) nodeAt.values().retainAll(nodes.keySet());
+    searchIfWanted();
   }
 
   /** Gives guests to the dialers of their nodes, and closes those that no dialer needs. */
@@ -197,8 +210,9 @@ final class Connections implements Link.Owner {
     request.send(link);
   }
 
-  private void searchIfAlone() {
-    if (!isClosed && guests.isEmpty() && up() == 0) seeds.start();
+  private void searchIfWanted() {
+    if (isClosed || engine.settings.seeds().stream().noneMatch(this::isWanted)) seeds.stop();
+    else if (guests.isEmpty()) seeds.start();
   }
 
   /** The client is open once a node is connected, and each other node is connected or has failed once. */

@@ -8,7 +8,7 @@ import java.util.Map;
 /** One connection to one node, from its dial to its end. The dispatcher decides what becomes of its operations. */
 final class Link {
   /** A machine that does not accept a connection within this time counts as unreachable. */
-  private static final int DIAL_MS = 3000;
+  static final int DIAL_MS = 3000;
   /** How long the node may take to close its side after this side was closed. */
   private static final int CLOSE_MS = 1000;
   /** The connection is closed when the node owes so many replies for which no caller waits any more. */

@@ -87,7 +87,7 @@ final class SeedSearch implements Link.Owner {
     timer.stop();
     while (tried < seeds.size()) {
       Address seed = seeds.get((first + tried++) % seeds.size());
-      if (connections.isDialed(seed)) continue;
+      if (!connections.isWanted(seed)) continue;
       dialing.add(new Link(engine, seed, this));
       if (tried < seeds.size()) timer.after(NEXT_SEED_MS);
       return;

@@ -3,6 +3,7 @@ package memdb.client;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.UnknownHostException;
@@ -21,6 +22,8 @@ import java.util.concurrent.atomic.AtomicLong;
 final class Transport {
   /** Long values are written in pieces of this size, so that the heartbeat sees their progress. */
   private static final int PIECE_BYTES = 65_536;
+  /** The least time for one of several addresses of a name. */
+  private static final int ADDRESS_MS_MIN = 250;
   /** Marks the end of the outgoing queue. */
   private static final OutgoingFrame END = new OutgoingFrame(0, 0, new byte[0]);
 
@@ -105,8 +108,7 @@ final class Transport {
   private void dialAndRead() throws IOException {
     Loop loop = engine.loop;
     Tls tls = engine.settings.tls();
-    open();
-    plain.connect(new InetSocketAddress(address.host(), address.port()));
+    connect(InetAddress.getAllByName(address.host()));
     loop.run(link::onReached);
     Socket socket = tls == null ? plain : tls.secure(plain, address);
     FrameInput input = new FrameInput(socket.getInputStream());
@@ -120,6 +122,22 @@ final class Transport {
     });
     while (input.fill()) loop.run(() -> link.onData(input));
     throw closedByNode();
+  }
+
+  /** Tries the addresses of a name in turn. They share the time for a dial, and the link's timer ends the last. */
+  private void connect(InetAddress[] hosts) throws IOException {
+    int eachMs = Math.max(ADDRESS_MS_MIN, Link.DIAL_MS / hosts.length);
+    for (int at = 0; ; at++) {
+      boolean isLast = at == hosts.length - 1;
+      open();
+      try {
+        plain.connect(new InetSocketAddress(hosts[at], address.port()), isLast ? 0 : eachMs);
+        return;
+      } catch (IOException unreachable) {
+        if (isLast || isDestroyed) throw unreachable;
+        plain.close();
+      }
+    }
   }
 
   /**

@@ -113,6 +113,27 @@ class ConnectionsTest extends WithFakeNodes {
   }
 
   @Test
+  void aNodeWhoseAdvertisedNameIsUnknownIsDialedAtItsSeedAgain() {
+    cluster = new FakeCluster(1, 2);
+    for (FakeNode node : cluster.nodes) node.advertised = "inner.test:" + node.number;
+    Checks.result(open(MemDb.builder(FakeCluster.url(cluster.nodes))));
+    assertEquals(2, db.statistics().connections());
+    async.set("k", "v");
+    asked(1).drop();
+    untilStatistics("node 1 is connected again", now -> now.reconnects() == 1 && now.connections() == 2);
+  }
+
+  /** By src/test/hosts, nothing listens at the first address of this name. */
+  @Test
+  void everyAddressOfANameIsTried() throws IOException {
+    cluster = new FakeCluster(1, 1);
+    assertEquals("127.0.0.2", InetAddress.getByName("seeds.test").getHostAddress());
+    CompletableFuture<MemDb> opened =
+        open(MemDb.builder(FakeCluster.url(cluster.nodes).replace("127.0.0.1", "seeds.test")));
+    assertEquals(1, Checks.result(opened).statistics().connections());
+  }
+
+  @Test
   void aConnectionWhoseOtherEndSaysNothingIsGivenUp() {
     connect(1, builder -> builder.listener(listener));
     assertEquals(List.of("epoch 1", "up 1"), List.of(event(), event()));

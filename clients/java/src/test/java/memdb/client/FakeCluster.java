@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -33,7 +34,8 @@ final class FakeCluster {
 
   byte[] topology() {
     List<FakeNode> members = List.copyOf(nodes);
-    List<byte[]> addresses = members.stream().map(node -> node.address().getBytes(US_ASCII)).toList();
+    List<byte[]> addresses = members.stream()
+        .map(node -> Objects.requireNonNullElse(node.advertised, node.address()).getBytes(US_ASCII)).toList();
     BodyWriter body = new BodyWriter(32 + addresses.stream().mapToInt(address -> 32 + address.length).sum())
         .u32(epoch).u64(id).zeros(8 + 4).u32(1).u16(members.size()).u16(members.size());
     for (int at = 0; at < members.size(); at++) {

@@ -24,6 +24,8 @@ final class FakeNode {
   volatile boolean isMute;
   /** Each request for data takes a permit before the next one is read. */
   volatile Semaphore reads = new Semaphore(Integer.MAX_VALUE);
+  /** What the topology names instead of its address, unless it is null. */
+  volatile String advertised;
   private volatile ServerSocket listener;
   private Thread accepting;
 
