@@ -1,4 +1,12 @@
-import { counterHash, isRegisterShape, isSerialState, keyHash, Namespace, viewOf } from '@memdb/protocol';
+import {
+  counterHash,
+  DEADLINE_MS_MAX,
+  isRegisterShape,
+  isSerialState,
+  keyHash,
+  Namespace,
+  viewOf,
+} from '@memdb/protocol';
 
 /**
  * The record: the unit of the log in memory, on disk and on the wire (docs/log-format.md). Little-endian, 4-byte
@@ -194,9 +202,6 @@ export function isExpired(view: DataView, offset: number, nowMs: number): boolea
   const expiresAtMs = recordExpiresAtMs(view, offset);
   return expiresAtMs !== 0 && expiresAtMs <= nowMs;
 }
-
-/** The last moment of ECMAScript's calendar, in the year 275760. */
-const DEADLINE_MS_MAX = 8.64e15;
 
 /** Whether this is a valid deadline: not 0, which stands for none, and not beyond the calendar. */
 export function isDeadline(expiresAtMs: number): boolean {

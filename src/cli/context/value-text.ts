@@ -1,14 +1,9 @@
+import { textOfUtf8 } from '@memdb/protocol';
 import type { JsonObject } from './report.js';
-
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Bytes as text, or undefined when they are not UTF-8. */
 export function asText(bytes: Uint8Array): string | undefined {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return undefined;
-  }
+  return textOfUtf8(bytes);
 }
 
 /** Bytes as a string with one character per byte, to be used as the key of a map. */

@@ -1,4 +1,4 @@
-import type { ChangeExpiry } from '@memdb/protocol';
+import { type ChangeExpiry, DEADLINE_MS_MAX } from '@memdb/protocol';
 import {
   type Arguments,
   INTEGER_MAX,
@@ -29,8 +29,6 @@ const FORMS: ReadonlyMap<string, DeadlineForm> = new Map([
   ['EXAT', SECONDS_AT],
   ['PXAT', MILLISECONDS_AT],
 ]);
-/** The latest time that a `Date` can hold. Later deadlines are reduced to it. */
-const DEADLINE_MS_MAX = 8.64e15;
 
 /** The expiry option of a command: EX, PX, EXAT or PXAT. It may be repeated; the last one counts. */
 export class ExpiryOption {
