@@ -38,6 +38,18 @@ export const LIST_MS_MAX = 1000;
 export const WATCH_BEGIN_MS = 2000;
 /** Operations in a batch. */
 export const BATCH_OPERATIONS_MAX = 1000;
+/**
+ * JSON is counted before it is parsed, since an item of two bytes may take a hundred in memory. These are the most items
+ * of a request whose fields are all known (a batch has up to seven per operation), of one with a value of any shape,
+ * and of one with Redis commands.
+ */
+export const JSON_FIELD_ITEMS_MAX: number = 16 * BATCH_OPERATIONS_MAX;
+export const JSON_VALUE_ITEMS_MAX = 1_000_000;
+export const JSON_COMMAND_ITEMS_MAX = 100_000;
+/** A word of a command may be a key, whose operation takes about this much memory. */
+export const WORD_BYTES = 2000;
+/** Further words of one request need `Room`. */
+export const WORDS_FREE: number = 10 * BATCH_OPERATIONS_MAX;
 /** Answers to adds that are kept for repeats, 500 bytes each. */
 export const ADD_ANSWERS_MAX = 100_000;
 /** An add with an idempotency key is retried this long, so that its outcome is rarely unknown. */

@@ -16,7 +16,7 @@ import type { ManagerAccess, ManagerOptions } from './options.js';
 import { GrpcListener } from './platform/grpc-listener.js';
 import { HttpListener } from './platform/http-listener.js';
 import { StaticFiles } from './platform/static-files.js';
-import { realWorld } from './platform/world.js';
+import { realWorld, type World } from './platform/world.js';
 
 /** A manager that serves. */
 export interface Manager {
@@ -40,8 +40,7 @@ export interface Manager {
  *
  * @example const manager = await startManager(options); … await manager.close();
  */
-export async function startManager(options: ManagerOptions): Promise<Manager> {
-  const world = realWorld();
+export async function startManager(options: ManagerOptions, world: World = realWorld()): Promise<Manager> {
   const events = new EventLog(world.nonce(), () => world.wallMs());
   const { seeds, nodeTls, adminKeys, clientKeys } = options;
   const onConnected = (client: Client): void => {

@@ -7,6 +7,7 @@ import { Health } from '@memdb/clustermanager/parts/grpc/generated/grpc/health/v
 import { ServerReflection } from '@memdb/clustermanager/parts/grpc/generated/grpc/reflection/v1/reflection_pb.js';
 import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
 import { STOP_READ_MS } from '@memdb/clustermanager/parts/limits.js';
+import { realWorld } from '@memdb/clustermanager/parts/platform/world.js';
 import test, { type ExecutionContext } from 'ava';
 import { WebSocket } from 'ws';
 import { OwnProcess } from '../../src/platform/process/own-process.js';
@@ -34,10 +35,15 @@ test.after.always(() => node.stop());
 
 /** A whole manager in this process. */
 async function start(t: ExecutionContext, options: Partial<ManagerOptions> = {}) {
-  const manager = await startManager({
-    ...managerApp({}).context.options,
-    ...{ seeds: [node.node.address], grpcListen: loopback, ...access, ...options },
-  });
+  const clock = { aheadMs: 0 };
+  const world = { ...realWorld(), wallMs: () => Date.now() + clock.aheadMs };
+  const manager = await startManager(
+    {
+      ...managerApp({}).context.options,
+      ...{ seeds: [node.node.address], grpcListen: loopback, ...access, ...options },
+    },
+    world,
+  );
   t.teardown(() => manager.close());
   if (options.seeds === undefined) await manager.connected;
   const url = `http://127.0.0.1:${manager.address.port}`;
@@ -65,7 +71,7 @@ async function start(t: ExecutionContext, options: Partial<ManagerOptions> = {})
     );
     return { ends: Promise.all([lastEvent, code]) };
   };
-  return { manager, url, transport, db, logIn, tokenOf, watch };
+  return { manager, clock, url, transport, db, logIn, tokenOf, watch };
 }
 
 test('a removed key logs in no more, and its tokens, watches and live feeds end while those of others go on', async (t) => {
@@ -91,8 +97,9 @@ test('a removed key logs in no more, and its tokens, watches and live feeds end 
 });
 
 test('an idle watch ends when its token expires', async (t) => {
-  const { tokenOf, watch } = await start(t, { sessionMs: 3000 });
+  const { clock, tokenOf, watch } = await start(t, { sessionMs: 3_600_000 });
   const { ends } = await watch(await tokenOf('clientKey', TEST_KEYS.client));
+  clock.aheadMs = 3_600_000;
   t.deepEqual(await ends, ['not-authenticated', Code.Unauthenticated]);
 });
 
@@ -105,7 +112,10 @@ test('the manager dials with a key that the nodes accept, and serves data only w
   manager.setAccess({ ...access, clientKeys: [] });
   t.is(await command(), 501);
   manager.setAccess(access);
-  t.is(await command(), 200);
+  // Each request waits two seconds for the connection.
+  let status = await command();
+  while (status === 503) status = await command();
+  t.is(status, 200);
 });
 
 test('an EventSource is told to come again by a manager that has reached no node', async (t) => {

@@ -49,7 +49,7 @@ export interface ManagerApp {
   /** The manager begins to stop. */
   stop(): void;
   /** Sends a request to the app, without a network. */
-  send(request: Request): Promise<Response>;
+  send(request: Request, environment?: object): Promise<Response>;
   /** As a script does: with the token, and a body that is an object. */
   call(method: string, path: string, body?: object, headers?: Record<string, string>): Promise<Response>;
   /** As a program does that uses data: with its token, a path from the root, and a body as it is. */
@@ -124,7 +124,8 @@ export function managerApp(
   } as unknown as ApiContext;
   const data = dataContextOf(context);
   const app = createApp(context, data, new StaticFiles('/nonexistent'));
-  const send = async (request: Request): Promise<Response> => await app.fetch(request);
+  const send = async (request: Request, environment?: object): Promise<Response> =>
+    await app.fetch(request, environment);
   return {
     context,
     data,

@@ -32,7 +32,7 @@ export async function managerServer(
   const feed = new LiveFeed(app.context);
   const listener = new HttpListener({
     tls,
-    answer: (request) => app.send(request),
+    answer: (request, environment) => app.send(request, environment),
     onUpgrade: (request, socket, head) => feed.onUpgrade(request, socket, head),
   });
   const { port } = await listener.listen({ host: '127.0.0.1', port: 0 });

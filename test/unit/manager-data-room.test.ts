@@ -101,6 +101,16 @@ test('the long reply of a write has room in any case, and keeps further commands
   t.is((await post('/', ['GETDEL', 'k'])).status, 503);
 });
 
+test('a command with very many keys needs room before it runs', async (t) => {
+  const { app, post } = await serve(t, { getVersion: async () => ({ stamp }) });
+  const other = fill(app, VALUE_BYTES_MAX);
+  const mget = (keys: number): Promise<Response> => post('/', ['MGET', ...Array(keys).fill('k')]);
+  t.is((await mget(1000)).status, 200);
+  t.is((await mget(11_000)).status, 503);
+  other.emit('close');
+  t.is((await mget(11_000)).status, 200);
+});
+
 test('the replies to one request are bounded', async (t) => {
   const { post } = await serve(t, longValues);
   const many = <Item>(item: Item): Item[] => Array.from({ length: 20 }, () => item);

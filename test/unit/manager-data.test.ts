@@ -148,7 +148,7 @@ test('what is sent in an ordinary way is taken as meant, and the rest is refused
     ['PUT', '/v1/kv/k', 'x', { 'If-Match': 'nonsense' }, /one ETag/],
     ['PUT', '/v1/kv/k?consistency=one', 'x', { 'If-Match': '*' }, /at consistency serial/],
     ['POST', '/set', '{"key":"k"}', {}, /value: it is missing/],
-    ['POST', '/set', '{"key":"k","value":12345678901234567890}', {}, /in quotes/],
+    ['POST', '/v1/kv/k/add', '{"amount":9007199254740993}', {}, /in quotes/],
     ['POST', '/set', 'key=k', {}, /Malformed JSON/],
     ['POST', '/key', '{"a":1,"b":2}', {}, /one key with its value, such as/],
     ['GET', '/get', undefined, {}, /Name the key: \?key=/],
@@ -280,18 +280,4 @@ test('a request without a body may call it JSON', async (t) => {
   t.is((await app.ask('POST', '/v1/kv/a/add', undefined, json)).status, 200);
   t.is((await app.ask('DELETE', '/delete?key=a', undefined, json)).status, 204);
   t.is((await app.ask('POST', '/set', undefined, json)).status, 400);
-});
-
-test('JSON that would be stored as something else is refused', async (t) => {
-  const write = async (): Promise<void> => t.fail('it was written');
-  const app = managerApp({ set: write, change: write });
-  for (const [path, body, expected] of [
-    ['/set', '{"key":"k","value":1e400}', /in quotes/],
-    ['/set', '{"key":"\\ud800","value":1}', /surrogate/],
-    ['/key', '{"\\ud800":1}', /surrogate/],
-  ] as const) {
-    const response = await app.ask('POST', path, body);
-    t.is(response.status, 400, body);
-    t.regex(await response.text(), expected);
-  }
 });

@@ -4,10 +4,13 @@ import { cors } from 'hono/cors';
 import { BODY_BYTES_MAX, VALUE_BODY_BYTES_MAX } from '../limits.js';
 import type { StaticFiles } from '../platform/static-files.js';
 import type { ApiContext } from './context.js';
+import { takeJson } from './data/bodies.js';
 import { addCalls, addData } from './data/data-app.js';
 import type { DataContext } from './data/data-context.js';
+import { refuseConditions } from './data/versions.js';
 import type { Api } from './environment.js';
-import { authenticate, checkPath, limitBody } from './guards.js';
+import { authenticate, checkFaithful, limitBody } from './guards.js';
+import { JSON_FORMS } from './json-text.js';
 import { ApiError, answerProblem, problemOf } from './problem.js';
 import { newApi } from './route-parts.js';
 import { registerChanges } from './routes/changes.js';
@@ -72,13 +75,15 @@ function createApi(context: ApiContext): Api {
   const limitValue = limitBody(VALUE_BODY_BYTES_MAX);
   const limitOther = limitBody(BODY_BYTES_MAX);
   api.use('*', (request, next) => {
-    return request.req.path.startsWith(`${PREFIX}/keys/`) ? limitValue(request, next) : limitOther(request, next);
-  });
-  api.use('*', async (request, next) => {
+    const { method, path, raw } = request.req;
     request.header('Cache-Control', 'no-store');
-    if (request.req.path !== `${PREFIX}/login`) authenticate(request, context, ['admin']);
-    checkPath(request.req.url);
-    await next();
+    if (path !== `${PREFIX}/login`) authenticate(request, context, ['admin']);
+    checkFaithful(request);
+    if (method !== 'GET' && method !== 'HEAD') refuseConditions(raw.headers);
+    return (path.startsWith(`${PREFIX}/keys/`) ? limitValue : limitOther)(request, async () => {
+      if (/json/i.test(request.req.header('Content-Type') ?? '')) await takeJson(request, JSON_FORMS.fields);
+      await next();
+    });
   });
   registerLogin(api, context);
   registerCluster(api, context);

@@ -13,7 +13,7 @@ export interface Exchange {
 /** What hono carries along with a request. */
 export interface ApiEnvironment {
   Bindings: {
-    readonly incoming?: { readonly socket: { readonly remoteAddress?: string } };
+    readonly incoming?: { readonly url?: string; readonly socket: { readonly remoteAddress?: string } };
     readonly outgoing?: Exchange;
   };
   Variables: {

@@ -41,23 +41,66 @@ export function checkRunning({ stopping }: Pick<ApiContext, 'stopping'>): void {
   if (stopping.aborted) throw new ApiError(503, 'shutting-down', 'This manager is stopping; try again.');
 }
 
-/** Refuses invalid percent-encoding. Otherwise `%FF` would reach a route undecoded, as a key of three characters. */
-export function checkPath(url: string): void {
-  if (!url.includes('%')) return;
+/** A path segment that URL parsers remove, along with the one before it in the case of two dots. */
+const DOT_SEGMENT = /\/(?:\.|%2e){1,2}(?:\/|$)/i;
+const NO_TEXT = 'Keys that are no text go into the path with encoding=base64url.';
+
+/**
+ * Refuses a request that a route would take for another one: one about a different key, or with different bytes as its
+ * body. Throws ApiError.
+ */
+export function checkFaithful({ req, env }: Context<ApiEnvironment>): void {
+  // `req.url` has been normalized.
+  const target = env?.incoming?.url ?? req.url;
+  const [path = ''] = target.split('?', 1);
+  if (target.includes('#')) throw badRequest('Write # in a path or query as %23.');
+  if (DOT_SEGMENT.test(path)) {
+    throw badRequest(
+      'A path cannot have . or .. as a segment. Write the slashes of such a key as %2F, or use encoding=base64url.',
+    );
+  }
+  if (target.includes('%')) {
+    // The router would leave `%FF` undecoded, as three characters. In a query, a % without digits stands for itself.
+    if (!isDecodable(path)) throw badRequest(`The path must be UTF-8, percent-encoded. ${NO_TEXT}`);
+    const escapes = target.slice(path.length).match(/(?:%[\da-f]{2})+/gi) ?? [];
+    if (!escapes.every(isDecodable)) throw badRequest(`The query must be UTF-8, percent-encoded. ${NO_TEXT}`);
+  }
+  if (target.includes('&')) {
+    const [twice] = Object.entries(req.queries()).find(([, values]) => values.length > 1) ?? [];
+    if (twice !== undefined) throw badRequest(`The option ${JSON.stringify(twice)} is given twice; keep one.`);
+  }
+  if (req.method === 'PUT' || req.method === 'POST') checkWhole(req.raw.headers);
+}
+
+function isDecodable(text: string): boolean {
   try {
-    decodeURIComponent(new URL(url).pathname);
+    decodeURIComponent(text);
+    return true;
   } catch {
-    const advice = 'Keys that are no text go into it with encoding=base64url.';
-    throw badRequest(`The path must be UTF-8, percent-encoded. ${advice}`);
+    return false;
+  }
+}
+
+/** Refuses a body that is only a part of what is meant, or a coded form of it. */
+function checkWhole(headers: Headers): void {
+  if (headers.has('Content-Range')) {
+    throw badRequest('A value is stored whole, and an upload cannot be resumed: send it without Content-Range.');
+  }
+  if (!/^(?:identity)?$/i.test(headers.get('Content-Encoding') ?? '')) {
+    const advice = 'Send the body without Content-Encoding. Compressed bytes are then stored and returned as they are.';
+    throw new ApiError(415, 'bad-request', advice, { 'Accept-Encoding': 'identity' });
+  }
+  if (!/^(?:chunked)?$/i.test(headers.get('Transfer-Encoding') ?? '')) {
+    throw badRequest('The only Transfer-Encoding of a body is chunked.');
   }
 }
 
 /** Refuses a longer body before it is buffered. */
 export function limitBody(maxSize: number): MiddlewareHandler<ApiEnvironment> {
-  return bodyLimit({
-    maxSize,
-    onError: () => {
-      throw new ApiError(413, 'body-too-large', `The body of this request has at most ${maxSize} bytes.`);
-    },
-  });
+  const onError = (): never => {
+    throw new ApiError(413, 'body-too-large', `The body of this request has at most ${maxSize} bytes.`);
+  };
+  const limit = bodyLimit({ maxSize, onError });
+  // `bodyLimit` begins to read before it looks at the length, which would invite the upload with a 100 Continue.
+  return (request, next) => (Number(request.req.header('Content-Length')) > maxSize ? onError() : limit(request, next));
 }

@@ -1,4 +1,5 @@
 import { z } from '@hono/zod-openapi';
+import { bytesOfBase64 } from '@memdb/protocol';
 import { exact } from './route-parts.js';
 
 /** The schemas of the admin API, for both validation and the OpenAPI document. Bodies and queries are `exact`. */
@@ -269,8 +270,14 @@ export const keyQuery = exact({
     .describe('of the key in the path; utf8 when absent. base64url for keys that are no text, and for "." and ".."'),
 });
 
+/** Bytes in base64 or base64url, with or without padding. */
+export const base64Schema = z
+  .string()
+  .refine((text) => bytesOfBase64(text) !== undefined, 'it is not base64')
+  .openapi({ format: 'base64' });
+
 /** A value in a request. Exactly one of the two fields is given. */
-const givenShape = { value: z.string().optional(), valueBase64: z.base64().optional() };
+const givenShape = { value: z.string().optional(), valueBase64: base64Schema.optional() };
 
 export const ONE_VALUE = { message: 'give value or valueBase64, one of them' };
 

@@ -21,6 +21,7 @@ import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.j
 import { KeyValue } from './generated/memdb_pb.js';
 import { healthService } from './health.js';
 import { keyValueService } from './key-value.js';
+import { checkBatchBody, jsonDecoder } from './messages.js';
 import { reflectionService } from './reflection.js';
 
 /** Answers a call. Memory for long values is reserved in the name of `exchange`. */
@@ -34,10 +35,12 @@ export function createCalls(
   context: DataContext,
   options: Pick<ConnectRouterOptions, 'grpc'> = {},
 ): ReadonlyMap<string, Call> {
+  // Unknown fields are skipped, since each would be kept as an object.
+  const binaryOptions = { readUnknownFields: false };
   // No compression: it would block the event loop, and a short request could expand into a huge one.
-  const shared = { ...options, acceptCompression: [], shutdownSignal: context.stopping };
+  const shared = { ...options, acceptCompression: [], binaryOptions, shutdownSignal: context.stopping };
   // A condition with a misspelt name must not become a write without one.
-  const jsonOptions = { ignoreUnknownFields: false };
+  const jsonOptions = { ignoreUnknownFields: false, textDecoder: jsonDecoder };
   const router = createConnectRouter({ ...shared, jsonOptions, interceptors: [explainFailures(context)] });
   router.service(KeyValue, keyValueService(context));
   const calls = new Map<string, Call>();
@@ -74,6 +77,8 @@ function counted(handler: UniversalHandler, count: { streams: number }): Call {
 /** Requires a bearer token, and limits the size of the request. */
 function guarded(handler: UniversalHandler, context: DataContext): Call {
   const bytesMax = 2 * context.options.valueBytesMax + BODY_BYTES_MAX;
+  const { input } = handler.method;
+  const isBatch = input.fields.some(({ fieldKind }) => fieldKind === 'list');
   const isLasting = handler.method.methodKind === 'server_streaming';
   return (request, exchange) => {
     const authorization = request.header.get('Authorization') ?? undefined;
@@ -85,12 +90,19 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
         checkRunning(context);
         // Not `for await`, which would close the connection after a failure.
         const source = (request.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
+        const pieces: Uint8Array[] = [];
         let bytes = 0;
         for (let next = await source.next(); next.done !== true; next = await source.next()) {
           bytes += next.value.length;
           checkLength(bytes, bytesMax);
           context.room.hold(exchange, next.value.length);
-          yield next.value;
+          if (isBatch) pieces.push(next.value);
+          else yield next.value;
+        }
+        if (isBatch) {
+          const whole = Buffer.concat(pieces.splice(0));
+          checkBatchBody(whole, request.header.get('Content-Type') ?? '', input);
+          yield whole;
         }
         // A watch lives long. If it kept the few bytes of its request, it would be the oldest holder and evicted first.
         if (isLasting && bytes < LONG_BYTES_MIN && exchange !== undefined) context.room.release(exchange);

@@ -1,11 +1,14 @@
 import { createHash } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { durationMs, timestampDate, timestampFromDate } from '@bufbuild/protobuf/wkt';
+import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
 import type { Change, ConsistencyLevel, OperationOptions, Stamp } from '@memdb/client';
+import { expiryAfter } from '@memdb/protocol';
 import { answerAdd } from '../api/data/add.js';
 import { type DataContext, openData } from '../api/data/data-context.js';
 import { listKeys } from '../api/data/key-list.js';
+import { checkedStamp } from '../api/data/versions.js';
+import { store } from '../api/expiry.js';
 import { badRequest, dataProblemOf, type Problem } from '../api/problem.js';
 import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import { callerKey } from './caller.js';
@@ -20,6 +23,7 @@ import {
   type SetRequest,
   type StampSchema,
 } from './generated/memdb_pb.js';
+import { deadlineOf, ttlMsOf } from './times.js';
 import { watchCall } from './watch.js';
 
 /** The data calls. Each maps to an operation of MemDB's client. */
@@ -39,9 +43,9 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     };
   };
   const set = async ({ key, value, ttl, consistency }: SetRequest, call: HandlerContext): Promise<void> => {
-    const lifetime = ttl === undefined ? {} : { ttlMs: Math.ceil(durationMs(ttl)) };
-    const options = { consistency: levelOf(consistency), ...lifetime, ...limitOf(call) };
-    await (await openData(context)).set(key, value, options);
+    const entry = { key, value, ttlMs: ttl && ttlMsOf(ttl) };
+    const options = { consistency: levelOf(consistency), ...limitOf(call) };
+    await store(await openData(context), context.world, entry, options);
   };
   return {
     get: ({ key, consistency }, call) => get(key, consistency, call),
@@ -55,7 +59,11 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     },
     change: async (request, call) => {
       const db = await openData(context);
-      const { applied, beforeBytes, stamp } = await db.change(request.key, changeOf(request), limitOf(call));
+      const { applied, beforeBytes, stamp } = await db.change(
+        request.key,
+        changeOf(request, context.world.wallMs()),
+        limitOf(call),
+      );
       context.room.owe(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
       return { applied, stamp: stampOf(stamp), ...(beforeBytes === undefined ? {} : { before: beforeBytes }) };
     },
@@ -122,8 +130,8 @@ function levelOf(consistency: Consistency): ConsistencyLevel {
   throw badRequest(`There is no consistency ${consistency}; memdb.proto lists the valid ones.`);
 }
 
-function changeOf({ condition, effect, expiry }: ChangeRequest): Change {
-  return { ...conditionOf(condition), ...effectOf(effect), ...expiryOf(expiry) };
+function changeOf({ condition, effect, expiry }: ChangeRequest, nowMs: number): Change {
+  return { ...conditionOf(condition), ...effectOf(effect), ...expiryOf(expiry, nowMs) };
 }
 
 function conditionOf(condition: ChangeRequest['condition']): Pick<Change, 'if'> {
@@ -135,7 +143,7 @@ function conditionOf(condition: ChangeRequest['condition']): Pick<Change, 'if'> 
     case 'ifNotValue':
       return { if: { not: condition.value } };
     case 'ifStamp':
-      return { if: { stamp: { counter: Number(condition.value.counter), node: condition.value.node } } };
+      return { if: { stamp: checkedStamp(Number(condition.value.counter), condition.value.node) } };
     case undefined:
       return {};
   }
@@ -154,12 +162,12 @@ function effectOf(effect: ChangeRequest['effect']): Pick<Change, 'then'> {
   }
 }
 
-function expiryOf(expiry: ChangeRequest['expiry']): Pick<Change, 'expiry'> {
+function expiryOf(expiry: ChangeRequest['expiry'], nowMs: number): Pick<Change, 'expiry'> {
   switch (expiry.case) {
     case 'ttl':
-      return { expiry: { ttlMs: Math.ceil(durationMs(expiry.value)) } };
+      return { expiry: expiryAfter(ttlMsOf(expiry.value), nowMs) };
     case 'expiresAt':
-      return { expiry: { at: timestampDate(expiry.value) } };
+      return { expiry: { at: deadlineOf(expiry.value) } };
     case 'keepExpiry':
       return { expiry: expiry.value ? 'keep' : 'never' };
     case undefined:

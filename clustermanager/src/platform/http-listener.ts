@@ -43,6 +43,16 @@ class Incoming extends IncomingMessage {
   set upgrade(isOffered: boolean | null) {
     this.offersUpgrade = isOffered;
   }
+
+  /** The response, while its client waits for a 100 Continue. */
+  awaitsContinue: ServerResponse | undefined;
+
+  /** Invites the body only when a route reads it, so that a request that is refused by its headers uploads nothing. */
+  override _read(size: number): void {
+    if (this.awaitsContinue?.headersSent === false) this.awaitsContinue.writeContinue();
+    this.awaitsContinue = undefined;
+    super._read(size);
+  }
 }
 
 /** HTTP/1.1, with or without TLS, with a bound on everything that a peer can make large or slow. */
@@ -70,6 +80,8 @@ export class HttpListener {
       this.#responses.set(socket, response);
       if (!this.#server.listening) response.shouldKeepAlive = false;
       this.#arrivals.begin(request);
+      // A backslash is a character of a key, and no slash as it is for a URL parser.
+      request.url = request.url?.replaceAll('\\', '%5C');
       void listener(request, response);
     };
     this.#server =
@@ -80,6 +92,10 @@ export class HttpListener {
     this.#server.maxConnections = CONNECTIONS_MAX;
     this.#server.setTimeout(SILENCE_MS);
     this.#server.on('upgrade', onUpgrade);
+    this.#server.on('checkContinue', (request, response) => {
+      (request as Incoming).awaitsContinue = response;
+      handle(request, response);
+    });
   }
 
   /** Sets the certificate for new connections. Throws, and keeps the old one, if it does not match its key. */

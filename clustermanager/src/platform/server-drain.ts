@@ -2,6 +2,8 @@ import { Server, type Socket } from 'node:net';
 import { STOP_READ_MS, STOP_WORK_MS } from '../limits.js';
 import { realWorld, waitFor } from './world.js';
 
+const STEP_MS = 100;
+
 /** Closes a server without cutting off the answer to a request that it has accepted. */
 export class ServerDrain {
   readonly #server: Server;
@@ -38,7 +40,9 @@ export class ServerDrain {
       this.#onIdle = resolve;
     });
     if (this.#inFlight > 0) await waitFor(realWorld(), idle, STOP_WORK_MS);
-    await waitFor(realWorld(), delivered?.() ?? closed, STOP_READ_MS);
+    const done = delivered?.() ?? closed;
+    // In steps, so that a pause of this process does not use up the time in which it should send.
+    for (let ms = 0; ms < STOP_READ_MS; ms += STEP_MS) await waitFor(realWorld(), done, STEP_MS);
     for (const socket of this.#sockets) socket.destroy();
     // This stops the timers of an HTTP server.
     this.#server.close();

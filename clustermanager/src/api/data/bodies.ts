@@ -1,6 +1,7 @@
 import type { MiddlewareHandler } from 'hono';
 import { BODY_BYTES_MAX, LONG_BYTES_MIN } from '../../limits.js';
 import type { ApiEnvironment } from '../environment.js';
+import { JSON_FORMS, type JsonForm, readJson } from '../json-text.js';
 import { ApiError, badRequest } from '../problem.js';
 import type { DataContext, DataRequest } from './data-context.js';
 
@@ -13,15 +14,28 @@ export function limitValue({ room, options }: DataContext): MiddlewareHandler<Ap
  * Limits the body of routes that take JSON, in which a value may double in size. The body is treated as JSON whatever
  * its Content-Type, since people forget that header and curl sends another by default.
  */
-export function limitJson({ room, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
+export function limitJson(
+  { room, options }: DataContext,
+  form: JsonForm = JSON_FORMS.fields,
+): MiddlewareHandler<ApiEnvironment> {
   const limit = bounded(room, 2 * options.valueBytesMax + BODY_BYTES_MAX);
   return (request, next) =>
-    limit(request, () => {
+    limit(request, async () => {
       const { headers } = request.req.raw;
-      if (hasBody(headers)) headers.set('Content-Type', 'application/json');
-      else headers.delete('Content-Type');
-      return next();
+      if (hasBody(headers)) {
+        headers.set('Content-Type', 'application/json');
+        await takeJson(request, form);
+      } else headers.delete('Content-Type');
+      await next();
     });
+}
+
+/** Reads a body with `readJson`, and leaves the result as `req.text()` and `req.json()`. Throws ApiError. */
+export async function takeJson({ req }: DataRequest, form: JsonForm): Promise<void> {
+  const bytes = new Uint8Array(await req.raw.arrayBuffer().catch(endedEarly));
+  const { text, parsed } = bytes.length === 0 ? { text: '', parsed: {} } : readJson(bytes, form);
+  req.text = async () => text;
+  req.json = async () => parsed as never;
 }
 
 function hasBody(headers: Headers): boolean {

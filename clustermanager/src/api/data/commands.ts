@@ -1,15 +1,16 @@
 import { z } from '@hono/zod-openapi';
 import { type Client, MemDbError } from '@memdb/client';
+import { inexactNumber, jsonParts, storedText } from '@memdb/protocol';
 import { describeCluster } from '../../cluster/describe.js';
-import { BATCH_OPERATIONS_MAX } from '../../limits.js';
+import { BATCH_OPERATIONS_MAX, WORD_BYTES, WORDS_FREE } from '../../limits.js';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords } from '../../options.js';
 import type { Api } from '../environment.js';
-import { badRequest, dataProblemOf } from '../problem.js';
+import { checkedText, JSON_FORMS } from '../json-text.js';
+import { ApiError, badRequest, dataProblemOf } from '../problem.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
 import { ReplyRoom } from './reply-room.js';
-import { textOf } from './values.js';
 
 const commandSchema = z
   .array(z.unknown())
@@ -49,7 +50,7 @@ const many = {
  * implemented in `src/redis/commands/`, and passed in as `options.commands`.
  */
 export function registerCommands(api: Api, context: DataContext): void {
-  const limit = limitJson(context);
+  const limit = limitJson(context, JSON_FORMS.commands);
   const keyCount = (): number => {
     const facts = { name: '', lastError: '', nowMs: context.world.wallMs() };
     return describeCluster(context.watcher, facts).keys;
@@ -60,22 +61,32 @@ export function registerCommands(api: Api, context: DataContext): void {
     if (last?.db !== db) last = { db, runner: context.options.commands(db, keyCount) };
     return last.runner;
   };
+  /** The room of a request, which has reserved what its many keys take while they are in flight. */
+  const roomFor = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyRoom => {
+    const words = asked.reduce((sum, { length }) => sum + length, 0);
+    context.room.take(request.env?.outgoing, (words - WORDS_FREE) * WORD_BYTES);
+    return new ReplyRoom(context.room, request.env?.outgoing);
+  };
   const logOf = (request: DataRequest): CallerLog => {
     const { name, address } = request.get('actor');
     return (event, fields) => context.options.telemetry.log('warn', event, { ...fields, key: name, remote: address });
   };
 
-  api.openapi(route({ ...one, middleware: limit }), async (request) => {
-    const room = new ReplyRoom(context.room, request.env?.outgoing);
-    const [reply = null] = await (await commands()).run([wordsOf(request.req.valid('json'))], room, logOf(request));
+  api.openapi(route({ ...one, middleware: limitJson(context, JSON_FORMS.command) }), async (request) => {
+    const room = roomFor(request, [request.req.valid('json')]);
+    const [reply = null] = await (await commands()).run([wordsOf(await request.req.text())], room, logOf(request));
     if (reply instanceof Error) return refuse(request, reply) as never;
     return room.answer({ result: inJson(reply, isEncoded(request)) }) as never;
   });
 
   const pipeline = { path: '/pipeline', operationId: 'runCommands', summary: 'Runs many commands of Redis' } as const;
   api.openapi(route({ ...many, ...pipeline, middleware: limit }), async (request) => {
-    const room = new ReplyRoom(context.room, request.env?.outgoing);
-    const replies = await (await commands()).run(request.req.valid('json').map(wordsOf), room, logOf(request));
+    const room = roomFor(request, request.req.valid('json'));
+    // Clients put unrelated calls into one pipeline, so a command that cannot be sent fails alone.
+    const asked = jsonParts(await request.req.text()).map(({ source }) => wordsOrRefusal(source));
+    const sound = asked.filter((words): words is CommandWords => !(words instanceof Error));
+    const answered = (await (await commands()).run(sound, room, logOf(request))).values();
+    const replies = asked.map((words) => (words instanceof Error ? words : (answered.next().value ?? null)));
     return room.answer(resultsOf(replies, isEncoded(request))) as never;
   });
 
@@ -85,15 +96,32 @@ export function registerCommands(api: Api, context: DataContext): void {
     summary: 'Runs commands of Redis in one step, on one key; commands that only write may have several',
   } as const;
   api.openapi(route({ ...many, ...transaction, middleware: limit }), async (request) => {
-    const room = new ReplyRoom(context.room, request.env?.outgoing);
-    const replies = await (await commands()).transact(request.req.valid('json').map(wordsOf), room, logOf(request));
+    const room = roomFor(request, request.req.valid('json'));
+    const asked = jsonParts(await request.req.text()).map(({ source }) => wordsOf(source));
+    const replies = await (await commands()).transact(asked, room, logOf(request));
     if (replies instanceof Error) return refuse(request, replies) as never;
     return room.answer(resultsOf(replies, isEncoded(request))) as never;
   });
 }
 
-function wordsOf(command: readonly unknown[]): CommandWords {
-  return command.map((word) => new Uint8Array(Buffer.from(textOf(word))));
+/** The words of a command, from its JSON text. Throws ApiError. */
+function wordsOf(json: string): CommandWords {
+  return jsonParts(json).map(({ source }) => new Uint8Array(Buffer.from(checkedText(wordOf(source)))));
+}
+
+/** A whole number becomes its digits, since programs write a count as 60.0 or 1e3 too. */
+function wordOf(source: string): string {
+  const isWhole = Number.isSafeInteger(Number(source)) && inexactNumber(source) === undefined;
+  return isWhole ? `${Number(source)}` : storedText(source);
+}
+
+function wordsOrRefusal(json: string): CommandWords | Error {
+  try {
+    return wordsOf(json);
+  } catch (error) {
+    if (error instanceof ApiError) return new Error(`ERR ${error.message}`);
+    throw error;
+  }
 }
 
 /** Whether the client wants text and bytes in base64. */

@@ -2,7 +2,7 @@ import { universalServerRequestFromFetch, universalServerResponseToFetch } from 
 import type { MiddlewareHandler } from 'hono';
 import { createCalls } from '../../grpc/calls.js';
 import type { Api, ApiEnvironment } from '../environment.js';
-import { authenticate, checkPath } from '../guards.js';
+import { authenticate, checkFaithful } from '../guards.js';
 import { newApi } from '../route-parts.js';
 import { registerAdd } from './add.js';
 import { registerBatch } from './batch.js';
@@ -34,7 +34,7 @@ export function addData(app: Api, context: DataContext, before: readonly Middlew
     const guard: MiddlewareHandler<ApiEnvironment> = (request, next) => {
       request.set('kind', kind);
       authenticate(request, context, ['client', 'admin']);
-      checkPath(request.req.url);
+      checkFaithful(request);
       if (request.req.method === 'POST' || request.req.path === '/delete') refuseConditions(request.req.raw.headers);
       return next();
     };

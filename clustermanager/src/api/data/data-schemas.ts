@@ -1,24 +1,20 @@
 import { z } from '@hono/zod-openapi';
+import { parseDurationMs } from '@memdb/protocol';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
 import { exact } from '../route-parts.js';
-import { hasOneValue, keyQuery, ONE_VALUE } from '../schemas.js';
+import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../schemas.js';
 
 /** The schemas of the data routes. */
-
-const MS_PER_UNIT: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-
-const TTL = /^(\d{1,12})(ms|s|m|h|d)$/;
 
 /** A time to live. The unit is required, so that seconds cannot be mistaken for milliseconds. */
 const ttlSchema = z
   .string()
-  .regex(TTL, 'it is a time with its unit, such as 500ms, 30s, 5m, 2h or 7d')
-  .describe('time after which the value is over, such as 500ms, 30s, 5m, 2h or 7d; it stays when absent');
+  .refine((ttl) => (ttlMsOf(ttl) ?? 0) >= 1, 'it is a time from 1ms on with its unit, such as 500ms, 30s, 5m, 2h or 7d')
+  .describe('time after which the value is over, such as 500ms, 30s, 1h30m or 7 days; it stays when absent');
 
-/** Converts a `ttl` such as "30s" to the client's option. */
-export function lifetimeOf(ttl: string | undefined): { readonly ttlMs?: number } {
-  const [, number, unit = ''] = TTL.exec(ttl ?? '') ?? [];
-  return number === undefined ? {} : { ttlMs: Number(number) * (MS_PER_UNIT[unit] ?? 1) };
+/** The milliseconds of a `ttl` such as "30s". */
+export function ttlMsOf(ttl: string | undefined): number | undefined {
+  return ttl === undefined ? undefined : parseDurationMs(ttl);
 }
 
 const consistency = z
@@ -30,6 +26,7 @@ export const readQuery = exact({ ...keyQuery.shape, consistency });
 export const writeQuery = exact({ ...keyQuery.shape, consistency, ttl: ttlSchema.optional() });
 
 export const readHeaders = z.object({
+  'if-match': z.string().optional().describe('ETags: 412 unless one is that of the value'),
   'if-none-match': z.string().optional().describe('ETags that the client has: 304 when one is that of the value'),
 });
 
@@ -58,30 +55,23 @@ export const amountSchema = exact({
     .describe('a whole number of 64 bits, as text beyond 2^53; 1 when absent. Negative ones subtract'),
 });
 
-/** A value in a JSON body. A string is stored as it is, anything else as its JSON text. */
+/** A value in a JSON body. A string is stored as it is, anything else as it was written. */
 export const valueSchema = z
   .unknown()
   .refine((value) => value !== undefined && value !== null, 'it is missing; text, a number or any other JSON will do')
   .openapi({ description: 'text as it is; a number, an object and so on as JSON' });
 
-/** UTF-8 cannot encode a lone surrogate, so such a key would be stored as a different one. */
-const isWhole = (text: string): boolean => !/\p{Surrogate}/u.test(text);
-const HALF_A_PAIR = 'a key cannot have half of a surrogate pair';
-const textKey = z.string().min(1).refine(isWhole, HALF_A_PAIR);
+const textKey = z.string().min(1);
 
 export const pairSchema = exact({ key: textKey, value: valueSchema, ttl: ttlSchema.optional() });
 
-export const createSchema = z
-  .record(z.string().min(1), valueSchema)
-  .refine((pairs) => Object.keys(pairs).length === 1, 'it has one key with its value, such as {"user:1":"Ada"}')
-  .refine((pairs) => Object.keys(pairs).every(isWhole), HALF_A_PAIR)
-  .openapi({ example: { 'user:1': 'Ada' } });
+export const createSchema = z.record(z.string().min(1), valueSchema).openapi({ example: { 'user:1': 'Ada' } });
 
 export const namedKeySchema = exact({ key: textKey.optional() });
 
 const batchKey = {
   key: textKey.optional(),
-  keyBase64: z.base64().min(1).optional().describe('for keys that are no text'),
+  keyBase64: base64Schema.min(1).optional().describe('for keys that are no text'),
 };
 const ONE_KEY = { message: 'give key or keyBase64, one of them' };
 const hasOneKey = (operation: { key?: string | undefined; keyBase64?: string | undefined }): boolean =>
@@ -94,7 +84,7 @@ const batchOperationSchema = z
       do: z.literal('set'),
       ...batchKey,
       value: z.string().optional(),
-      valueBase64: z.base64().optional(),
+      valueBase64: base64Schema.optional(),
       ttl: ttlSchema.optional(),
     }),
     exact({ do: z.literal('delete'), ...batchKey }),

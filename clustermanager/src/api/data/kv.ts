@@ -1,14 +1,15 @@
 import type { z } from '@hono/zod-openapi';
 import type { Api } from '../environment.js';
+import { expiryOf, store } from '../expiry.js';
 import { keyOf } from '../key-parameter.js';
-import { ApiError, badRequest } from '../problem.js';
+import { badRequest } from '../problem.js';
 import { checked, emptyResponse, failures, rawBody, rawResponse, route } from '../route-parts.js';
 import { keyParameter } from '../schemas.js';
 import { endedEarly, limitValue } from './bodies.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
-import { lifetimeOf, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
+import { readHeaders, readQuery, ttlMsOf, writeHeaders, writeQuery } from './data-schemas.js';
 import { answerValue, deleteKey, done } from './values.js';
-import { conditionOf, etagOf } from './versions.js';
+import { conditionFailed, conditionOf, etagOf } from './versions.js';
 
 /** A key may contain slashes, since proxies decode `%2F`, and line breaks, which `.` would not match. */
 const PATH = '/v1/kv/{key{[^]+}}';
@@ -59,14 +60,14 @@ export function registerKv(api: Api, context: DataContext): void {
     const { key, ttl, consistency } = asked(writeQuery, request);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
     const value = new Uint8Array(await request.req.arrayBuffer().catch(endedEarly));
-    const lifetime = lifetimeOf(ttl);
+    const ttlMs = ttlMsOf(ttl);
     const db = await openData(context);
     if (condition === undefined) {
-      await db.set(key, value, { consistency: consistency ?? 'quorum', ...lifetime });
+      await store(db, context.world, { key, value, ttlMs }, { consistency: consistency ?? 'quorum' });
       return done();
     }
     checkSerial(consistency);
-    const expiry = lifetime.ttlMs === undefined ? 'never' : { ttlMs: lifetime.ttlMs };
+    const expiry = expiryOf(ttlMs, context.world);
     const { applied, stamp } = await db.change(key, { if: condition, then: { set: value }, expiry });
     if (!applied) throw conditionFailed();
     return done({ ETag: etagOf(stamp) });
@@ -93,10 +94,6 @@ export function registerKv(api: Api, context: DataContext): void {
 function asked<Query extends z.infer<typeof readQuery>>(schema: z.ZodType<Query>, { req }: DataRequest) {
   const query = checked(schema, req.query());
   return { ...query, key: keyOf(checked(keyParameter, req.param()), query) };
-}
-
-function conditionFailed(): ApiError {
-  return new ApiError(412, 'condition-failed', 'The key does not meet the condition in If-Match or If-None-Match.');
 }
 
 function checkSerial(consistency: string | undefined): void {

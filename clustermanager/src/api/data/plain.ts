@@ -1,10 +1,13 @@
+import { jsonParts, storedText } from '@memdb/protocol';
 import type { Api } from '../environment.js';
+import { store } from '../expiry.js';
+import { JSON_FORMS } from '../json-text.js';
 import { ApiError, badRequest } from '../problem.js';
 import { emptyResponse, failures, jsonBody, noQuery, rawResponse, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, openData } from './data-context.js';
-import { createSchema, lifetimeOf, namedKeySchema, pairSchema } from './data-schemas.js';
-import { answerValue, deleteKey, done, textOf } from './values.js';
+import { createSchema, namedKeySchema, pairSchema, ttlMsOf } from './data-schemas.js';
+import { answerValue, deleteKey, done } from './values.js';
 
 /** Unlike a 204, a 201 has to state that its body is empty. */
 const EMPTY = { 'Content-Length': '0' };
@@ -46,10 +49,12 @@ const create = {
 /** The short forms that people type first. */
 export function registerPlain(api: Api, context: DataContext): void {
   const limit = limitJson(context);
+  const limitPair = limitJson(context, JSON_FORMS.value);
 
-  api.openapi(route({ ...set, middleware: limit }), async (request) => {
-    const { key, value, ttl } = request.req.valid('json');
-    await (await openData(context)).set(key, textOf(value), lifetimeOf(ttl));
+  api.openapi(route({ ...set, middleware: limitPair }), async (request) => {
+    const { key, ttl } = request.req.valid('json');
+    const { source = '' } = jsonParts(await request.req.text()).find(({ name }) => name === 'value') ?? {};
+    await store(await openData(context), context.world, { key, value: storedText(source), ttlMs: ttlMsOf(ttl) });
     return done() as never;
   });
 
@@ -62,14 +67,19 @@ export function registerPlain(api: Api, context: DataContext): void {
     ['delete', 'deleteNamed'],
   ] as const) {
     api.openapi(route({ ...removal, method, operationId, middleware: limit }), async (request) => {
-      await deleteKey(context, named(request.req.valid('query').key ?? request.req.valid('json').key), {});
+      await deleteKey(context, named(request.req.valid('query').key, request.req.valid('json').key), {});
       return done() as never;
     });
   }
 
-  api.openapi(route({ ...create, middleware: limit }), async (request) => {
-    const [[key, value] = ['', '']] = Object.entries(request.req.valid('json'));
-    const { applied } = await (await openData(context)).change(key, { if: 'absent', then: { set: textOf(value) } });
+  api.openapi(route({ ...create, middleware: limitPair }), async (request) => {
+    const pairs = jsonParts(await request.req.text());
+    const [{ name: key, source } = { name: undefined, source: '' }] = pairs;
+    if (key === undefined || pairs.length > 1) {
+      throw badRequest('The request has one key with its value, such as {"user:1":"Ada"}.');
+    }
+    const change = { if: 'absent', then: { set: storedText(source) } } as const;
+    const { applied } = await (await openData(context)).change(key, change);
     if (!applied) throw new ApiError(409, 'key-exists', 'The key has a value already; POST /set replaces it.');
     return new Response(null, {
       status: 201,
@@ -78,7 +88,8 @@ export function registerPlain(api: Api, context: DataContext): void {
   });
 }
 
-function named(key: string | undefined): string {
-  if (key !== undefined) return key;
+function named(inQuery: string | undefined, inBody = inQuery): string {
+  if (inQuery !== undefined && inQuery !== inBody) throw badRequest('Query and body name different keys; keep one.');
+  if (inBody !== undefined) return inBody;
   throw badRequest('Name the key: ?key=user:1, or {"key":"user:1"} as the body.');
 }

@@ -1,7 +1,7 @@
 import type { ReadOptions, Version } from '@memdb/client';
-import { ApiError, badRequest } from '../problem.js';
+import { ApiError } from '../problem.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
-import { etagOf, hasVersion } from './versions.js';
+import { conditionFailed, etagOf, hasVersion } from './versions.js';
 
 /** Headers for all data: no cache may store it, and no browser may guess its type. */
 export const PRIVATE = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
@@ -15,6 +15,8 @@ export async function answerValue(
 ): Promise<Response> {
   const { bytes, stamp, expiresAt }: Version = await (await openData(context)).getVersion(key, options);
   if (bytes === undefined) throw noSuchKey();
+  const ifMatch = request.req.header('If-Match');
+  if (ifMatch !== undefined && !hasVersion(ifMatch, etagOf(stamp))) throw conditionFailed();
   const headers: Record<string, string> = { ...PRIVATE, ETag: etagOf(stamp) };
   if (expiresAt !== undefined) headers.Expires = expiresAt.toUTCString();
   if (hasVersion(request.req.header('If-None-Match'), etagOf(stamp)))
@@ -40,13 +42,4 @@ export function noSuchKey(): ApiError {
 /** Success without a body. */
 export function done(headers: Record<string, string> = {}): Response {
   return new Response(null, { status: 204, headers });
-}
-
-/** The text that a JSON value is stored as. Throws ApiError for numbers that may have lost digits in parsing. */
-export function textOf(value: unknown): string {
-  if (typeof value === 'string') return value;
-  return JSON.stringify(value, (_name, part: unknown) => {
-    if (typeof part !== 'number' || Math.abs(part) <= Number.MAX_SAFE_INTEGER) return part;
-    throw badRequest('A number beyond 2^53 loses digits in JSON: send it as text, in quotes.');
-  });
 }

@@ -1,5 +1,5 @@
 import type { Change, Stamp } from '@memdb/client';
-import { badRequest } from '../problem.js';
+import { ApiError, badRequest } from '../problem.js';
 
 /** The ETag of a version is its stamp, which is unique for the key. */
 export function etagOf({ counter, node }: Stamp): string {
@@ -21,8 +21,18 @@ export function conditionOf(ifMatch: string | undefined, ifNoneMatch: string | u
   if (ifMatch === undefined) return undefined;
   if (ifMatch.trim() === '*') return 'present';
   const [, counter, node] = ETAG.exec(ifMatch) ?? [];
-  if (counter !== undefined) return { stamp: { counter: Number(counter), node: Number(node) } };
+  if (counter !== undefined) return { stamp: checkedStamp(Number(counter), Number(node)) };
   throw badRequest('If-Match is *, or one ETag that GET has answered with.');
+}
+
+/** Throws ApiError for numbers that a stamp cannot hold. Cut to size, they would name another version. */
+export function checkedStamp(counter: number, node: number): Stamp {
+  if (Number.isSafeInteger(counter) && node <= 0xffff) return { counter, node };
+  throw badRequest('No version has this stamp; give one that a read has answered with.');
+}
+
+export function conditionFailed(): ApiError {
+  return new ApiError(412, 'condition-failed', 'The key does not meet the condition in If-Match or If-None-Match.');
 }
 
 /** Throws ApiError if a request has a condition. For write routes that would otherwise ignore it. */
@@ -31,8 +41,7 @@ export function refuseConditions(headers: Headers): void {
   throw badRequest('If-Match and If-None-Match are for PUT and DELETE of /v1/kv/{key}.');
 }
 
-/** Whether `If-None-Match` lists this ETag, or is `*`. */
-export function hasVersion(ifNoneMatch: string | undefined, etag: string): boolean {
-  if (ifNoneMatch === undefined) return false;
-  return ifNoneMatch.split(',').some((one) => one.trim() === '*' || one.trim().replace(/^W\//, '') === etag);
+/** Whether `If-Match` or `If-None-Match` lists this ETag, or is `*`. */
+export function hasVersion(etags: string | undefined, etag: string): boolean {
+  return etags?.split(',').some((one) => one.trim() === '*' || one.replace(ETAG, '"$1-$2"') === etag) ?? false;
 }

@@ -4,7 +4,7 @@ import { bearerToken } from '../../auth/tokens.js';
 import { WATCH_BEGIN_MS } from '../../limits.js';
 import { waitFor } from '../../platform/world.js';
 import type { Api } from '../environment.js';
-import { principalOf } from '../guards.js';
+import { checkFaithful, principalOf } from '../guards.js';
 import { keyOf } from '../key-parameter.js';
 import { ApiError, badRequest, dataProblemOf } from '../problem.js';
 import { checked, exact, failures, route } from '../route-parts.js';
@@ -60,6 +60,7 @@ export function registerWatch(api: Api, context: DataContext): void {
 }
 
 async function answerWatch(request: DataRequest, context: DataContext, token: string | undefined): Promise<Response> {
+  checkFaithful(request);
   const asked = checked(query, request.req.query());
   const { key, prefix = key ?? '', from, counters } = asked;
   if (key !== undefined && asked.prefix !== undefined) throw badRequest('Give prefix or key, not both.');

@@ -1,0 +1,106 @@
+import { inexactNumber, isWellFormed, jsonParts, textOfUtf8 } from '@memdb/protocol';
+import { BATCH_OPERATIONS_MAX, JSON_COMMAND_ITEMS_MAX, JSON_FIELD_ITEMS_MAX, JSON_VALUE_ITEMS_MAX } from '../limits.js';
+import { type ApiError, badRequest } from './problem.js';
+
+/** What a route expects of its JSON before a schema sees it. */
+export interface JsonForm {
+  /** Most items of arrays and members of objects, on all levels together. */
+  readonly itemsMax: number;
+  /** Most of them on the first level. */
+  readonly outerItemsMax: number;
+  /**
+   * Which parts must come out of `JSON.parse` as they were written: all, only the names and strings of the first level,
+   * or none. The route takes the other parts from the text.
+   */
+  readonly exact: 'all' | 'outer' | 'none';
+  readonly advice: string;
+}
+
+const OF_BATCH = `A batch has at most ${BATCH_OPERATIONS_MAX} operations.`;
+const OF_COMMANDS = { itemsMax: JSON_COMMAND_ITEMS_MAX, exact: 'none' } as const;
+
+export const JSON_FORMS = {
+  fields: { itemsMax: JSON_FIELD_ITEMS_MAX, outerItemsMax: BATCH_OPERATIONS_MAX, exact: 'all', advice: OF_BATCH },
+  value: {
+    ...{ itemsMax: JSON_VALUE_ITEMS_MAX, outerItemsMax: BATCH_OPERATIONS_MAX, exact: 'outer' },
+    advice: 'Send a larger value as the body of PUT /v1/kv/{key}.',
+  },
+  command: { ...OF_COMMANDS, outerItemsMax: JSON_COMMAND_ITEMS_MAX, advice: 'Split the command.' },
+  commands: { ...OF_COMMANDS, outerItemsMax: BATCH_OPERATIONS_MAX, advice: 'Send fewer commands at once.' },
+} as const satisfies Record<string, JsonForm>;
+
+/** No request nests its fields deeper. It bounds the work of `checkExact`. */
+const FIELD_DEPTH_MAX = 5;
+const BYTE_ORDER_MARK = '\ufeff';
+
+/** Parses a body. Throws ApiError if that would alter it, or take too much memory. */
+export function readJson(bytes: Uint8Array, form: JsonForm): { readonly text: string; readonly parsed: unknown } {
+  const decoded = textOfUtf8(bytes);
+  if (decoded === undefined) {
+    throw badRequest('JSON must be UTF-8. Send other bytes in base64, or as the body of PUT /v1/kv/{key}.');
+  }
+  const text = decoded.startsWith(BYTE_ORDER_MARK) ? decoded.slice(1) : decoded;
+  checkSize(text, form);
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(text);
+  } catch {
+    throw badRequest('Malformed JSON in request body.');
+  }
+  if (form.exact !== 'none') checkExact(text, form.exact, 1);
+  return { text, parsed };
+}
+
+/** Counts the items by their commas and opening brackets, in text that may be malformed. */
+function checkSize(text: string, { itemsMax, outerItemsMax, advice }: JsonForm): void {
+  let items = 0;
+  let outerItems = 0;
+  let depth = 0;
+  for (let at = 0; at < text.length; at++) {
+    const character = text[at];
+    if (character === '"') {
+      for (at++; at < text.length && text[at] !== '"'; at++) if (text[at] === '\\') at++;
+    } else if (character === ']' || character === '}') depth--;
+    else if (character === ',' || character === '[' || character === '{') {
+      if (character !== ',') depth++;
+      if (++items > itemsMax) throw tooMany(`${itemsMax} items`, advice);
+      if (depth === 1 && ++outerItems > outerItemsMax) throw tooMany(`${outerItemsMax} items at its top`, advice);
+    }
+  }
+}
+
+function tooMany(limit: string, advice: string): ApiError {
+  return badRequest(`The JSON of this request has at most ${limit}. ${advice}`);
+}
+
+function checkExact(json: string, exact: 'all' | 'outer', depth: number): void {
+  if (depth > FIELD_DEPTH_MAX) throw badRequest('The JSON of this request is nested deeper than its fields are.');
+  const names = new Set<string>();
+  for (const { name, source } of jsonParts(json)) {
+    if (name !== undefined) {
+      if (names.has(name))
+        throw badRequest(`The field ${JSON.stringify(name.slice(0, 100))} is given twice; keep one.`);
+      names.add(checkedText(name));
+    }
+    if (source.startsWith('"')) {
+      // The text is UTF-8, so only an escape can be half of a pair.
+      if (/\\ud/i.test(source)) checkedText(JSON.parse(source) as string);
+    } else if (exact === 'outer') continue;
+    else if (/^[[{]/.test(source)) checkExact(source, exact, depth + 1);
+    else if (/^[-\d]/.test(source) && !isExact(source)) {
+      throw badRequest(`The number ${source.slice(0, 100)} loses digits in JSON: send it as text, in quotes.`);
+    }
+  }
+}
+
+/** Beyond 2^53 a number is used as an integer of 64 bits, so each of its digits counts. */
+function isExact(number: string): boolean {
+  if (Math.abs(Number(number)) <= Number.MAX_SAFE_INTEGER) return inexactNumber(number) === undefined;
+  return /^-?\d{1,20}$/.test(number) && BigInt(number) === BigInt(Number(number));
+}
+
+/** Throws ApiError for text that UTF-8 cannot encode. */
+export function checkedText(text: string): string {
+  if (isWellFormed(text)) return text;
+  throw badRequest('Text cannot have half of a surrogate pair, such as "\\ud800". Send such data as bytes.');
+}

@@ -1,0 +1,69 @@
+import type { DescMessage } from '@bufbuild/protobuf';
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
+import { JSON_FORMS, readJson } from '../api/json-text.js';
+import { badRequest } from '../api/problem.js';
+import { BATCH_OPERATIONS_MAX } from '../limits.js';
+import { callError } from './failures.js';
+import { timeInJson } from './times.js';
+
+/** Checks of a request that come before Connect decodes it, which takes a hundred times the size of short entries. */
+
+/** In all protocols but unary Connect, a flag and a length precede each message. */
+const ENVELOPE_BYTES = 5;
+
+/** Replaces Connect's decoder of JSON bytes, so that the rules of the HTTP routes hold here too. */
+export const jsonDecoder = {
+  decode(bytes: Uint8Array): string {
+    try {
+      const { text, parsed } = readJson(bytes, JSON_FORMS.fields);
+      return respellTimes(parsed) ? JSON.stringify(parsed) : text;
+    } catch (error) {
+      throw callError(error);
+    }
+  },
+};
+
+/** Returns whether it has changed any. */
+function respellTimes(json: unknown): boolean {
+  if (typeof json !== 'object' || json === null) return false;
+  let isChanged = false;
+  for (const [name, value] of Object.entries(json)) {
+    const time = typeof value === 'string' ? timeInJson(name, value) : undefined;
+    if (time !== undefined) Object.assign(json, { [name]: time });
+    if (respellTimes(value) || (time !== undefined && time !== value)) isChanged = true;
+  }
+  return isChanged;
+}
+
+/** Throws ApiError if the body of a GetMany or SetMany has too many entries. `readJson` counts those in JSON. */
+export function checkBatchBody(body: Uint8Array, contentType: string, schema: DescMessage): void {
+  if (/^application\/(?:[\w-]+\+)?json/i.test(contentType)) return;
+  let message = body;
+  if (!/^application\/proto/i.test(contentType) && body.length >= ENVELOPE_BYTES) {
+    message = body.subarray(ENVELOPE_BYTES);
+    // Connect decodes a second message before it refuses it.
+    const length = new DataView(body.buffer, body.byteOffset).getUint32(1);
+    if (message.length > length) throw badRequest('This call takes one message.');
+  }
+  if (entriesIn(message, schema) > BATCH_OPERATIONS_MAX)
+    throw badRequest(`A call has at most ${BATCH_OPERATIONS_MAX} keys.`);
+}
+
+/** Counts up to one more than is allowed. A batch has one list, and otherwise only enums. */
+function entriesIn(message: Uint8Array, { fields }: DescMessage): number {
+  const reader = new BinaryReader(message);
+  let entries = 0;
+  try {
+    while (reader.pos < reader.len && entries <= BATCH_OPERATIONS_MAX) {
+      const [field, wireType] = reader.tag();
+      // The decoder reads a known field by its declared type, and would then see other entries than this count does.
+      const declared = fields.find(({ number }) => number === field);
+      const isEntry = declared?.fieldKind === 'list';
+      if (isEntry) entries++;
+      reader.skip(declared === undefined ? wireType : isEntry ? WireType.LengthDelimited : WireType.Varint, field);
+    }
+  } catch {
+    throw badRequest('The message is malformed.');
+  }
+  return entries;
+}
