@@ -12,6 +12,8 @@ test('more clients than a node has descriptors for leave it those for its log', 
   const node = await prepare(t);
   const server = startMemDb(t, ['server', '--config', node.configFile], {
     directory: node.directory,
+    // Without it, a container's memory limit would cause the first warning.
+    environment: { MEMDB_STORAGE_MAX_MEMORY: '64MiB' },
     through: ['sh', '-c', `ulimit -n ${LIMIT}; exec "$@"`, 'sh'],
   });
   const warning = await server.logged('config-warning');

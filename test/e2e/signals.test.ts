@@ -2,7 +2,7 @@ import { chmodSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import test from 'ava';
-import { startMemDb } from './memdb-process.js';
+import { runMemDb, startMemDb } from './memdb-process.js';
 import { makeKey, prepare, start } from './single-node.js';
 
 /** Standard error is a file on a disk that is full. */
@@ -63,6 +63,26 @@ test('a node that is the first process of a container ends when it is asked to, 
   const children = readFileSync(`/proc/${server.pid}/task/${server.pid}/children`, 'utf8');
   process.kill(Number(children), 'SIGTERM');
   t.is((await server.ended).code, 0);
+});
+
+test('in a container, a node warns of the memory limit, and memdb kill finds it and ends it as process 1', async (t) => {
+  if (process.getuid?.() !== 0) {
+    t.pass('skipped: only root can make a PID namespace');
+    return;
+  }
+  const node = await prepare(t);
+  writeFileSync(node.keysFile, readFileSync(node.keysFile, 'utf8') + (await makeKey(t, 'admin', 'root')).table);
+  const limit = 'mount -t tmpfs none /sys/fs/cgroup && echo 268435456 > /sys/fs/cgroup/memory.max && exec "$@"';
+  const server = startMemDb(t, ['server', '--config', node.configFile], {
+    directory: node.directory,
+    through: ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc', 'sh', '-c', limit, 'sh'],
+  });
+  t.regex(`${(await server.logged('config-warning')).message}`, /memory limit is 256 MiB.* to "85MiB" or less/);
+  await server.logged('serving');
+  const environment = { MEMDB_AUTH_KEYS_FILE: node.keysFile, MEMDB_NODE_LISTEN: `127.0.0.1:${node.port}` };
+  const killed = await runMemDb(t, ['kill', '1', '--yes'], { directory: node.directory, environment });
+  t.is(killed.code, 0, killed.stderr);
+  t.is((await server.ended).code, 137);
 });
 
 test('a manager follows its keys and token files through a rotation, and reloads on SIGHUP', async (t) => {

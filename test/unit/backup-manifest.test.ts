@@ -6,10 +6,12 @@ import { requireManifest } from '../../src/cli/backup/backup-manifest.js';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
 
 test('nobody who takes the log of a node for a backup is told to make a backup in there', (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'memdb-manifest-'));
+  const directory = mkdtempSync(join(tmpdir(), 'memdb manifest-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
   const require = () => requireManifest(new FileDisk(directory), directory);
-  t.throws(require, { message: /make one with `memdb backup --to / });
+  t.throws(require, { message: /make one with `memdb backup --to '.*'`/ });
+  writeFileSync(join(directory, 'identity.json'), '');
+  t.throws(require, { message: /the data directory of a node, and no backup.*`memdb salvage --from '/ });
   writeFileSync(join(directory, '0000000000000001.seg'), '');
-  t.throws(require, { message: /the log of a node.*memdb log verify .*0001\.seg$/ });
+  t.throws(require, { message: /the log of a node.*memdb log verify .*0001\.seg'$/ });
 });

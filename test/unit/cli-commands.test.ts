@@ -1,11 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Client, QuorumGetResult } from '@memdb/client';
 import { MemDbError } from '@memdb/client';
-import { newNodeUuid } from '@memdb/protocol';
+import { newNodeUuid, parseUrl } from '@memdb/protocol';
 import test from 'ava';
 import { commandsFor } from '../../src/cli/command-table.js';
+import { CliError } from '../../src/cli/context/cli-error.js';
 import type { CliIo } from '../../src/cli/context/cli-io.js';
 import { runCli } from '../../src/cli/program.js';
 import { parseKeys } from '../../src/config/key-ring.js';
@@ -50,11 +48,13 @@ interface RunOptions {
   /** The role of the key in the URL; connections of another one are refused. */
   readonly keyRole?: 'client' | 'admin' | 'node';
   readonly input?: Uint8Array;
-  readonly onConnect?: () => void;
+  readonly onConnect?: (options?: object) => void;
   readonly nowMs?: () => number;
   /** Of standard input. */
   readonly lines?: readonly string[];
   readonly files?: Readonly<Record<string, Uint8Array>>;
+  /** A file that this user may not read. */
+  readonly forbidden?: string;
   readonly terminal?: boolean;
   /** What a person types when asked; nobody can be asked without it. */
   readonly answer?: string;
@@ -90,7 +90,11 @@ async function run(words: readonly string[], options: RunOptions = {}): Promise<
       yield (path === '-' ? options.input : options.files?.[path]) ?? new Uint8Array();
     },
     readFile: (path) => options.files?.[path] ?? new Uint8Array(),
-    readFileIfExists: (path) => options.files?.[path],
+    readFileIfExists: (path) => {
+      if (path !== options.forbidden) return options.files?.[path];
+      const cause = Object.assign(new Error('EACCES'), { code: 'EACCES' });
+      throw new CliError('file-unreadable', 1, `cannot read ${path}: permission denied`, cause);
+    },
   };
   const close = async (): Promise<void> => {
     closed = true;
@@ -102,7 +106,7 @@ async function run(words: readonly string[], options: RunOptions = {}): Promise<
     commandsFor,
     connect: async (target, given) => {
       connectedTo = String(target);
-      options.onConnect?.();
+      options.onConnect?.(given);
       const role = given?.role ?? 'client';
       if (options.keyRole !== undefined && options.keyRole !== role) {
         throw new MemDbError('authentication-failed', `no key of role ${role}`);
@@ -337,6 +341,56 @@ test('the cluster comes from --url, then MEMDB_URL, then the development cluster
   t.regex(none.errors, /MEMDB_URL.*memdb dev/);
 });
 
+function keysFile(...keys: (readonly [id: string, role: string])[]): Uint8Array {
+  const tables = keys.map(([id, role]) => `[[key]]\nid = "${id}"\nrole = "${role}"\nsecret = "${'A'.repeat(43)}"\n`);
+  return Buffer.from(tables.join(''));
+}
+
+test('on an installed node, commands find their cluster in /etc/memdb, and say what to do if they cannot', async (t) => {
+  const client: FakeClient = { contains: async () => true };
+  const [config, keys] = ['/etc/memdb/memdb.toml', '/etc/memdb/keys.toml'];
+  const node = '[node]\nlisten = "*:7"\nadvertise = "db1:7"\n[cluster]\nseeds = ["db1:7", "db2:7"]\n';
+  const files = { [config]: Buffer.from(node), [keys]: keysFile(['app', 'client'], ['ops', 'admin']) };
+  const on = (options: RunOptions) => run(['contains', 'k'], { client, files, environment: {}, ...options });
+  const found = async (options: RunOptions) => {
+    const { keyId, seeds, caFile } = parseUrl((await on(options)).connectedTo ?? '');
+    return [keyId, seeds.map(({ host }) => host).join(), caFile];
+  };
+  t.deepEqual(await found({ keyRole: 'admin' }), ['ops', '127.0.0.1,db1,db2', undefined]);
+  const tls = { MEMDB_TLS_CERT: 'c', MEMDB_TLS_KEY: 'k', MEMDB_TLS_CA: '/my ca.pem' };
+  t.deepEqual(await found({ environment: tls }), ['ops', 'db1,db2', '/my ca.pem']);
+  const pod = { files: { '/k': keysFile(['app', 'client']) }, environment: { MEMDB_AUTH_KEYS_FILE: '/k' } };
+  t.is((await on({ ...pod, keyRole: 'client' })).code, 0);
+  t.is((await on({ environment: { MEMDB_URL: url }, forbidden: config })).connectedTo, url);
+
+  for (const forbidden of [config, keys]) {
+    const { code, errors } = await on({ forbidden });
+    t.is(code, 1);
+    t.regex(
+      errors,
+      new RegExp(`cannot read ${forbidden}: permission denied; run this with sudo .* --url or MEMDB_URL`),
+    );
+  }
+  t.regex(
+    (await on({ files: { [config]: files[config] } })).errors,
+    /no \/etc\/memdb\/keys.toml .* copy the keys file/,
+  );
+  t.regex((await on({ files: { [keys]: keysFile(['peers', 'node']) } })).errors, /no key of role admin or client/);
+  const down = await on({ connectError: new MemDbError('unavailable', 'no node answered') });
+  t.regex(down.errors, /systemctl status memdb/);
+  t.notRegex(down.errors, /npm|npx/);
+});
+
+test('the longer --timeout that an error suggests applies to all requests of status', async (t) => {
+  const timeouts: unknown[] = [];
+  const nodes = [{ number: 1, uuid: testUuid(1), address: 'h:1', standing: 'member' }];
+  const topology = async () => ({ ...SETTLED, nodes, partitions: 0, clusterId: new Uint8Array(16) });
+  const status = async (_node: number, options: object) => timeouts.push(options) && {};
+  const onConnect = (options?: object): void => void timeouts.push(options);
+  await run(['status', '--timeout', '9s'], { client: { admin: { topology, status } }, onConnect });
+  t.deepEqual(timeouts, [{ connectTimeoutMs: 9000, timeoutMs: 9000 }, { timeoutMs: 9000 }]);
+});
+
 test('what needs no administrator takes a key of either role, so that one URL does for all commands', async (t) => {
   const topology = async (): Promise<object> => ({ epoch: 7, nodes: [], owners: [], partitions: 0 });
   const client: FakeClient = { admin: { topology }, contains: async () => true };
@@ -500,7 +554,10 @@ test('kill asks by the name of the node, does nothing without a yes, and needs -
   ];
   const client: FakeClient = {
     topology: { nodes },
-    admin: { kill: async (node: number, { graceful }: { graceful: boolean }) => void killed.push([node, graceful]) },
+    admin: {
+      kill: async (node: number, { graceful }: { graceful: boolean }) => void killed.push([node, graceful]),
+      status: () => Promise.reject(new MemDbError('connection-lost', 'it was closed')),
+    },
   };
   const refused = await run(['kill', '2'], { client, answer: 'n' });
   t.regex(refused.errors, /Kill node 2 \(10\.0\.0\.2:10000\)\? \[y\/N\] memdb: nothing was done/);
@@ -514,6 +571,24 @@ test('kill asks by the name of the node, does nothing without a yes, and needs -
     [2, false],
     [2, true],
   ]);
+});
+
+test('kill says that a node was killed only once its process is gone', async (t) => {
+  const topology = { nodes: [{ number: 2, id: 'a1', address: 'h:1' }] };
+  const killed = (...answers: (number | MemDbError)[]): Promise<Run> => {
+    const status = async (): Promise<object> => {
+      const answer = answers.length > 1 ? answers.shift() : answers[0];
+      return answer instanceof MemDbError ? Promise.reject(answer) : { startedAtMs: answer };
+    };
+    return run(['kill', '2', '--yes'], { client: { topology, admin: { kill: async () => {}, status } } });
+  };
+  t.regex((await killed(5, 5, new MemDbError('unavailable', 'no connection'))).text, /was killed/);
+  t.regex((await killed(5, 5, 6)).text, /was killed/, 'and started again');
+  for (const later of [5, new MemDbError('timeout', 'no answer')]) {
+    const survived = await killed(5, later);
+    t.like(survived, { code: 1, text: '' });
+    t.regex(survived.errors, /was told to end, but still runs/);
+  }
 });
 
 test('a node that does not answer is not told to leave, which would never end', async (t) => {
@@ -744,6 +819,14 @@ test('redis-url prints the URL of the development cluster, or says why clients o
   const fields = { host: '127.0.0.1', port: 10_200, username: 'dev-client', password: 'pass_word-1', tls: false };
   const { text } = await run(['redis-url', '--json'], running({ redisUrl }));
   t.deepEqual(JSON.parse(text), { url: redisUrl, ...fields });
+  const files = {
+    ...running({ redisUrl }).files,
+    '.memdb/keys.toml': keysFile(['dev-client', 'client'], ['app', 'client']),
+  };
+  const password = redisPassword(Buffer.from('A'.repeat(43), 'base64url'));
+  t.is((await run(['redis-url', '--key', 'app'], { files })).text, `redis://app:${password}@127.0.0.1:10200\n`);
+  t.regex((await run(['redis-url', '--key', 'x'], { files })).errors, /no client key "x"; .* has dev-client, app/);
+  t.regex((await run(['redis-url', '--tls'], { files })).errors, /the development cluster takes no option but --key/);
   for (const without of [{}, { redisUrl: null }]) {
     const refused = await run(['redis-url'], running(without));
     t.is(refused.code, 1);
@@ -753,10 +836,7 @@ test('redis-url prints the URL of the development cluster, or says why clients o
 
 test('redis-url knows an installed node by its configuration, or by its keys file and address', async (t) => {
   const secret = 'A'.repeat(43);
-  const directory = mkdtempSync(join(tmpdir(), 'memdb-keys-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
-  const [keys, nodeKeys] = [join(directory, 'keys'), join(directory, 'node-keys')];
-  for (const file of [keys, nodeKeys]) writeFileSync(file, 'the command looks who may read it');
+  const [keys, nodeKeys] = ['keys', 'node-keys'];
   const key = (id: string, role = 'client'): string =>
     `[[key]]\nid = "${id}"\nrole = "${role}"\nsecret = "${secret}"\n`;
   const config = (listen: string, more = ''): Uint8Array =>

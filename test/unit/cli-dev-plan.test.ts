@@ -1,5 +1,6 @@
 import test from 'ava';
 import { formatClusterFile, parseClusterFile } from '../../src/cli/cluster/cluster-file.js';
+import type { CliIo } from '../../src/cli/context/cli-io.js';
 import {
   nodeConfigText,
   nodeEnvironment,
@@ -8,7 +9,7 @@ import {
   redisUrlFor,
   urlFor,
 } from '../../src/cli/dev/dev-plan.js';
-import { servingText, withoutRedisText } from '../../src/cli/dev/dev-text.js';
+import { commandName, servingText, withoutRedisText } from '../../src/cli/dev/dev-text.js';
 import { KeyRing } from '../../src/config/key-ring.js';
 import { loadConfig } from '../../src/config/load-config.js';
 
@@ -118,9 +119,17 @@ test('what one can type next names nodes that are there, and none that has left'
     redisUrl: 'redis://r',
     manager: null,
   };
-  const text = servingText({ ...cluster, nodes }, '.memdb');
+  const text = servingText({ ...cluster, nodes }, '.memdb', 'npx memdb');
   t.regex(text, /^MemDB serves: 3 nodes, data in \.memdb\n/);
   t.notRegex(text, /node3|null/);
   t.regex(text, /npx memdb kill 40\n {2}npx memdb dev start 4\n/);
-  t.regex(servingText({ ...cluster, nodes: nodes.slice(0, 1) }, '.memdb'), /^MemDB serves: 1 node,/);
+  t.regex(servingText({ ...cluster, nodes: nodes.slice(0, 1) }, '.memdb', 'npx memdb'), /^MemDB serves: 1 node,/);
+});
+
+test('advice says npx only where that finds this program, and not a package of the registry', (t) => {
+  const name = (environment: object, folder: string): string =>
+    commandName({ environment, isDirectory: (path: string) => path === folder } as unknown as CliIo);
+  t.is(name({ npm_execpath: 'npm-cli.js' }, ''), 'npx memdb');
+  t.is(name({}, 'node_modules/@memdb'), 'npx memdb');
+  t.is(name({}, 'node_modules'), 'memdb');
 });

@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { Disk } from '../../ports/disk.js';
+import { IDENTITY_FILE } from '../../storage/recovery/identity-file.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
+import { shellWord } from '../context/text-table.js';
 
 /** One segment file of a backup (docs/backup-format.md). */
 export interface BackupSegment {
@@ -89,13 +91,17 @@ export function requireManifest(disk: Disk, directory: string): BackupManifest {
   // Segments at the top level mean the log of a node. The user must not be advised to make a backup there.
   const segment = disk.list('.').find((name) => name.endsWith('.seg'));
   if (segment !== undefined) {
-    const message = `${directory} is the log of a node, and no backup; check its files one by one: memdb log verify ${directory}/${segment}`;
+    const message = `${directory} is the log of a node, and no backup; check its files one by one: memdb log verify ${shellWord(`${directory}/${segment}`)}`;
+    throw new CliError('no-backup', ExitCode.failed, message);
+  }
+  if (disk.exists(IDENTITY_FILE)) {
+    const message = `${directory} is the data directory of a node, and no backup. \`memdb log verify FILE\` checks a file in its folder log, and \`memdb salvage --from ${shellWord(directory)} --to DIR\` makes a backup of it once the node is stopped`;
     throw new CliError('no-backup', ExitCode.failed, message);
   }
   const begun = disk.exists(INCOMPLETE_FILE);
   const message = begun
-    ? `the backup in ${directory} was interrupted; run \`memdb backup --to ${directory}\` again: it goes on where it stopped`
-    : `there is no backup in ${directory}; make one with \`memdb backup --to ${directory}\``;
+    ? `the backup in ${directory} was interrupted; run \`memdb backup --to ${shellWord(directory)}\` again: it goes on where it stopped`
+    : `there is no backup in ${directory}; make one with \`memdb backup --to ${shellWord(directory)}\``;
   throw new CliError(begun ? 'backup-incomplete' : 'no-backup', ExitCode.failed, message);
 }
 

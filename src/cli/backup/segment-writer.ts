@@ -2,6 +2,7 @@ import type { NodeSnapshot, SnapshotSegment } from '@memdb/client';
 import type { Disk, DiskFile } from '../../ports/disk.js';
 import { verifySegment } from '../../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
+import { shellWord } from '../context/text-table.js';
 import { type BackupSegment, segmentChecksum, segmentFile } from './backup-manifest.js';
 
 /** Chunks of 256 KiB in flight: 1 MiB for each node, enough to keep a fast link busy. */
@@ -62,7 +63,7 @@ function keptOf(disk: Disk, path: string, { id, generation, bytes }: SnapshotSeg
 function checkHeld(disk: Disk, directory: string, held: BackupSegment): number {
   const content = disk.exists(held.file) ? disk.read(held.file).subarray(0, held.bytes) : undefined;
   if (content !== undefined && segmentChecksum(content) === held.checksum) return held.bytes;
-  const message = `${directory}/${held.file} of the backup before is damaged (\`memdb log verify ${directory}\` tells where); take another backup into an empty directory`;
+  const message = `${directory}/${held.file} of the backup before is damaged (\`memdb log verify ${shellWord(directory)}\` tells where); take another backup into an empty directory`;
   throw new CliError('backup-damaged', ExitCode.failed, message);
 }
 

@@ -1,6 +1,7 @@
 /** The directory of a development cluster, below the working directory, unless `--data` names another. */
 export const defaultDataDirectory = '.memdb';
 export const clusterFileName = 'cluster.json';
+export const keysFileName = 'keys.toml';
 
 /** One node of a running development cluster. */
 export interface ClusterFileNode {

@@ -6,6 +6,7 @@ import { parseDurationMs } from '../../config/units.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
+import type { ClusterOrigin } from '../context/failure.js';
 import { asText } from '../context/value-text.js';
 import { type ClusterFile, clusterFileName, defaultDataDirectory, parseClusterFile } from './cluster-file.js';
 
@@ -19,7 +20,8 @@ export interface DataOptions {
   readonly consistency?: ConsistencyLevel;
 }
 
-export const URL_HELP = 'memdb://KEYID:SECRET@host:port,... (default: MEMDB_URL, then the cluster in ./.memdb)';
+export const URL_HELP =
+  'memdb://KEYID:SECRET@host:port,... (default: MEMDB_URL, then the cluster in ./.memdb, then /etc/memdb)';
 
 /** Adds `--url` and `--timeout`, and `--consistency` if asked to. */
 export function addDataOptions(command: Command, { consistency = false }: { consistency?: boolean } = {}): Command {
@@ -41,6 +43,7 @@ export function callOptions(options: DataOptions): { timeoutMs?: number; consist
   };
 }
 
+type Role = 'client' | 'admin';
 type Work<Result> = (client: Client) => Promise<Result>;
 
 /**
@@ -48,20 +51,21 @@ type Work<Result> = (client: Client) => Promise<Result>;
  * admin, so both are tried.
  */
 export async function withClient(context: CliContext, options: DataOptions, work: Work<void>): Promise<void> {
-  const [first, second] = rolesOf(clusterUrl(options.url, context.io));
+  const target = await findCluster(options.url, context.io);
+  const [first, second] = target.roles;
   let client: Client;
   try {
-    client = await connectAs(first, context, options);
+    client = await connectAs(first, target, context, options);
   } catch (error) {
-    if (!(error instanceof MemDbError) || error.code !== 'authentication-failed') throw error;
+    if (!(error instanceof MemDbError) || error.code !== 'authentication-failed' || second === undefined) throw error;
     // The first refusal is reported: the user did not ask for the second role.
-    client = await connectAs(second, context, options).catch(() => Promise.reject(error));
+    client = await connectAs(second, target, context, options).catch(() => Promise.reject(error));
   }
   await workWith(client, context, work);
 }
 
 /** The roles to try, the likelier first. `memdb keygen` and `memdb dev` name keys after their roles. */
-function rolesOf(url: string): readonly ['client' | 'admin', 'client' | 'admin'] {
+function rolesOf(url: string): readonly Role[] {
   return /^["'\s]*memdb:\/\/(dev-admin|admin-[0-9a-f]{4}):/i.test(url.trim())
     ? ['admin', 'client']
     : ['client', 'admin'];
@@ -74,13 +78,16 @@ export async function withAdmin<Result>(
   work: Work<Result>,
 ): Promise<Result> {
   context.needsAdmin = true;
-  return await workWith(await connectAs('admin', context, options), context, work);
+  const target = await findCluster(options.url, context.io);
+  return await workWith(await connectAs('admin', target, context, options), context, work);
 }
 
-async function connectAs(role: 'client' | 'admin', context: CliContext, options: DataOptions): Promise<Client> {
-  const url = clusterUrl(options.url, context.io, role);
+async function connectAs(role: Role, target: Target, context: CliContext, options: DataOptions): Promise<Client> {
+  const url = target.urlFor(role);
+  context.origin = target.origin;
   checkUrl(url);
-  const connectOptions = options.timeout === undefined ? {} : { connectTimeoutMs: options.timeout };
+  const { timeout } = options;
+  const connectOptions = timeout === undefined ? {} : { connectTimeoutMs: timeout, timeoutMs: timeout };
   return await context.connect(url, role === 'client' ? connectOptions : { ...connectOptions, role });
 }
 
@@ -112,21 +119,38 @@ function parseTimeout(text: string): number {
   return milliseconds;
 }
 
+/** The cluster that a command talks to. */
+interface Target {
+  readonly origin: ClusterOrigin;
+  readonly urlFor: (role: Role) => string;
+  /** The roles that the key may have, the likelier first. */
+  readonly roles: readonly Role[];
+}
+
 /**
- * Which cluster a data command talks to: `--url`, else `MEMDB_URL`, else the development cluster that runs from
- * `./.memdb`.
+ * Which cluster a command talks to: `--url`, else `MEMDB_URL`, else the development cluster that runs from `./.memdb`,
+ * else that of the node which is installed on this machine.
  *
- * @throws CliError (usage) when none is given.
+ * @throws CliError if there is none, or if the files of the node cannot be read.
  */
-export function clusterUrl(option: string | undefined, io: CliIo, role: 'client' | 'admin' = 'client'): string {
+export async function findCluster(option: string | undefined, io: CliIo): Promise<Target> {
   const given = option ?? io.environment.MEMDB_URL;
-  if (given !== undefined && given !== '') return given;
-  const cluster = runningCluster(io);
-  if (cluster !== undefined) return role === 'admin' ? cluster.adminUrl : cluster.clientUrl;
+  if (given !== undefined && given !== '') return { origin: 'url', urlFor: () => given, roles: rolesOf(given) };
+  const dev = runningCluster(io);
+  if (dev !== undefined) {
+    return {
+      origin: 'dev',
+      urlFor: (role) => (role === 'admin' ? dev.adminUrl : dev.clientUrl),
+      roles: ['client', 'admin'],
+    };
+  }
+  // Loaded late, so that the other commands start without the reader of configurations.
+  const installed = (await import('./installed-node.js')).installedCluster(io);
+  if (installed !== undefined) return { origin: 'node', urlFor: () => installed.url, roles: [installed.role] };
   throw new CliError(
     'no-cluster',
     ExitCode.usage,
-    `which cluster? Pass --url memdb://KEYID:SECRET@host:port, set MEMDB_URL, or start a development cluster here with \`memdb dev\` (there is no ${clusterFile})`,
+    `which cluster? Pass --url memdb://KEYID:SECRET@host:port, set MEMDB_URL, or start a development cluster here with \`memdb dev\` (there is no ${clusterFile}, and no node in /etc/memdb)`,
   );
 }
 

@@ -33,10 +33,14 @@ export type Reports = ReadonlyMap<number, NodeReport | undefined>;
 export const NODE_HELP = 'its number, address, or the beginning of its id';
 
 /** Asks every node of a topology for its status; undefined for one that does not answer. */
-export async function askNodes(client: Client, topology: ClusterTopology): Promise<Reports> {
+export async function askNodes(
+  client: Client,
+  topology: ClusterTopology,
+  timeoutMs: number = STATUS_TIMEOUT_MS,
+): Promise<Reports> {
   const asked = topology.nodes.map(async ({ number }): Promise<[number, NodeReport | undefined]> => {
     try {
-      return [number, reportOf(await client.admin.status(number, { timeoutMs: STATUS_TIMEOUT_MS }))];
+      return [number, reportOf(await client.admin.status(number, { timeoutMs }))];
     } catch {
       return [number, undefined];
     }

@@ -15,10 +15,12 @@ export function registerLeave(program: Command, context: CliContext): void {
   addChangeOptions(command).action((name: string, options: ChangeOptions) =>
     runChange(context, options, async (client, topology): Promise<AskedChange> => {
       const { number, address } = findNode(name, client.topology);
-      const reports = await askNodes(client, topology);
+      const reports = await askNodes(client, topology, options.timeout);
       if (reports.get(number) === undefined) {
         const lost = lostMajorityText(topology.nodes, (node) => reports.get(node) === undefined);
-        const advice = lost ?? `start it again, or take it out for good: memdb remove ${number}`;
+        const isJoining = topology.nodes.some((node) => node.number === number && node.standing === 'joining');
+        const way = isJoining ? 'memdb change abort' : `memdb remove ${number}`;
+        const advice = lost ?? `start it again, or take it out for good: ${way}`;
         const message = `node ${number} (${address}) does not answer, and cannot hand over what it has; ${advice}`;
         throw new CliError('node-away', ExitCode.failed, message);
       }

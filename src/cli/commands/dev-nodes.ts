@@ -5,6 +5,7 @@ import { CliError, ExitCode } from '../context/cli-error.js';
 import { runAttachedNode } from '../dev/attached-node.js';
 import { DevFiles } from '../dev/dev-files.js';
 import { planNodes, planOfRunning } from '../dev/dev-plan.js';
+import { dataOption } from '../dev/dev-text.js';
 import { withFreeRedisPort } from '../dev/free-port.js';
 
 /** `memdb dev start NODE` and `memdb dev add`: run one node of the running development cluster in this terminal. */
@@ -53,7 +54,8 @@ async function addNode(directory: string, context: CliContext): Promise<void> {
   await runAttachedNode(plan, files, context, (node, serving) => {
     const entry = node.describe(serving);
     files.addToCluster(entry);
-    const text = `${plan.name} has joined at ${entry.address} (process ${node.pid}); Ctrl-C stops it, memdb leave ${serving.number} lets it go\n`;
+    const url = dataOption(directory) && ` --url '${files.readCluster()?.adminUrl}'`;
+    const text = `${plan.name} has joined at ${entry.address} (process ${node.pid}); Ctrl-C stops it, memdb leave ${serving.number}${url} lets it go\n`;
     context.report.result({ ...serving, name: plan.name, address: entry.address, pid: node.pid }, text);
   });
 }
@@ -61,6 +63,6 @@ async function addNode(directory: string, context: CliContext): Promise<void> {
 function requireNodes(files: DevFiles, directory: string): readonly ClusterFileNode[] {
   const nodes = files.readCluster()?.nodes ?? [];
   if (nodes.length > 0) return nodes;
-  const message = `no development cluster runs from ${directory}; start one with: memdb dev`;
+  const message = `no development cluster runs from ${directory}; start one with: memdb dev${dataOption(directory)}`;
   throw new CliError('no-cluster', ExitCode.failed, message);
 }

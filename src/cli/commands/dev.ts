@@ -8,7 +8,7 @@ import { StopRequest } from '../context/stop-request.js';
 import { DevCluster } from '../dev/dev-cluster.js';
 import { DevFiles } from '../dev/dev-files.js';
 import { type DevNodePlan, devNodesMax, planManager, planNodes } from '../dev/dev-plan.js';
-import { servingText, withoutGrpcText, withoutRedisText } from '../dev/dev-text.js';
+import { commandName, servingText, withoutGrpcText, withoutRedisText } from '../dev/dev-text.js';
 import { withFreeGrpcPort, withFreeRedisPort } from '../dev/free-port.js';
 import { registerDevNodes } from './dev-nodes.js';
 
@@ -88,7 +88,7 @@ async function runUntilStopped(
   try {
     const running = await Promise.race([cluster.start(), stop.requested]);
     if (typeof running !== 'string') {
-      report.result(running as unknown as JsonValue, servingText(running, options.data));
+      report.result(running as unknown as JsonValue, servingText(running, options.data, commandName(context.io)));
       for (const plan of plans) if (plan.redis === undefined) report.note(withoutRedisText(plan));
       if (running.manager !== null && running.grpc === undefined) {
         report.note(withoutGrpcText(options.managerPort ?? managerPortDefault));

@@ -1,8 +1,14 @@
+import type { Client } from '@memdb/client';
 import { MemDbError } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
+import { CliError, ExitCode } from '../context/cli-error.js';
+
+/** A killed node is asked this often whether it still runs, with this pause and this timeout. */
+const CHECKS = 20;
+const CHECK_MS = 200;
 
 interface KillOptions extends DataOptions {
   readonly graceful?: boolean;
@@ -23,12 +29,18 @@ export function registerKill(program: Command, context: CliContext): void {
       const graceful = options.graceful === true;
       const how = graceful ? 'Stop' : 'Kill';
       await confirm(`${how} node ${node.number} (${node.address})?`, options.yes === true, context);
+      // Not awaited, so that a node which is too busy to answer gets the request too.
+      const before = client.admin.status(node.number).catch(() => undefined);
       context.mayWrite = true;
       try {
         await client.admin.kill(node.number, { graceful, ...callOptions(options) });
       } catch (error) {
         // The node exited before its answer arrived.
         if (!(error instanceof MemDbError) || error.code !== 'connection-lost') throw error;
+      }
+      if (!graceful && !(await hasEnded(client, node.number, (await before)?.startedAtMs, context))) {
+        const message = `node ${node.number} (${node.address}) was told to end, but still runs: end it on its machine, or with --graceful`;
+        throw new CliError('still-running', ExitCode.failed, message);
       }
       const document = { node: node.number, id: node.id, address: node.address, graceful };
       const text = graceful
@@ -37,4 +49,20 @@ export function registerKill(program: Command, context: CliContext): void {
       context.report.result(document, text);
     });
   });
+}
+
+/** Waits until the process that started at `startedAtMs` has lost its connections, or another answers in its place. */
+async function hasEnded(client: Client, node: number, startedAtMs: unknown, { io }: CliContext): Promise<boolean> {
+  for (let check = 0; check < CHECKS; check++) {
+    try {
+      const now = await client.admin.status(node, { timeoutMs: CHECK_MS });
+      if (startedAtMs !== undefined && now.startedAtMs !== startedAtMs) return true;
+    } catch (error) {
+      if (!(error instanceof MemDbError)) throw error;
+      // A timeout means that the connection is still open.
+      if (error.code !== 'timeout') return true;
+    }
+    await io.pause(CHECK_MS);
+  }
+  return false;
 }

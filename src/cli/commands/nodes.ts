@@ -15,7 +15,7 @@ export function registerNodes(program: Command, context: CliContext): void {
   addDataOptions(command).action((options: DataOptions & { readonly processes?: boolean }) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
-      const reports = await askNodes(client, topology);
+      const reports = await askNodes(client, topology, options.timeout);
       const servers = serversOf(topology.nodes);
       const nodes = topology.nodes.map((node) => {
         const report = reports.get(node.number);

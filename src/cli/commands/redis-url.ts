@@ -1,14 +1,18 @@
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import { isWildcard } from '../../config/address.js';
-import type { SharedKey } from '../../config/key-ring.js';
-import { loadConfig } from '../../config/load-config.js';
+import { type KeyRing, parseKeys, type SharedKey } from '../../config/key-ring.js';
+import { defaultDataDirectory, keysFileName } from '../cluster/cluster-file.js';
 import { runningCluster } from '../cluster/connection.js';
+import { readInstalledNode } from '../cluster/installed-node.js';
 import { redisUrl } from '../cluster/redis-url.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
-import { configSources, defaultConfigFile } from '../service/config-sources.js';
-import { loadKeys } from '../service/load-keys.js';
+import { asText } from '../context/value-text.js';
+import { defaultConfigFile } from '../service/config-sources.js';
+
+const devKeysFile = join(defaultDataDirectory, keysFileName);
 
 interface RedisUrlOptions {
   readonly config?: string;
@@ -31,8 +35,8 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
     .option('--tls', 'clients connect with TLS, as they do where the configuration names a certificate')
     .option('--key <id>', 'connect with this client key (default: the first one)')
     .action((options: RedisUrlOptions) => {
-      const isOfDev = Object.keys(options).length === 0;
-      const url = (isOfDev ? urlOfDev(context.io) : undefined) ?? urlOfNode(options, context.io);
+      const isOfDev = Object.keys(options).every((option) => option === 'key');
+      const url = (isOfDev ? urlOfDev(options.key, context.io) : undefined) ?? urlOfNode(options, context.io);
       const { protocol, username, password, hostname, port } = new URL(url);
       const host = hostname.replace(/^\[(.*)\]$/, '$1');
       const document = { url, host, port: Number(port), username, password, tls: protocol === 'rediss:' };
@@ -41,12 +45,17 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
 }
 
 /** Undefined where no development cluster runs. */
-function urlOfDev(io: CliIo): string | undefined {
-  const cluster = runningCluster(io);
-  if (cluster?.redisUrl !== null) return cluster?.redisUrl;
-  const message =
-    'clients of Redis cannot connect to the development cluster that runs here, since its ports for them were in use or an earlier version started it: stop it, and start it again with memdb dev';
-  throw new CliError('no-redis', ExitCode.failed, message);
+function urlOfDev(keyId: string | undefined, io: CliIo): string | undefined {
+  const url = runningCluster(io)?.redisUrl;
+  if (url === null) {
+    const message =
+      'clients of Redis cannot connect to the development cluster that runs here, since its ports for them were in use or an earlier version started it: stop it, and start it again with memdb dev, on another --port if they are still in use';
+    throw new CliError('no-redis', ExitCode.failed, message);
+  }
+  if (url === undefined || keyId === undefined) return url;
+  const { hostname: host, port } = new URL(url);
+  const keys = parseKeys(devKeysFile, asText(io.readFile(devKeysFile)) ?? '');
+  return redisUrl(findKey(keys, keyId), { host, port: Number(port) }, false);
 }
 
 function urlOfNode(options: RedisUrlOptions, io: CliIo): string {
@@ -54,19 +63,32 @@ function urlOfNode(options: RedisUrlOptions, io: CliIo): string {
     { option: 'keys', key: 'auth.keys_file', value: options.keys },
     { option: 'address', key: 'redis.listen', value: options.address },
   ];
-  const { config } = loadConfig(configSources(options.config, [], named, io));
-  const { listen } = config.redis;
-  if (listen === undefined) {
+  const otherwise = 'name a keys file and an address with --keys and --address';
+  const installed = readInstalledNode(io, otherwise, options.config, named);
+  if (installed === undefined) {
+    const dev =
+      runningCluster(io) === undefined
+        ? 'no development cluster runs here (memdb dev starts one)'
+        : `the development cluster takes no option but --key (its keys are in ${devKeysFile})`;
+    throw new CliError('no-redis', ExitCode.failed, `there is no node in /etc/memdb, and ${dev}; or ${otherwise}`);
+  }
+  const { redis, node, tls } = installed.config;
+  if (redis.listen === undefined) {
     const message =
-      'clients of Redis cannot connect: no development cluster runs here (memdb dev starts one), and redis.listen of the installed node is "off"';
+      'clients of Redis cannot connect: redis.listen of the installed node is "off". Set it, as in "127.0.0.1:6379", and restart the node; or pass --address if the node has that setting from elsewhere';
     throw new CliError('no-redis', ExitCode.failed, message);
   }
-  const address = isWildcard(listen.host) ? { ...listen, host: config.node.advertise.host } : listen;
-  const key = findKey(loadKeys(config.auth.keysFile, io, 'client').ring.all('client'), options.key);
-  return redisUrl(key, address, options.tls ?? config.tls.certFile !== undefined);
+  const address = isWildcard(redis.listen.host) ? { ...redis.listen, host: node.advertise.host } : redis.listen;
+  return redisUrl(findKey(installed.keys, options.key), address, options.tls ?? tls.certFile !== undefined);
 }
 
-function findKey(keys: readonly SharedKey[], id: string | undefined): SharedKey {
+function findKey(ring: KeyRing, id: string | undefined): SharedKey {
+  const keys = ring.all('client');
+  if (keys.length === 0) {
+    const message =
+      'the keys file holds no key of role "client": append the output of `memdb keygen --role client` to that of every node';
+    throw new CliError('config-invalid', ExitCode.failed, message);
+  }
   const key = id === undefined ? keys[0] : keys.find((each) => each.id === id);
   if (key !== undefined) return key;
   const known = keys.map((each) => each.id).join(', ');

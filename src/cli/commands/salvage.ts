@@ -7,7 +7,7 @@ import { missingText } from '../backup/salvaged-text.js';
 import { type CliContext, progressNotes } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import type { JsonObject } from '../context/report.js';
-import { showBytes } from '../context/text-table.js';
+import { shellWord, showBytes } from '../context/text-table.js';
 
 interface SalvageCommandOptions {
   readonly from: readonly string[];
@@ -77,6 +77,8 @@ function asText(directory: string, { manifest, bytes }: SalvageResult): string {
   const { nodes, salvaged } = manifest;
   const lines = [`${directory}: ${showBytes(bytes)} of node ${nodes.map(({ number }) => number).join(', ')} saved`];
   if (salvaged !== undefined) lines.push(...missingText(salvaged));
-  lines.push(`Start a new cluster with empty data directories, and fill it: memdb restore --from ${directory}`);
+  lines.push(
+    `Start a new cluster with empty data directories, and fill it: memdb restore --from ${shellWord(directory)}`,
+  );
   return `${lines.join('\n')}\n`;
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { clusterUrl, URL_HELP } from '../cluster/connection.js';
+import { findCluster, URL_HELP } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
@@ -37,7 +37,7 @@ export function registerShell(program: Command, context: CliContext): void {
     .option('--url <url>', URL_HELP)
     .action(async (options: { readonly url?: string }) => {
       // Fails at once if no cluster is named.
-      clusterUrl(options.url, context.io);
+      await findCluster(options.url, context.io);
       const clients = new SharedClients(context.connect);
       const io = shellIo(context.io, options.url);
       const { inputIsTerminal } = context.io;

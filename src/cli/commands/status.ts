@@ -18,10 +18,10 @@ export function registerStatus(program: Command, context: CliContext): void {
   addDataOptions(command).action((options: DataOptions) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
-      let reports = await askNodes(client, topology);
+      let reports = await askNodes(client, topology, options.timeout);
       if ([...reports.values()].some((report) => report?.missing.some((node) => reports.get(node) !== undefined))) {
         await context.io.pause(CONNECTING_MS);
-        reports = await askNodes(client, topology);
+        reports = await askNodes(client, topology, options.timeout);
       }
       const status = statusOf(topology, reports);
       const advice = lostMajorityText(topology.nodes, (node) => status.unreachable.includes(node));

@@ -30,21 +30,39 @@ const unreachableCodes: ReadonlySet<string> = new Set([
 ]);
 
 const hints: Readonly<Record<string, string>> = {
-  'authentication-failed': 'check key id and secret in --url or MEMDB_URL against the keys file of the nodes',
-  'not-permitted': 'this operation needs a key of another role; make one with: memdb keygen --role admin',
   'wrong-cluster': 'the URL names nodes of different clusters, or this node moved; check the addresses',
   timeout: 'the cluster may be slow or cut off; try a longer --timeout',
   'not-founded':
     'start the other nodes; a new cluster needs all founders (the first entries of cluster.seeds). If most nodes are gone for good, memdb salvage saves what is left',
 };
 
-const nobodyThere =
-  'is a cluster running there? Start one with `npm start`, or nodes of it that died with `npx memdb dev start NODE`; or check the hosts and ports in --url or MEMDB_URL';
+/** Where a command found its cluster: in `--url` or `MEMDB_URL`, in `./.memdb`, or in the files of an installed node. */
+export type ClusterOrigin = 'url' | 'dev' | 'node';
+
+/** The hints that depend on it: when nobody answers, when the key is refused, and when it has to be an admin key. */
+const hintsByOrigin: Readonly<Record<ClusterOrigin, Readonly<Record<'nobody' | 'key' | 'admin', string>>>> = {
+  url: {
+    nobody: 'is a cluster running there? Start its nodes, or check the hosts and ports in --url or MEMDB_URL',
+    key: 'check key id and secret in --url or MEMDB_URL against the keys file of the nodes',
+    admin:
+      'this command needs a key of role admin in --url or MEMDB_URL; `memdb dev` prints that of its cluster, others have it in the keys file of the nodes',
+  },
+  dev: {
+    nobody:
+      'the development cluster in ./.memdb does not answer: end `memdb dev` if it still runs, and start it again. The data stays',
+    key: 'another cluster runs on the ports of the one in ./.memdb: stop it, or start this one with another --port',
+    admin: 'another cluster runs on the ports of the one in ./.memdb: stop it, or start this one with another --port',
+  },
+  node: {
+    nobody:
+      "this is the cluster of this machine's node. Is the node running? `systemctl status memdb` says so, and `memdb server --print-config` shows its addresses. --url or MEMDB_URL names another cluster",
+    key: "the key is the first admin key in this machine's auth.keys_file; all nodes need the same keys file",
+    admin:
+      "this command needs a key of role admin, in this machine's auth.keys_file and in that of every other node; `memdb keygen --role admin` prints one to append",
+  },
+};
 
 const dashBefore = 'put -- before a value that begins with a dash, as in: memdb set KEY -- -x';
-
-const notAnAdmin =
-  'this command needs a key of role admin in --url or MEMDB_URL; `memdb dev` prints that of its cluster, others have it in the keys file of the nodes';
 
 /** How far a command got, which decides what an error means. */
 export interface CommandState {
@@ -54,6 +72,8 @@ export interface CommandState {
   mayWrite: boolean;
   /** Set by commands that need a key of role admin. */
   needsAdmin: boolean;
+  /** Set before a command connects. */
+  origin?: ClusterOrigin;
 }
 
 /** Rewords a message of commander in plainer terms. */
@@ -100,9 +120,11 @@ function describeMemDbError(error: MemDbError, state: CommandState): Failure {
   };
 }
 
-function hintFor(code: string, { connected, needsAdmin }: CommandState): string | undefined {
-  if (!connected && unreachableCodes.has(code)) return nobodyThere;
-  return needsAdmin && code === 'authentication-failed' ? notAnAdmin : hints[code];
+function hintFor(code: string, { connected, needsAdmin, origin = 'url' }: CommandState): string | undefined {
+  const { nobody, key, admin } = hintsByOrigin[origin];
+  if (!connected && unreachableCodes.has(code)) return nobody;
+  if (code === 'authentication-failed') return needsAdmin ? admin : key;
+  return code === 'not-permitted' ? admin : hints[code];
 }
 
 function exitCodeOf(error: MemDbError, mayWrite: boolean): ExitCode {

@@ -9,7 +9,7 @@ import type { DevFiles } from './dev-files.js';
 import { DevManager } from './dev-manager.js';
 import { DevNode } from './dev-node.js';
 import { type DevManagerPlan, type DevNodePlan, redisUrlFor, urlFor } from './dev-plan.js';
-import { deathText, restartText } from './dev-text.js';
+import { commandName, deathText, restartText } from './dev-text.js';
 
 export interface DevClusterOptions {
   readonly context: CliContext;
@@ -104,7 +104,7 @@ export class DevCluster {
   #noteDeath(plan: DevNodePlan, how: string): void {
     const { context, files, directory } = this.#options;
     const isLast = files.readCluster()?.nodes.every(({ pid }) => pid === null) === true;
-    context.report.note(deathText(plan, how, directory, isLast));
+    context.report.note(deathText(plan, how, directory, isLast, commandName(context.io)));
   }
 
   async #startManager(): Promise<Pick<ClusterFile, 'manager' | 'http' | 'grpc'>> {

@@ -10,6 +10,7 @@ import {
   type ClusterFileNode,
   clusterFileName,
   formatClusterFile,
+  keysFileName,
   parseClusterFile,
 } from '../cluster/cluster-file.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
@@ -23,7 +24,6 @@ import {
   nodeConfigText,
 } from './dev-plan.js';
 
-const keysName = 'keys.toml';
 /** The lock that `memdb dev`, `memdb dev start` and `memdb dev add` take to change `cluster.json`. */
 const turnName = 'cluster.turn';
 const nodeName = /^node([1-9]\d*)$/;
@@ -79,13 +79,13 @@ export class DevFiles {
 
   /** The keys of this cluster, made on first use. */
   keys(random: Random): KeyRing {
-    if (!this.#disk.exists(keysName)) {
+    if (!this.#disk.exists(keysFileName)) {
       const keys = (['client', 'node', 'admin'] as const).map((role) => generateKey(role, `dev-${role}`, random));
       const head =
         '# Keys of this development cluster, made by `memdb dev`. Whoever can read this file can use the cluster.\n';
-      this.#disk.replace(keysName, Buffer.from(`${head}\n${keys.map(formatKey).join('\n')}`));
+      this.#disk.replace(keysFileName, Buffer.from(`${head}\n${keys.map(formatKey).join('\n')}`));
     }
-    return parseKeys(join(this.directory, keysName), Buffer.from(this.#disk.read(keysName)).toString());
+    return parseKeys(join(this.directory, keysFileName), Buffer.from(this.#disk.read(keysFileName)).toString());
   }
 
   writeNodeConfig(plan: DevNodePlan, all: readonly DevNodePlan[]): void {

@@ -1,9 +1,21 @@
 import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.js';
+import type { CliIo } from '../context/cli-io.js';
 import { shellWord } from '../context/text-table.js';
 import { type DevNodePlan, portMax, redisPortOf } from './dev-plan.js';
 
+/** How the user runs this program. Outside a folder that has MemDB installed, `npx memdb` fetches an unrelated package. */
+export function commandName(io: CliIo): string {
+  const isLocal = io.environment.npm_execpath !== undefined || io.isDirectory('node_modules/@memdb');
+  return isLocal ? 'npx memdb' : 'memdb';
+}
+
+/** What `memdb dev` needs to find that directory again. */
+export function dataOption(directory: string): string {
+  return directory === defaultDataDirectory ? '' : ` --data ${shellWord(directory)}`;
+}
+
 /** Printed once the development cluster serves: what runs, and what to type next. */
-export function servingText(cluster: ClusterFile, directory: string): string {
+export function servingText(cluster: ClusterFile, directory: string, memdb: string): string {
   // Departed nodes stay in the file without an id. They were reported when they ended.
   const members = cluster.nodes.map((node, offset) => ({ ...node, place: offset + 1 })).filter(({ id }) => id !== '');
   const rows = members.map(
@@ -14,7 +26,7 @@ export function servingText(cluster: ClusterFile, directory: string): string {
   const grpc = cluster.grpc === undefined ? [] : [`  gRPC       ${cluster.grpc.address}`];
   const findsItself = directory === defaultDataDirectory;
   const environment = findsItself ? [] : [`  export MEMDB_URL='${cluster.clientUrl}'`];
-  const data = findsItself ? '' : ` --data ${shellWord(directory)}`;
+  const data = dataOption(directory);
   const adminUrl = findsItself ? '' : ` --url '${cluster.adminUrl}'`;
   const adminKey = /^memdb:\/\/([^@]*)@/.exec(cluster.adminUrl)?.[1] ?? '';
   const last = members.at(-1);
@@ -26,11 +38,11 @@ export function servingText(cluster: ClusterFile, directory: string): string {
 ${[...rows, ...manager, ...grpc].join('\n')}
 
 Try it from another terminal, in this directory:
-${[...environment, '  npx memdb set greeting hello', '  npx memdb get greeting', '  npx memdb quorum-get greeting'].join('\n')}
+${[...environment, ...['set greeting hello', 'get greeting', 'quorum-get greeting'].map((words) => `  ${memdb} ${words}`)].join('\n')}
 
 See a node die, and come back:
-  npx memdb kill ${last?.number}${adminUrl}
-  npx memdb dev start ${last?.place}${data}
+  ${memdb} kill ${last?.number}${adminUrl}
+  ${memdb} dev start ${last?.place}${data}
 ${redis}${http === undefined ? '' : `\nOver HTTP:\n${http}`}
 From a program: connect('${cluster.clientUrl}')
 Admin key: ${adminKey}
@@ -63,11 +75,10 @@ export function waitingText(plan: DevNodePlan, reason: string, cluster: ClusterF
 }
 
 /** `isLast`: no node runs any more. */
-export function deathText(plan: DevNodePlan, how: string, directory: string, isLast: boolean): string {
-  const data = directory === defaultDataDirectory ? '' : ` --data ${shellWord(directory)}`;
+export function deathText(plan: DevNodePlan, how: string, directory: string, isLast: boolean, memdb: string): string {
   const advice = isLast
     ? 'No node runs any more: end this with Ctrl-C, and start the cluster again as before. The data stays.'
-    : `Start it again with: npx memdb dev start ${plan.index}${data}`;
+    : `Start it again with: ${memdb} dev start ${plan.index}${dataOption(directory)}`;
   return `memdb: ${plan.name} died (${how}); it is not restarted. Its log: ${directory}/${plan.name}/memdb.log. ${advice}`;
 }
 

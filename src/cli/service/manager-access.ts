@@ -58,7 +58,7 @@ export class AccessFiles {
       const plan = planManagerReload(this.#config, load().config);
       const { config, applied } = plan;
       // A file without an admin key is applied too, or the last one could not be revoked.
-      const { ring, warnings } = readKeys(config.auth.keysFile, io, 'admin');
+      const { ring, warnings } = readKeys(config.auth.keysFile, io);
       this.#access = accessOf(config, ring, io);
       this.#config = config;
       this.#onChange(this.#access);

@@ -5,6 +5,7 @@ import { isReadableByOthers } from '../../platform/disk/file-watch.js';
 import type { TlsCredentials } from '../../platform/network/tls-credentials.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { CliIo } from '../context/cli-io.js';
+import { shellWord } from '../context/text-table.js';
 import { loadTls, type TlsFiles } from './tls-files.js';
 
 export interface NodeTls {
@@ -28,7 +29,7 @@ export function loadNodeTls({ tls }: MemDbConfig, io: CliIo): NodeTls | undefine
   const credentials = loadTls(files, io);
   const warnings: string[] = [];
   if (isReadableByOthers(keyFile)) {
-    warnings.push(`${keyFile} can be read by other users of this machine; run: chmod 600 ${keyFile}`);
+    warnings.push(`${keyFile} can be read by other users of this machine; run: chmod 600 ${shellWord(keyFile)}`);
   }
   if (credentials.expiresMs < io.nowMs()) {
     const expired = new Date(credentials.expiresMs).toISOString();

@@ -3,6 +3,7 @@ import type { MemDbConfig } from '../../config/config.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import type { StorageError } from '../../storage/log/storage-error.js';
 import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
+import { shellWord } from '../context/text-table.js';
 
 /** Explains why listening on an address failed. `flag` is the option that chooses another address. */
 export function listenError(address: Address, flag: string, error: unknown): CliError {
@@ -41,7 +42,7 @@ export function damageError(error: StorageError, { cluster, node }: MemDbConfig)
   const own = formatAddress(node.advertise);
   const isAlone = !cluster.seeds.some((seed) => formatAddress(seed) !== own);
   const hasCopies = !isAlone && cluster.replicationFactor > 1;
-  const save = `\`memdb salvage --from ${node.dataDir} --to DIR\``;
+  const save = `\`memdb salvage --from ${shellWord(node.dataDir)} --to DIR\``;
   const putBack =
     'Put the undamaged file back into this very directory (`memdb log verify FILE` checks it), never an older copy of the directory, and start again. When there is none, ';
   const place = isAlone ? '' : ', give it the place of the old one with `memdb replace NODE`,';

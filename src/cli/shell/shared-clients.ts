@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import type { CliContext } from '../context/cli-context.js';
 
-/** Keeps clients connected from one shell command to the next, one for each URL and role. */
+/** Keeps clients connected from one shell command to the next, one for each URL, role and timeout. */
 export class SharedClients {
   readonly #connect: CliContext['connect'];
   readonly #clients: Map<string, Promise<Client>> = new Map();
@@ -12,7 +12,7 @@ export class SharedClients {
 
   /** Like the client's `connect`, but `close` on the result does nothing. */
   readonly connect = (async (url, options) => {
-    const name = JSON.stringify([url, options?.role]);
+    const name = JSON.stringify([url, options?.role, options?.timeoutMs]);
     let client = this.#clients.get(name);
     if (client === undefined) {
       client = this.#connect(url as string, options);
