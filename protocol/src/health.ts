@@ -73,10 +73,12 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
 }
 
-/** The limit in the worst state, and among those the fullest. */
+/** The limit in the worst state, and among those the fullest. Room for data comes before that for connections. */
 export function tightestLimit<Limit extends LimitReport>(limits: readonly Limit[]): Limit | undefined {
-  const urgency = ({ state, used, max }: LimitReport): number =>
-    ['ok', 'near', 'reached'].indexOf(state) * 2 + Math.min(1, used / Math.max(1, max));
+  const urgency = ({ state, unit, used, max }: LimitReport): number =>
+    ['ok', 'near', 'reached'].indexOf(state) * 3 +
+    Math.min(1, used / Math.max(1, max)) -
+    (unit === 'connections' ? 1 : 0);
   return limits.toSorted((a, b) => urgency(b) - urgency(a))[0];
 }
 

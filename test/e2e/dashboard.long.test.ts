@@ -14,6 +14,8 @@ const SLOW_MS = 60_000;
 /** Set it to a directory to keep what the test sees: `MEMDB_SCREENSHOTS=DIRECTORY npx ava dist/test/e2e/dashboard.test.js`. */
 const screenshots = process.env.MEMDB_SCREENSHOTS;
 
+const ENTRIES_MAX = 10_000;
+
 const themes = ['light', 'dark'] as const;
 const widths = [1440, 400] as const;
 
@@ -80,7 +82,8 @@ test.serial(
 test.serial('every view fits at a desk and on a phone, and the ring shows zones and what moves', async (t) => {
   const browser = await openBrowser(t);
   if (browser === undefined) return;
-  const dev = await startDev(t, temporaryDirectory(t));
+  const environment = { MEMDB_STORAGE_MAX_ENTRIES: String(ENTRIES_MAX) };
+  const dev = await startDev(t, temporaryDirectory(t), { environment });
   const { manager, adminUrl, clientUrl } = dev.cluster();
   const url = `${manager?.url}/`;
   const db = await connect(clientUrl);
@@ -90,6 +93,7 @@ test.serial('every view fits at a desk and on a phone, and the ring shows zones 
   await fitsEverywhere(t.log, browser, url, adminUrl, (overflow) => t.true(overflow <= 0));
   await rest();
   await showsZones(t, browser, url, adminUrl);
+  await showsLimit(t, browser, url, adminUrl, await dev.connect());
   t.is(await stopDev(dev), 0);
 });
 
@@ -194,7 +198,9 @@ test.serial(
       [
         'Partitions with all copies0 / 256256 without a quorum',
         'Nodes up0 / 3',
-        ...['Operations / s', 'Keys', 'Memory', 'Conflicts'].map((label) => `${label}–no node answers`),
+        ...['Operations / s', 'Failed / s', 'Keys', 'Memory', 'Headroom', 'Conflicts'].map(
+          (label) => `${label}–no node answers`,
+        ),
       ],
       'nothing is said about what nobody tells',
     );
@@ -428,6 +434,35 @@ async function busy(url: string): Promise<() => Promise<void>> {
     await loading;
     await Promise.all([first.close(), second.close()]);
   };
+}
+
+/** A full cluster is not healthy: the page names the limit, the remedy and the failures, at every width. */
+async function showsLimit(
+  t: ExecutionContext,
+  browser: Browser,
+  url: string,
+  adminUrl: string,
+  db: Client,
+): Promise<void> {
+  const page = await openPage(browser);
+  await page.goto(url);
+  await page.getByLabel('Admin key').fill(adminUrl);
+  await page.keyboard.press('Enter');
+  const tile = (label: string) => page.locator('.tile', { hasText: label });
+  await tile('Headroom').waitFor();
+  for (let batch = 0; batch <= ENTRIES_MAX / 1000; batch++) {
+    const pairs = Array.from({ length: 1000 }, (_, at) => [`full:${batch}:${at}`, 'v'] as const);
+    const results = await db.setMany(pairs, { timeoutMs: 3000 });
+    if (results.some(({ error }) => error?.code === 'memory-full')) break;
+  }
+  await tile('Failed / s').getByText('memory-full').waitFor();
+  await health(page, 'Critical').waitFor();
+  await tile('Headroom').getByText('none').waitFor();
+  t.regex((await page.locator('.notice.critical').textContent()) ?? '', /max_entries \(10000\) is reached.* raise it/);
+  for (const width of [1200, 760, 400]) {
+    await page.setViewportSize({ width, height: 900 });
+    await page.waitForFunction('document.documentElement.scrollWidth <= innerWidth');
+  }
 }
 
 /** A name, the fragment of the address, and what is there once it is whole. */

@@ -1,4 +1,4 @@
-import { clusterHealth, type LimitReport, type NodeHealth, type WireTopology } from '@memdb/protocol';
+import { clusterHealth, type LimitReport, type NodeHealth, tightestLimit, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
 
 const WELL: NodeHealth = { serves: true, missing: [], limits: [] };
@@ -51,4 +51,17 @@ test('a limit is critical once it is reached at a majority of the owners, and th
   t.like(healthOf(three, at('reached', 99), {}, {}), { level: 'degraded', problems: ['node 1: 99 used'] });
   t.like(healthOf(three, at('reached', 99), at('reached', 99), {}), { level: 'critical', unwritable: 1 });
   t.like(healthOf(three, at('reached', 99), undefined, {}), { level: 'critical', unwritable: 1 });
+});
+
+test('the headroom that is shown is that for data, unless connections run out', (t) => {
+  const disk = { name: 'disk', unit: 'bytes', used: 1, max: 100, state: 'ok', evicts: false, message: '' } as const;
+  const connections = { ...disk, name: 'max_connections', unit: 'connections', used: 50 } as const;
+  t.is(tightestLimit<LimitReport>([connections, disk, { ...disk, name: 'log', used: 2 }])?.name, 'log');
+  t.is(
+    tightestLimit<LimitReport>([
+      { ...connections, state: 'near' },
+      { ...disk, used: 70 },
+    ])?.name,
+    'max_connections',
+  );
 });

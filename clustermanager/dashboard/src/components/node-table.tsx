@@ -28,31 +28,33 @@ export function NodeTable({ nodes }: { readonly nodes: readonly NodeDocument[] }
   return (
     <section class="card nodes-card" aria-labelledby="nodes-title">
       <h2 id="nodes-title">Nodes</h2>
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">Node</th>
-            <th scope="col">State</th>
-            {FIGURES.map(([label]) => (
-              <th key={label} scope="col" class="number">
-                {label}
+      <div class="scrolls">
+        <table>
+          <thead>
+            <tr>
+              <th scope="col">Node</th>
+              <th scope="col">State</th>
+              {FIGURES.map(([label]) => (
+                <th key={label} scope="col" class="number">
+                  {label}
+                </th>
+              ))}
+              <th scope="col" class="number">
+                Headroom
               </th>
+              <th scope="col">Lag to peers</th>
+              <th scope="col">
+                <span class="hidden">Actions</span>
+              </th>
+            </tr>
+          </thead>
+          <tbody>
+            {nodes.map((node) => (
+              <NodeRow key={node.number} node={node} onWant={(kind) => setWanted({ kind, node })} />
             ))}
-            <th scope="col" class="number">
-              Headroom
-            </th>
-            <th scope="col">Lag to peers</th>
-            <th scope="col">
-              <span class="hidden">Actions</span>
-            </th>
-          </tr>
-        </thead>
-        <tbody>
-          {nodes.map((node) => (
-            <NodeRow key={node.number} node={node} onWant={(kind) => setWanted({ kind, node })} />
-          ))}
-        </tbody>
-      </table>
+          </tbody>
+        </table>
+      </div>
       {wanted === undefined ? null : <ActionDialog {...wanted} onClose={() => setWanted(undefined)} />}
     </section>
   );
