@@ -104,6 +104,26 @@ test('a cache that is full and evicts is healthy, and warns of nothing', (t) => 
   }
 });
 
+test('a cache without room is healthy while its log moves, and not once eviction has stopped', (t) => {
+  const { cluster, session, limit, wait } = started({ ...SMALL, eviction: 'lru', entriesMax: 20 });
+  const setFull = (value: boolean) =>
+    Object.defineProperty(cluster.node('n1').store, 'isFull', { value, configurable: true });
+  const append = (): void => {
+    session.delete('n1', 'key');
+    wait(500);
+  };
+  for (let at = 0; at < 3; at++) append();
+  setFull(true);
+  for (let at = 0; at < 6; at++) {
+    append();
+    t.is(limit('max_entries').state, 'ok');
+  }
+  wait(3000);
+  t.regex(limit('max_entries').message, /is reached, .* eviction frees too little/);
+  setFull(false);
+  t.is(limit('max_entries').state, 'ok');
+});
+
 test('a full disk is reached until there is space, and one node of three leaves the cluster degraded', (t) => {
   const { world, session, limit, logged, health, wait } = started({ ...SMALL, nodes: 3 });
   const disk = world.disk('n1');

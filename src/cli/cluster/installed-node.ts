@@ -6,8 +6,8 @@ import { loadConfig } from '../../config/load-config.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
+import { configSources, type NamedFlag } from '../context/config-sources.js';
 import { asText } from '../context/value-text.js';
-import { configSources, type NamedFlag } from '../service/config-sources.js';
 
 /** The node of this machine, as `memdb server` would find it. */
 export interface InstalledNode {

@@ -9,8 +9,8 @@ import { redisUrl } from '../cluster/redis-url.js';
 import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../context/cli-error.js';
 import type { CliIo } from '../context/cli-io.js';
+import { defaultConfigFile } from '../context/config-sources.js';
 import { asText } from '../context/value-text.js';
-import { defaultConfigFile } from '../service/config-sources.js';
 
 const devKeysFile = join(defaultDataDirectory, keysFileName);
 

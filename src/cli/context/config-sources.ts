@@ -2,9 +2,9 @@ import { hostname } from 'node:os';
 import type { ConfigSources } from '../../config/load-config.js';
 import { loadBlockCodec } from '../../platform/disk/block-codec.js';
 import { usableCores } from '../../platform/process/usable-cores.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
-import type { CliIo } from '../context/cli-io.js';
-import { asText } from '../context/value-text.js';
+import { CliError, ExitCode } from './cli-error.js';
+import type { CliIo } from './cli-io.js';
+import { asText } from './value-text.js';
 
 /** Read when `--config` is absent, if it exists. */
 export const defaultConfigFile = '/etc/memdb/memdb.toml';
