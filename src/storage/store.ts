@@ -17,6 +17,7 @@ import { CounterEntries } from './index/counter-entries.js';
 import { EvictionCandidates } from './index/eviction-candidates.js';
 import { ExpiredKeys } from './index/expired-keys.js';
 import { FoundRecord } from './index/found-record.js';
+import type { KeyCensus } from './index/key-census.js';
 import type { KeyDirectory } from './index/key-directory.js';
 import type { LaggingKeys } from './index/lagging-keys.js';
 import { ScanWindow } from './index/ordered-scan.js';
@@ -500,6 +501,10 @@ export class Store {
 
   endSnapshotWait(): void {
     this.#compactor.goOn();
+  }
+
+  get census(): KeyCensus {
+    return this.#directory.census;
   }
 
   stats(): StoreStats {

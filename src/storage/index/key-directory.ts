@@ -21,6 +21,7 @@ import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
 import { Floors, isRecordPurgedBy, type KeptFloor } from './floors.js';
 import { KeyIndex } from './hash-table.js';
+import { KeyCensus } from './key-census.js';
 import { MetaRecords } from './meta-records.js';
 import { VersionTable } from './partition-digests.js';
 import type { Placement } from './placement.js';
@@ -45,6 +46,7 @@ export class KeyDirectory {
   /** Digests of the index, for comparison with other replicas. */
   readonly versions: VersionTable = new VersionTable();
   readonly floors: Floors = new Floors();
+  readonly census: KeyCensus = new KeyCensus(this);
   /** By partition: records up to this LSN were dropped with the partition; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
   hashSeed: number;
@@ -94,6 +96,7 @@ export class KeyDirectory {
   #reset(partitions: number): void {
     this.versions.reset(partitions);
     this.floors.reset(partitions);
+    this.census.reset();
     this.dropped = new Float64Array(partitions);
     this.keys = 0;
     this.tombstones = 0;
@@ -427,6 +430,9 @@ export class KeyDirectory {
       if (isDeleted) this.serialTombstones += by;
     }
     if (isDeleted) this.tombstones += by;
-    else this.keys += by;
+    else {
+      this.keys += by;
+      this.census.count(isSerial, view, offset, by);
+    }
   }
 }

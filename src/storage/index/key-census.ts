@@ -1,0 +1,120 @@
+import { DATABASES, databaseAt } from '../../model/database-mark.js';
+import {
+  kindOf,
+  RECORD_HEADER_BYTES,
+  RecordKind,
+  recordFlags,
+  recordKeyLength,
+  recordKindLength,
+} from '../../model/record.js';
+import { recordHasValue, valueExpiresAtMs } from '../../model/serial-record.js';
+import type { SegmentTable } from '../log/segment-table.js';
+import type { KeyIndex } from './hash-table.js';
+import type { VersionTable } from './partition-digests.js';
+
+/** The keys of one Redis database that have a value. */
+export interface DatabaseCount {
+  readonly keys: number;
+  /** Those among them that have a deadline, and their mean time to live. */
+  readonly expiring: number;
+  readonly averageTtlMs: number;
+}
+
+/** The parts of a `KeyDirectory` that are sampled. */
+interface Sampled {
+  readonly index: KeyIndex;
+  readonly segments: SegmentTable;
+  readonly versions: VersionTable;
+  readonly keys: number;
+}
+
+/** Weights of the sampled values with a deadline, of those that have not expired, and of their times to live. */
+interface Sample {
+  all: number;
+  alive: number;
+  ttlMs: number;
+}
+
+/** Index slots in the sample: 3 ms when they are not in the cache. */
+const SAMPLE_SLOTS = 16_384;
+const SAMPLE_PARTITIONS_MAX = 256;
+/** The sample of a larger store is used for a while, since many clients ask for INFO whenever they connect. */
+const SAMPLED_ANEW_KEYS_MAX = 2000;
+const SAMPLE_KEPT_MS = 250;
+
+/**
+ * Counts the values of each Redis database. The counts are exact, except for values that have expired: they stay in the
+ * index until they are purged, and a sample tells their share.
+ */
+export class KeyCensus {
+  readonly #directory: Sampled;
+  readonly #lasting: Int32Array = new Int32Array(DATABASES);
+  readonly #withDeadline: Int32Array = new Int32Array(DATABASES);
+  #kept: { readonly atMs: number; readonly samples: readonly Sample[] } | undefined;
+
+  constructor(directory: Sampled) {
+    this.#directory = directory;
+  }
+
+  reset(): void {
+    this.#kept = undefined;
+    this.#lasting.fill(0);
+    this.#withDeadline.fill(0);
+  }
+
+  /** Counts a value that entered the index (`by` 1) or left it (-1). Hot. */
+  count(isSerial: boolean, view: DataView, offset: number, by: number): void {
+    const hasDeadline = isSerial ? valueExpiresAtMs(view, offset) !== 0 : recordFlags(view, offset) !== 0;
+    (hasDeadline ? this.#withDeadline : this.#lasting)[databaseOf(view, offset)] += by;
+  }
+
+  /** By database; `nowMs` is the wall clock. */
+  take(nowMs: number): DatabaseCount[] {
+    return this.#samplesAt(nowMs).map(({ all, alive, ttlMs }, database) => {
+      const expiring = Math.round(this.#withDeadline[database] * (all === 0 ? 1 : alive / all));
+      const averageTtlMs = alive === 0 ? 0 : Math.round(ttlMs / alive);
+      return { keys: this.#lasting[database] + expiring, expiring, averageTtlMs };
+    });
+  }
+
+  #samplesAt(nowMs: number): readonly Sample[] {
+    if (this.#kept !== undefined && Math.abs(nowMs - this.#kept.atMs) < SAMPLE_KEPT_MS) return this.#kept.samples;
+    const samples = Array.from({ length: DATABASES }, () => ({ all: 0, alive: 0, ttlMs: 0 }));
+    this.#sample((database, expiresAtMs, weight) => {
+      const sample = samples[database];
+      sample.all += weight;
+      if (expiresAtMs <= nowMs) return;
+      sample.alive += weight;
+      sample.ttlMs += weight * (expiresAtMs - nowMs);
+    });
+    this.#kept = this.#directory.keys > SAMPLED_ANEW_KEYS_MAX ? { atMs: nowMs, samples } : undefined;
+    return samples;
+  }
+
+  /** Visits values with a deadline in many partitions, since each is purged at its own time. Each stands for `weight`. */
+  #sample(visit: (database: number, expiresAtMs: number, weight: number) => void): void {
+    if (this.#withDeadline.every((count) => count === 0)) return;
+    const { index, segments, versions } = this.#directory;
+    const held: number[] = [];
+    for (let partition = 0; partition < index.partitions; partition++) {
+      if (versions.mortal[partition] + versions.serial[partition] !== 0) held.push(partition);
+    }
+    const stride = Math.ceil(held.length / SAMPLE_PARTITIONS_MAX);
+    const slots = Math.ceil((SAMPLE_SLOTS * stride) / held.length);
+    for (let at = 0; at < held.length; at += stride) {
+      const weight = Math.max(1, index.slotsOf(held[at]) / slots);
+      index.window(held[at], 0, slots, (_mixed, location) => {
+        const { view } = segments.segmentAt(location);
+        const offset = segments.offsetAt(location);
+        const kind = kindOf(recordKindLength(view, offset));
+        if ((kind !== RecordKind.value && kind !== RecordKind.serial) || !recordHasValue(view, offset)) return;
+        const expiresAtMs = valueExpiresAtMs(view, offset);
+        if (expiresAtMs !== 0) visit(databaseOf(view, offset), expiresAtMs, weight);
+      });
+    }
+  }
+}
+
+function databaseOf(view: DataView, offset: number): number {
+  return databaseAt(view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
+}
