@@ -15,7 +15,7 @@ import {
   scannedNamespace,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCANS_MAX } from '../model/limits.js';
+import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCAN_REPLY_VERSIONS, SCANS_MAX } from '../model/limits.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
@@ -43,6 +43,7 @@ class Scan extends QuorumRead {
   readonly keys: OutgoingBuffer = new OutgoingBuffer();
   count = 0;
   partitions = 0;
+  partitionsMax = 0;
   /** What the owners have answered. */
   pages: ReplicaPage[] = [];
   /** This node's own page, while it waits for the log. */
@@ -118,7 +119,20 @@ export class Scans extends QuorumReads<Scan> {
     scan.target = target;
     scan.correlation = correlation;
     scan.deadlineMs = deadlineMs;
+    scan.partitionsMax = this.#partitionsOfReply();
     this.start(scan);
+  }
+
+  /** Bounds the work for one reply, however few keys have the prefix. Partitions are as large as those held here. */
+  #partitionsOfReply(): number {
+    const { sets, store } = this.#options;
+    const { keys, tombstones, entries } = store.stats();
+    let held = 0;
+    for (let partition = 0; partition < sets.partitions; partition++) {
+      if (sets.ofPartition(partition).selfIndex !== -1) held++;
+    }
+    const versionsEach = (1 + keys + tombstones + entries) / Math.max(1, held);
+    return Math.min(SCAN_PARTITIONS_MAX, Math.ceil(SCAN_REPLY_VERSIONS / versionsEach));
   }
 
   #refusalOf(opcode: number, place: ScanPlace): ReplyError | undefined {
@@ -201,7 +215,7 @@ export class Scans extends QuorumReads<Scan> {
     scan.position = 0;
     scan.after = NO_BYTES;
     scan.partitions++;
-    if (scan.keys.end >= SCAN_PAGE_BYTES / 2 || scan.partitions === SCAN_PARTITIONS_MAX) this.#answer(scan, scan);
+    if (scan.keys.end >= SCAN_PAGE_BYTES / 2 || scan.partitions === scan.partitionsMax) this.#answer(scan, scan);
     else this.start(scan);
   }
 

@@ -230,6 +230,9 @@ export const SCAN_PAGE_SLICES = 32;
 /** Partitions in one reply: small ones are passed through many at a time. */
 export const SCAN_PARTITIONS_MAX = 64;
 
+/** Versions in the partitions of one reply, about: as many as the slices of one page have. */
+export const SCAN_REPLY_VERSIONS = 8192;
+
 /** Keys walked over in one tick to purge, one partition excepted: at 30 ns each half a millisecond. */
 export const PURGE_KEYS_PER_TICK = 16_384;
 

@@ -60,6 +60,14 @@ test('a scan returns every key once, and with a prefix those that begin so', asy
   t.is(cluster.fatal.size, 0);
 });
 
+test('a page ends after a bounded number of keys, even if none has the prefix', async (t) => {
+  const { db, settle } = await running(1, { nodes: 1, partitions: 64, durability: 'none' });
+  t.is((await settle(db.keysPage(undefined, { prefix: 'rare' }))).next, undefined);
+  await settle(fill(db, named('k', 10_000)));
+  t.like(await settle(db.keysPage(undefined, { prefix: 'rare' })), { keys: [], next: { partition: 53 } });
+  await settle(db.close());
+});
+
 test('keys there throughout come exactly once, whatever is written, deleted and crashes meanwhile', async (t) => {
   for (let seed = 1; seed <= 12; seed++) {
     const { world, cluster, db, settle } = await running(seed, { nodes: 3 + (seed % 2), partitions: 4 });
