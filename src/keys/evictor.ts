@@ -95,6 +95,11 @@ export class Evictor {
     telemetry.gauge('eviction_ceiling_bytes', 'What may be held before keys are evicted.', () => this.#ceiling);
   }
 
+  /** Keys that this node has evicted since its start. */
+  get evictions(): number {
+    return this.#evictions.value;
+  }
+
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
     this.#timer = undefined;

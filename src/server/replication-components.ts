@@ -239,6 +239,10 @@ export class ReplicationComponents {
     return this.streams.reduce((lowest, stream) => Math.min(lowest, stream?.readLsn ?? lowest), this.writes.readLsn);
   }
 
+  get evictions(): number {
+    return this.#evictor?.evictions ?? 0;
+  }
+
   stop(): void {
     const { timers } = this.#options;
     if (this.#sweepTimer !== undefined) timers.stop(this.#sweepTimer);

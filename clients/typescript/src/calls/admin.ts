@@ -65,11 +65,11 @@ export class Admin {
   }
 
   /**
-   * A node's status as a JSON object. Later releases may add fields.
+   * A node's status as a JSON object. Later releases may add fields. Without `node`, any node is asked.
    *
    * @example const { storage } = await db.admin.status(1, { timeoutMs: 500 });
    */
-  async status(node: number, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
+  async status(node?: number, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
     return this.#calls.prepared(nodeRequest(node, Opcode.status, NO_BYTES, readJson), options);
   }
 
