@@ -25,6 +25,7 @@ import type { Store } from '../storage/store.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
 import { departureOf } from './departure.js';
 import { acceptingHandshake, dialingHandshake, redialWithCurrentKey } from './handshakes.js';
+import { type Keyspace, keyspaceOf } from './keyspace.js';
 import { ListenFailure } from './listen-failure.js';
 import type { NodeConfig, NodeOptions } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
@@ -151,6 +152,10 @@ export class Node {
 
   get redis(): RedisServer | undefined {
     return this.#redis;
+  }
+
+  get keyspace(): Keyspace | undefined {
+    return keyspaceOf(this, this.#turn.wallMs);
   }
 
   get checks(): SelfChecks | undefined {

@@ -11,6 +11,7 @@ import type { Address } from '../ports/transport.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
+import type { Keyspace } from './keyspace.js';
 
 /** A read-only view of `Node`. The components are undefined until they are opened. */
 export interface NodeState {
@@ -28,6 +29,7 @@ export interface NodeState {
   readonly transfers: Transfers | undefined;
   readonly changes: Changes | undefined;
   readonly server: Server | undefined;
+  readonly keyspace: Keyspace | undefined;
   readonly checks: { readonly limits: { report(): LimitReport[] } } | undefined;
   /** Why the node does not serve; undefined while it does. */
   ready(): string | undefined;
@@ -55,6 +57,7 @@ export function nodeStatus(node: NodeState): object {
     waitingChanges: node.changes?.waiting.length ?? 0,
     waiting: node.changes?.waiting ?? [],
     storage: store?.stats(),
+    keyspace: node.keyspace,
     limits: node.checks?.limits.report() ?? [],
     lastLsn: store?.lastLsn ?? 0,
     durableLsn: store?.durableLsn ?? 0,

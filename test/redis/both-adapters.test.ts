@@ -57,6 +57,7 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   ['FLUSHALL, EXISTS \xffdb\x01a', 0],
   ['MSET user:1 1 other 1, SCAN 0 MATCH user:*', ['0', ['user:1']]],
   [`SCAN 0 MATCH ${'x'.repeat(70_000)}`, ['0', []]],
+  [`KEYS *[${'x'.repeat(5000)}]`, /^-ERR a pattern has at most 4096 bytes/],
   ['SCAN 9999999999999999', '-ERR invalid cursor'],
   [`SCAN ${2 ** 40}`, /^-ERR the scan names a partition that this cluster does not have/],
 ];

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
+import { CROSS_SLOT } from '../../src/redis/commands/key-view.js';
 import { startNode } from './node-client.js';
 
 const ABORTED = 'EXECABORT Transaction discarded because of previous errors.';
@@ -23,7 +24,15 @@ const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
   ['MULTI, WATCH a, SET a 1, EXEC', ['OK']],
   ['SET a 1, MULTI, SET a 5, DISCARD, GET a', '1'],
   ['MULTI, SET a 5, RESET', 'RESET'],
-  // Not as Redis: what is not about keys has no place in one step.
+  // So have commands that change nothing, which some clients add by themselves.
+  ['MULTI, SET a 1, SELECT 0, UNWATCH, EXEC', ['OK', 'OK', 'OK']],
+  ['SELECT 3, MULTI, SELECT 3, SET a 3, EXEC, SELECT 0, GET a', '1'],
+  ['WATCH a, SET a 9, MULTI, UNWATCH, SET a 10, EXEC', null],
+  ['MULTI, CONFIG GET databases, WAIT 0 0, INFO none, EXEC', [['databases', '16'], 0, '']],
+  ['WATCH a, SELECT 1, SELECT 0, MULTI, SET a 1, EXEC', ['OK']],
+  // Not as Redis: a key of the same name in another database is a second key.
+  ['WATCH new, SET new 1, SELECT 1, MULTI, SET new 2, EXEC', CROSS_SLOT],
+  // Not as Redis: what else is not about single keys has no place in one step.
   ['MULTI, SCAN 0, EXEC', ABORTED],
   ['MULTI, SELECT 1, EXEC', ABORTED],
   // WATCH holds until EXEC, DISCARD or UNWATCH, whatever they answer.

@@ -1,6 +1,7 @@
 import { Role } from '@memdb/protocol';
 import type { KeyRing } from '../../src/config/key-ring.js';
 import { createNode, type Node } from '../../src/node/node.js';
+import type { NodeConfig } from '../../src/node/options.js';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
 import type { OwnProcess } from '../../src/platform/process/own-process.js';
 import { SystemRandom } from '../../src/platform/process/system-random.js';
@@ -28,6 +29,9 @@ export interface RealNodeOptions {
   readonly timers?: Timers;
   /** By default the keys of all tests. */
   readonly keys?: KeyRing;
+  readonly storage?: Partial<NodeConfig['storage']>;
+  /** 16 by default. */
+  readonly partitions?: number;
   /** By default any free one. */
   readonly port?: number;
   /** The addresses of all founders; by default the node is a cluster of its own. */
@@ -51,7 +55,16 @@ export class RealNode {
   static async start(
     limits: { connectionsMax?: number } = {},
     transport: Transport = new TcpTransport(),
-    { disk, timers = new SystemTimers(), port = 0, seeds = [], keys = testKeyRing(), process }: RealNodeOptions = {},
+    {
+      disk,
+      timers = new SystemTimers(),
+      port = 0,
+      seeds = [],
+      keys = testKeyRing(),
+      process,
+      storage,
+      partitions = 16,
+    }: RealNodeOptions = {},
   ): Promise<RealNode> {
     const telemetry = new KeptLog();
     const ports = { random: new SystemRandom(), transport };
@@ -81,7 +94,7 @@ export class RealNode {
           host: port === 0 ? 'test' : `test-${port}`,
           weight: 1,
         },
-        cluster: { name: 'test', seeds, founders: seeds.length || 1, replicationFactor: 3, partitions: 16 },
+        cluster: { name: 'test', seeds, founders: seeds.length || 1, replicationFactor: 3, partitions },
         storage: {
           durability: disk === undefined ? 'none' : 'sync',
           syncIntervalMs: 100,
@@ -89,6 +102,7 @@ export class RealNode {
           memoryBytesMax: 0,
           entriesMax: 0,
           eviction: 'reject',
+          ...storage,
         },
         limits: {
           keyBytesMax: 4096,

@@ -1,11 +1,19 @@
 import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError } from '@memdb/protocol';
+import { estimateOf, type Keyspace } from '../../node/keyspace.js';
 import { allDone } from '../../redis/commands/all-done.js';
 import type { Arguments } from '../../redis/commands/arguments.js';
-import { type Command, checkArity, type ServerContext, unknownCommand } from '../../redis/commands/command.js';
+import {
+  type Command,
+  checkArity,
+  type KeyEstimate,
+  type ServerContext,
+  unknownCommand,
+} from '../../redis/commands/command.js';
 import { execute } from '../../redis/commands/execute.js';
 import { Fraction, NO_LIST, RedisError, type Reply, Report, Resp3Reply, Status } from '../../redis/commands/reply.js';
+import { bytesIn } from '../../redis/commands/reply-size.js';
 import type { Scripts } from '../../redis/commands/scripts.js';
 import { COMMANDS } from '../../redis/commands/table.js';
 import { SERVER_FACTS } from '../../redis/endpoint/connection-state.js';
@@ -17,18 +25,20 @@ export interface HttpCommandsOptions {
   /** Unix milliseconds. */
   readonly nowMs: () => number;
   readonly scripts: Scripts;
-  /** The approximate number of keys. */
+  /** The approximate number of keys in all databases, for when the node asked is of an older release or owns none. */
   readonly keyCount: () => number;
 }
 
 /** Runs the Redis commands that the manager receives over HTTP, with the same code that the nodes use. */
 export class HttpCommands implements CommandRunner {
+  readonly #client: Client;
   readonly #options: HttpCommandsOptions;
   readonly #database: ClientDatabase;
   readonly #allDatabases: () => ClientDatabase;
 
   constructor(client: Client, options: HttpCommandsOptions) {
     const { nowMs } = options;
+    this.#client = client;
     this.#options = options;
     this.#database = new ClientDatabase(client, { nowMs, hasAll: false });
     this.#allDatabases = () => new ClientDatabase(client, { nowMs, hasAll: true });
@@ -47,7 +57,7 @@ export class HttpCommands implements CommandRunner {
     bound: ReplyBound,
     log: CallerLog,
   ): Promise<readonly CommandReply[] | Error> {
-    const queue = new TransactionQueue(this.#database);
+    const queue = new TransactionQueue(this.#database, () => 0);
     queue.open();
     const reply = await settled(async () => {
       const queued = commands.map(commandOf);
@@ -62,11 +72,24 @@ export class HttpCommands implements CommandRunner {
   }
 
   #context(log: CallerLog): ServerContext {
-    const { nowMs, scripts, keyCount } = this.#options;
-    const facts = (): ReturnType<ServerContext['facts']> => new Map([['Server', SERVER_FACTS]]);
-    const database = this.#database;
-    const onFlush = (command: string): void => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) });
-    return { nowMs: nowMs(), database, allDatabases: this.#allDatabases, onFlush, scripts, keyCount, facts };
+    return {
+      nowMs: this.#options.nowMs(),
+      scripts: this.#options.scripts,
+      database: this.#database,
+      allDatabases: this.#allDatabases,
+      onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) }),
+      estimateKeys: () => this.#estimateKeys(),
+      // Memory, limits and connections belong to a node, and a request over HTTP is at none.
+      facts: () => ({ Server: () => SERVER_FACTS }),
+      settings: () => ({}),
+    };
+  }
+
+  async #estimateKeys(): Promise<KeyEstimate> {
+    const { keyspace } = (await this.#client.admin.status()) as { readonly keyspace?: Keyspace };
+    if (keyspace !== undefined) return estimateOf(keyspace, 0);
+    const keys = this.#options.keyCount();
+    return { keys, versions: keys };
   }
 }
 
@@ -142,14 +165,6 @@ function admitted(reply: Reply, command: Command, bound: ReplyBound): Reply {
   if (mayWrite(command)) bound.admitWrite(bytesIn(reply));
   else bound.admitRead(bytesIn(reply));
   return reply;
-}
-
-/** The approximate size of the values in a reply. */
-function bytesIn(reply: Reply): number {
-  if (typeof reply === 'string' || reply instanceof Uint8Array) return reply.length;
-  if (reply instanceof Resp3Reply) return bytesIn(reply.value.plain);
-  if (!Array.isArray(reply) && !(reply instanceof Map)) return 0;
-  return [...reply.values()].reduce((sum: number, item: Reply) => sum + bytesIn(item), 0);
 }
 
 /** The reply of a command, with Redis and MemDB errors turned into error replies. */

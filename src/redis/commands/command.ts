@@ -21,11 +21,23 @@ export interface ServerContext extends ScriptContext {
   readonly allDatabases: () => Database;
   /** Called before FLUSHDB or FLUSHALL deletes anything, so that the log says who asked. */
   readonly onFlush: (command: 'FLUSHDB' | 'FLUSHALL') => void;
-  /** An estimate of the number of keys in the cluster. */
-  readonly keyCount: () => number;
-  /** The sections of INFO, each with its fields. */
-  readonly facts: () => ReadonlyMap<string, Readonly<Record<string, string | number>>>;
+  readonly estimateKeys: () => KeyEstimate | Promise<KeyEstimate>;
+  readonly facts: () => Facts;
+  /** The settings of CONFIG GET that are not the same everywhere. */
+  readonly settings: () => Fields;
 }
+
+export interface KeyEstimate {
+  /** The keys of the selected database. */
+  readonly keys: number;
+  /** What a scan has to visit to count them. */
+  readonly versions: number;
+}
+
+export type Fields = Readonly<Record<string, string | number>>;
+
+/** The sections of INFO. Each is computed only if it is asked for. */
+export type Facts = Readonly<Record<string, () => Fields>>;
 
 interface CommandHead {
   readonly name: string;
@@ -122,6 +134,9 @@ export function subcommandOf(command: string, arities: Readonly<Record<string, n
 }
 
 export function unknownCommand(name: Uint8Array, given: Arguments): RedisError {
-  const shown = given.map((argument) => `'${shownOf(argument)}' `).join('');
+  const shown = given
+    .slice(0, 64)
+    .map((argument) => `'${shownOf(argument)}' `)
+    .join('');
   return new RedisError(`ERR unknown command '${shownOf(name)}', with args beginning with: ${shown.slice(0, 128)}`);
 }

@@ -1,9 +1,27 @@
+import { byteText, textBytes } from '@memdb/protocol';
+import { RedisError } from './reply.js';
+
 const [STAR, QUESTION, OPEN, CLOSE, CARET, DASH, BACKSLASH] = Buffer.from('*?[]^-\\');
 
 /** The part of a pattern before its first special character. Every matching key begins with it. */
 export function literalPrefix(pattern: Uint8Array): Uint8Array {
   const end = pattern.findIndex((byte) => byte === STAR || byte === QUESTION || byte === OPEN || byte === BACKSLASH);
   return end === -1 ? pattern : pattern.subarray(0, end);
+}
+
+/** Matching may cost the length of this part of a pattern for each byte of a key. */
+const WILD_BYTES_MAX = 4096;
+
+/** Throws RedisError for a pattern whose matching could block the node. */
+export function checkedPattern(pattern: Uint8Array): Uint8Array {
+  if (pattern.length - literalPrefix(pattern).length <= WILD_BYTES_MAX) return pattern;
+  throw new RedisError(`ERR a pattern has at most ${WILD_BYTES_MAX} bytes from its first special character on`);
+}
+
+/** Matches names in lower case, as those of commands and settings, whatever the case of the pattern is. */
+export function nameMatcher(pattern: Uint8Array): (name: string) => boolean {
+  const lowerCase = textBytes(byteText(checkedPattern(pattern)).toLowerCase());
+  return (name) => matchesGlob(lowerCase, textBytes(name));
 }
 
 /** Whether a Redis pattern matches a whole key: `*`, `?`, `[ab]`, `[^a]`, `[a-z]`, and `\` as the escape. */
@@ -21,6 +39,7 @@ export function matchesGlob(pattern: Uint8Array, key: Uint8Array): boolean {
     } else if (pattern[from] === STAR) {
       star = from++;
       starAt = at;
+      if (from === pattern.length) return true;
     } else if (star !== -1) {
       from = star + 1;
       at = ++starAt;

@@ -1,11 +1,12 @@
 import { byteText } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
+import { checkFlushMode } from './all-keys.js';
 import { type Arguments, integerOf } from './arguments.js';
 import { type Command, type ScriptCommand, type ServerContext, subcommandOf } from './command.js';
 import type { Looked } from './plan.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import type { Script, Scripts } from './scripts.js';
-import { checkFlushMode, serverCommand } from './server-commands.js';
+import { serverCommand } from './server-commands.js';
 import type { ScriptStep } from './transaction.js';
 
 const SEVERAL_KEYS =

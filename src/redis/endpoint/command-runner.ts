@@ -6,21 +6,27 @@ import {
   type Command,
   checkArity,
   type KeyCommand,
+  type KeyEstimate,
   type ScriptCommand,
   type ServerContext,
   unknownCommand,
 } from '../commands/command.js';
 import { execute } from '../commands/execute.js';
 import { RedisError, type Reply } from '../commands/reply.js';
+import { bytesIn, REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { COMMANDS } from '../commands/table.js';
 import { keysOf } from '../commands/transaction.js';
 import { BusyKeys } from './busy-keys.js';
+import type { ClientFacts } from './client-list.js';
 import type { ConnectionState } from './connection-state.js';
+import type { Lookups } from './lookups.js';
 import { type DatabaseSession, NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 import { TransactionQueue } from './transaction-queue.js';
 
-export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 'scripts' | 'keyCount' | 'facts'> {
+export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 'scripts' | 'facts' | 'settings'> {
+  readonly estimateKeys: (database: number) => KeyEstimate;
+  readonly lookups: Lookups;
   readonly telemetry: Telemetry;
 }
 
@@ -58,13 +64,16 @@ export class CommandRunner {
   readonly #busy: BusyKeys = new BusyKeys();
   /** A command about all keys, or one that subscribes, is under way. */
   #isAlone = false;
+  #gatheredBytes = 0;
+  /** The name of the last command that was known. */
+  lastCommand = 'NULL';
 
   constructor(context: RunnerContext, session: DatabaseSession & Subscriber, state: ConnectionState) {
     this.#context = context;
     this.#state = state;
     this.#database = new NodeDatabase(context, session, state);
     this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined });
-    this.#queue = new TransactionQueue(this.#database);
+    this.#queue = new TransactionQueue(this.#database, () => state.database);
     this.#subscriptions = new Subscriptions(this.#database, session, context.timers);
   }
 
@@ -72,6 +81,16 @@ export class CommandRunner {
   get allowsFastPath(): boolean {
     const isIdle = this.#busy.isEmpty && !this.#mustWait() && !this.#queue.isOpen && !this.#isSubscriberOnly();
     return isIdle && this.#state.isAuthenticated && this.#state.prefix.length === 0;
+  }
+
+  /** Values that were read for replies which are not complete yet. Hot. */
+  get heldBytes(): number {
+    return this.#gatheredBytes + this.#database.out.end;
+  }
+
+  get facts(): Pick<ClientFacts, 'lastCommand' | 'channels' | 'patterns' | 'queued'> {
+    const { channels, patterns } = this.#subscriptions;
+    return { lastCommand: this.lastCommand, channels, patterns, queued: this.#queue.size };
   }
 
   /** `pending` is the number of earlier commands of the connection that are unanswered. */
@@ -84,6 +103,7 @@ export class CommandRunner {
         throw new RedisError('NOAUTH Authentication required.');
       const command = COMMANDS.get(word);
       if (command === undefined) throw unknownCommand(name, given);
+      this.lastCommand = command.name;
       checkArity(command, given);
       if (this.#isSubscriberOnly()) {
         if (!WHILE_SUBSCRIBED.has(word)) throw notWhileSubscribed(word);
@@ -135,9 +155,27 @@ export class CommandRunner {
     const step = command.step(given, this.#serverContext());
     if (step.plans.length === 0) return step.join([]);
     if (this.#busy.blocks(step.plans)) return LATER;
-    const mayBeStale = this.#state.isReadOnly && command.flags.includes('readonly');
-    const replies = allDone(step.plans.map((plan) => execute(this.#database, plan, mayBeStale))).then(step.join);
+    const isLookup = command.kind === 'keys' && command.flags.includes('readonly');
+    const parts = step.plans.map((plan) =>
+      isLookup
+        ? this.#context.lookups.read(this.#database, plan, this.#state.isReadOnly)
+        : execute(this.#database, plan),
+    );
+    const replies = (parts.length === 1 ? allDone(parts) : this.#gather(parts)).then(step.join);
     return this.#busy.hold(step.plans, replies);
+  }
+
+  /** Waits for the replies to the keys of one command, and counts their bytes meanwhile. */
+  #gather(parts: readonly Promise<Reply>[]): Promise<Reply[]> {
+    let bytes = 0;
+    const count = (reply: Reply): Reply => {
+      bytes += bytesIn(reply);
+      this.#gatheredBytes += bytesIn(reply);
+      return reply;
+    };
+    return allDone(parts.map((part) => part.then(count))).finally(() => {
+      this.#gatheredBytes -= bytes;
+    });
   }
 
   #runOnSession(name: string, given: Arguments, pending: number): Running {
@@ -155,7 +193,7 @@ export class CommandRunner {
         const steps = this.#queue.steps(this.#serverContext());
         const keys = keysOf(steps, this.#queue.watchedKey).map((key) => ({ key }));
         if (this.#busy.blocks(keys)) return LATER;
-        return this.#busy.hold(keys, this.#queue.run(steps));
+        return this.#busy.hold(keys, this.#queue.run(steps).then(withinLimit));
       }
       case 'subscribe':
       case 'psubscribe':
@@ -175,17 +213,27 @@ export class CommandRunner {
   }
 
   #serverContext(): ServerContext {
-    const { turn, scripts, keyCount, facts } = this.#context;
+    const { turn, scripts, facts, settings } = this.#context;
     const database = this.#database;
-    const [allDatabases, onFlush] = [this.#allDatabases, this.#logFlush];
-    return { nowMs: turn.beginMs, database, allDatabases, onFlush, scripts, keyCount, facts };
+    const [allDatabases, onFlush, estimateKeys] = [this.#allDatabases, this.#logFlush, this.#estimateKeys];
+    return { nowMs: turn.beginMs, database, allDatabases, onFlush, scripts, estimateKeys, facts, settings };
   }
+
+  readonly #estimateKeys = (): KeyEstimate => this.#context.estimateKeys(this.#state.database);
 
   readonly #logFlush = (command: string): void => {
     const { key, remote, database } = this.#state;
     const fields = { command, key: key?.id, remote, ...(command === 'FLUSHDB' && { database }) };
     this.#context.telemetry.log('warn', 'flush', fields);
   };
+}
+
+/** A transaction may read one long value many times. */
+function withinLimit(replies: Reply): Reply {
+  if (bytesIn(replies) <= REPLY_BYTES_MAX) return replies;
+  return new RedisError(
+    `ERR the transaction was run, but its replies exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB and are left out`,
+  );
 }
 
 function notWhileSubscribed(name: string): RedisError {

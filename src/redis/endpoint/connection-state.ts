@@ -7,11 +7,13 @@ import { subcommandOf } from '../commands/command.js';
 import { prefixOfDatabase } from '../commands/database-prefix.js';
 import { REDIS_VERSION } from '../commands/redis-version.js';
 import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
+import { type ClientFacts, clientList } from './client-list.js';
 import { type ClientKey, keyOfPassword } from './password.js';
 
 export interface ConnectionContext {
   readonly clientKeys: () => readonly ClientKey[];
-  readonly describeClients: () => string;
+  /** The connection with this id; without one, all connections. */
+  readonly clients: (id?: number) => readonly ClientFacts[];
   readonly onAuthenticationFailed: () => void;
 }
 
@@ -26,24 +28,24 @@ const ANY_USER = 'default';
 
 /** The settings of one connection, and the commands that change them. */
 export class ConnectionState {
+  readonly id: number;
   /** The address of the client. */
   readonly remote: string;
+  name = '';
+  library = '';
+  libraryVersion = '';
   version = 2;
   isEnding = false;
   prefix: Uint8Array = prefixOfDatabase(0n);
   /** From READONLY until READWRITE: one replica may answer the commands that only read. */
   isReadOnly = false;
   readonly #context: ConnectionContext;
-  readonly #id: number;
   #key: ClientKey | undefined;
   #database = 0n;
-  #name = '';
-  #library = '';
-  #libraryVersion = '';
 
   constructor(context: ConnectionContext, id: number, remote: Address) {
     this.#context = context;
-    this.#id = id;
+    this.id = id;
     this.remote = formatAddress(remote);
   }
 
@@ -60,12 +62,6 @@ export class ConnectionState {
     return this.#key;
   }
 
-  /** A line of CLIENT LIST. */
-  get description(): string {
-    const library = `lib-name=${this.#library} lib-ver=${this.#libraryVersion}`;
-    return `id=${this.#id} addr=${this.remote} name=${this.#name} db=${this.#database} resp=${this.version} user=${this.#key?.id ?? ''} ${library}`;
-  }
-
   /** Runs a command that is about the connection alone. */
   run(name: string, given: Arguments): Reply {
     switch (name) {
@@ -79,7 +75,7 @@ export class ConnectionState {
       case 'reset':
         this.version = 2;
         this.#select(0n);
-        this.#name = '';
+        this.name = '';
         this.#key = undefined;
         this.isReadOnly = false;
         return new Status('RESET');
@@ -130,7 +126,7 @@ export class ConnectionState {
       version = Number(integerOf(options.value(), 'ERR Protocol version is not an integer or out of range'));
       if (version !== 2 && version !== 3) throw new RedisError('NOPROTO unsupported protocol version');
     }
-    let name = this.#name;
+    let name = this.name;
     while (!options.isOver) {
       const given = options.value();
       const option = optionOf(given);
@@ -139,13 +135,13 @@ export class ConnectionState {
       else throw new RedisError(`ERR Syntax error in HELLO option '${shownOf(given)}'`);
     }
     if (!this.isAuthenticated) throw new RedisError(LOGIN_FIRST);
-    this.#name = name;
+    this.name = name;
     this.version = version;
     return new Map<string, Reply>([
       ['server', 'redis'],
       ['version', REDIS_VERSION],
       ['proto', version],
-      ['id', this.#id],
+      ['id', this.id],
       ['mode', 'standalone'],
       ['role', 'master'],
       ['modules', []],
@@ -156,23 +152,23 @@ export class ConnectionState {
     const [, option, value] = given;
     switch (subcommandOf('client', CLIENT_SUBCOMMANDS, given)) {
       case 'ID':
-        return this.#id;
+        return this.id;
       case 'GETNAME':
-        return this.#name === '' ? null : this.#name;
+        return this.name === '' ? null : this.name;
       case 'SETNAME':
-        this.#name = checkedName(option, 'Client names');
+        this.name = checkedName(option, 'Client names');
         return OK;
       case 'SETINFO': {
         const text = checkedName(value, byteText(option).toLowerCase());
-        if (optionOf(option) === 'LIB-NAME') this.#library = text;
-        else if (optionOf(option) === 'LIB-VER') this.#libraryVersion = text;
+        if (optionOf(option) === 'LIB-NAME') this.library = text;
+        else if (optionOf(option) === 'LIB-VER') this.libraryVersion = text;
         else throw new RedisError(`ERR Unrecognized option '${byteText(option)}'`);
         return OK;
       }
       case 'INFO':
-        return `${this.description}\n`;
+        return clientList(this.#context.clients(this.id), []);
       default:
-        return this.#context.describeClients();
+        return clientList(this.#context.clients(), given.slice(1));
     }
   }
 }

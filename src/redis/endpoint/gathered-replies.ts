@@ -1,4 +1,5 @@
 import { OK, RedisError, type Reply } from '../commands/reply.js';
+import { bytesIn } from '../commands/reply-size.js';
 
 /** This bit marks the correlation of a part. The numbers of a `ReplyOrder` never have it. */
 const PART: number = 2 ** 30;
@@ -16,6 +17,8 @@ export class GatheredReplies {
   readonly #byPart: Map<number, Gathering> = new Map();
   readonly #onWhole: (number: number, reply: Reply) => void;
   #next = 0;
+  /** The values among the parts that wait for others. */
+  bytes = 0;
 
   constructor(onWhole: (number: number, reply: Reply) => void) {
     this.#onWhole = onWhole;
@@ -41,7 +44,9 @@ export class GatheredReplies {
     this.#byPart.delete(correlation);
     const { number, first, parts } = gathering;
     parts[correlation - first] = reply;
+    this.bytes += bytesIn(reply);
     if (--gathering.missing !== 0) return;
+    this.bytes -= bytesIn(parts);
     this.#onWhole(number, parts.find((part) => part instanceof RedisError) ?? (reply === OK ? OK : parts));
   }
 }

@@ -7,11 +7,12 @@ import type { ScriptRequest, ScriptResult } from '../lua/script.js';
 import { ScriptLibrary } from '../lua/script-library.js';
 import { ScriptQueue } from '../lua/script-queue.js';
 import type { RunnerContext } from './command-runner.js';
+import { Lookups } from './lookups.js';
 import { type DatabaseSelection, type DatabaseSession, NodeDatabase } from './node-database.js';
 import type { ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
 
-export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'steps'> {
+export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'steps' | 'lookups'> {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
   readonly random: Random;
@@ -32,6 +33,9 @@ const SWEEP_MS = 1000;
 
 /** Accepts connections that speak the Redis protocol. */
 export class RedisServer {
+  readonly lookups: Lookups = new Lookups();
+  /** The port that it listens on. */
+  port = 0;
   readonly #options: RedisServerOptions;
   /** Each with the time when it was accepted, or last seen authenticated. */
   readonly #sessions: Map<RedisSession, number> = new Map();
@@ -57,7 +61,9 @@ export class RedisServer {
       ...shared,
       scripts: new ScriptLibrary(this.#scripts, telemetry, options.random, options.shareScript),
       inflightMax: () => limits().inflightMax,
-      describeClients: () => [...this.#sessions.keys()].map(({ description }) => `${description}\n`).join(''),
+      lookups: this.lookups,
+      clients: (id) =>
+        [...this.#sessions.keys()].filter((one) => id === undefined || one.id === id).map(({ facts }) => facts),
       onAuthenticationFailed: () => failures.value++,
       onClosed: (session) => {
         if (this.#sessions.delete(session)) this.#commandsBefore += session.commands;
@@ -75,6 +81,10 @@ export class RedisServer {
     return this.#nextId - 1;
   }
 
+  get connectionsRefused(): number {
+    return this.#refused.value;
+  }
+
   /** Commands received since the start. */
   get commandsEver(): number {
     return [...this.#sessions.keys()].reduce((sum, { commands }) => sum + commands, this.#commandsBefore);
@@ -87,7 +97,14 @@ export class RedisServer {
 
   /** Starts to accept; `ready` gets the bound address, or why the address cannot be used. */
   listen(address: Address, ready: (error: Error | undefined, bound: Address) => void): void {
-    this.#listener = this.#options.transport.listen(address, (connection) => this.#accept(connection), ready);
+    this.#listener = this.#options.transport.listen(
+      address,
+      (connection) => this.#accept(connection),
+      (error, bound) => {
+        if (error === undefined) this.port = bound.port;
+        ready(error, bound);
+      },
+    );
     this.#sweep();
   }
 

@@ -22,7 +22,9 @@ import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../repli
 import { Request } from '../../replies/request.js';
 import type { Arguments } from '../commands/arguments.js';
 import { OK, type Pushes, RedisError, type Reply } from '../commands/reply.js';
+import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { COMMANDS } from '../commands/table.js';
+import type { ClientFacts } from './client-list.js';
 import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
@@ -55,8 +57,6 @@ const COMMAND_BYTES_MIN = 512;
  */
 const SERIAL_MAX = 128;
 const OWN_COMMANDS = 2;
-/** Limit for unsent replies. Their size is unknown when commands begin, so it allows a full window of 1 MiB replies. */
-const OUTPUT_MAX_BYTES: number = 512 * MiB;
 /** Reading pauses while this many bytes wait behind a command that cannot begin. */
 const INPUT_PAUSE_BYTES: number = MiB;
 /** The same limit while the client reads no replies. It is high since redis-py writes a whole pipeline first. */
@@ -87,6 +87,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly #state: ConnectionState;
   readonly #runner: CommandRunner;
   readonly #request: Request = new Request();
+  readonly #acceptedMs: number;
+  /** When the client last sent anything. */
+  #heardMs: number;
   #isFlushDue = false;
   /** The client is not reading its replies. */
   #isPaused = false;
@@ -105,6 +108,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.id = id;
     this.#connection = connection;
     this.#context = context;
+    this.#acceptedMs = context.turn.nowMs;
+    this.#heardMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote);
     this.#runner = new CommandRunner(context, this, this.#state);
     this.#reader = new RespReader({
@@ -124,8 +129,16 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     return this.#state.isAuthenticated;
   }
 
-  get description(): string {
-    return this.#state.description;
+  get facts(): ClientFacts {
+    const { nowMs } = this.#context.turn;
+    return {
+      ...this.#runner.facts,
+      state: this.#state,
+      ageMs: nowMs - this.#acceptedMs,
+      idleMs: nowMs - this.#heardMs,
+      inputBytes: this.#reader.waiting,
+      outputBytes: this.#waitingBytes,
+    };
   }
 
   get pending(): number {
@@ -138,16 +151,18 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   get saturation(): ReplyError | undefined {
-    return this.#waitingBytes > OUTPUT_MAX_BYTES ? TARGET_SATURATED : undefined;
+    return this.#waitingBytes > REPLY_BYTES_MAX ? TARGET_SATURATED : undefined;
   }
 
   get #waitingBytes(): number {
-    return this.out.end + this.#order.out.end + this.#order.earlyBytes + this.#connection.retainedBytes();
+    const incomplete = this.out.end + this.#gathered.bytes + this.#runner.heldBytes;
+    return incomplete + this.#order.out.end + this.#order.earlyBytes + this.#connection.retainedBytes();
   }
 
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.closed) return;
     this.#context.turn.wake();
+    this.#heardMs = this.#context.turn.nowMs;
     this.#read(() => this.#reader.push(bytes, view, start, end));
   }
 
@@ -293,6 +308,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (ttlMs !== NOT_PLAIN) {
       const isSet = request.count > 2;
       if (isSet && operations.isHeldUp(this.inflight + 1, bytes)) return false;
+      this.#runner.lastCommand = isSet ? 'set' : 'get';
       this.#runPlain(request, 1, isSet, ttlMs, this.#order.begin());
       return true;
     }
@@ -301,6 +317,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const isSet = each === 2;
     const keys = (request.count - 1) / each;
     if (keys > KEYS_AT_ONCE || (isSet && !operations.takes(keys, bytes))) return false;
+    this.#runner.lastCommand = isSet ? 'mset' : 'mget';
     const first = this.#gathered.begin(this.#order.begin(), keys);
     for (let key = 0; key < keys; key++) this.#runPlain(request, 1 + key * each, isSet, 0, first + key);
     return true;
@@ -380,14 +397,15 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /** Translates the reply frame of a plain command to RESP. Hot. */
   #answer(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const number = frameCorrelation(view, start);
+    const flags = frameFlags(view, start);
+    const isSet = frameOpcode(view, start) === Opcode.set;
+    if (!isSet && (flags & Flag.error) === 0) this.#context.lookups.count((flags & Flag.absent) === 0);
     if (GatheredReplies.isPart(number)) {
       this.#gathered.take(number, replyOf(bytes, view, start, end));
       return;
     }
-    const flags = frameFlags(view, start);
     const out = this.#order.outOf(number);
     const body = start + FRAME_HEADER_BYTES;
-    const isSet = frameOpcode(view, start) === Opcode.set;
     if ((flags & Flag.error) !== 0) writeError(out, errorText(decodeErrorBody(bytes, view, body, end), isSet));
     else if (isSet) out.appendText(OK_LINE);
     else if ((flags & Flag.absent) !== 0) writeNil(out, this.#state.version);

@@ -2,7 +2,7 @@ import { byteText, MemDbError, Namespace, textBytes, type WatchNews, WatchState 
 import type { Timers } from '../../ports/timers.js';
 import { type Arguments, shownOf } from '../commands/arguments.js';
 import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
-import { literalPrefix, matchesGlob } from '../commands/glob.js';
+import { checkedPattern, literalPrefix, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { errorText } from './error-text.js';
 import type { NodeDatabase } from './node-database.js';
@@ -45,6 +45,14 @@ export class Subscriptions {
     this.#database = database;
     this.#subscriber = subscriber;
     this.#timers = timers;
+  }
+
+  get channels(): number {
+    return this.#channels.size;
+  }
+
+  get patterns(): number {
+    return this.#patterns.size;
   }
 
   get count(): number {
@@ -124,7 +132,7 @@ export class Subscriptions {
 
 /** The key prefix to watch for a channel or pattern. Throws RedisError unless it is about keyspace notifications. */
 function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array {
-  const literal = byteText(isPattern ? literalPrefix(name) : name);
+  const literal = byteText(isPattern ? literalPrefix(checkedPattern(name)) : name);
   const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,2})__:(.*)$/s.exec(literal) ?? [];
   if (kind !== undefined)
     return textBytes(byteText(prefixOfDatabase(BigInt(database))) + (kind === 'keyspace' ? key : ''));

@@ -1,15 +1,13 @@
 import type { KeyContent } from '../../model/apply-change.js';
-import type { Arguments } from '../commands/arguments.js';
-import type { Command, KeyCommand, ScriptCommand, ScriptContext } from '../commands/command.js';
+import { type Arguments, integerOf } from '../commands/arguments.js';
+import type { Command, ServerContext } from '../commands/command.js';
 import type { Database } from '../commands/database.js';
 import { CROSS_SLOT } from '../commands/key-view.js';
 import { OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
 import { type ScriptStep, transact } from '../commands/transaction.js';
 
-interface Queued {
-  readonly command: KeyCommand | ScriptCommand;
-  readonly given: Arguments;
-}
+/** Parses a command of a transaction, when EXEC comes. Throws RedisError. */
+type Queued = (context: ServerContext) => ScriptStep;
 
 /** Limit for all arguments of one transaction together. */
 const QUEUED_BYTES_MAX: number = 128 * 1024 * 1024;
@@ -24,17 +22,31 @@ interface Watch {
 /** The commands between MULTI and EXEC, and the key that WATCH named before. */
 export class TransactionQueue {
   readonly #database: Database;
+  readonly #selected: () => number;
   #queued: Queued[] | undefined;
   #queuedBytes = 0;
   #hasFailed = false;
   #watch: Watch | undefined;
+  #watchedDatabase = 0;
 
-  constructor(database: Database) {
+  /** `selected` returns the number of the database that the commands work on. */
+  constructor(database: Database, selected: () => number) {
+    this.#selected = selected;
     this.#database = database;
   }
 
   get isOpen(): boolean {
     return this.#queued !== undefined;
+  }
+
+  /** Undefined outside MULTI. */
+  get size(): { readonly commands: number; readonly bytes: number } | undefined {
+    return this.#queued && { commands: this.#queued.length, bytes: this.#queuedBytes };
+  }
+
+  /** Whether SELECT has left the database of the watched key, so that the same name is another key. */
+  get #watchesElsewhere(): boolean {
+    return this.#watch !== undefined && this.#watchedDatabase !== this.#selected();
   }
 
   get watchedKey(): Uint8Array | undefined {
@@ -50,14 +62,12 @@ export class TransactionQueue {
     return OK;
   }
 
-  /** Only commands on keys can be part of the atomic step; any other would not run at its place in the order. */
+  /** Throws RedisError. */
   add(command: Command, given: Arguments): Reply {
-    if (command.kind !== 'keys' && command.kind !== 'script') {
-      throw new RedisError(`ERR '${command.name}' inside MULTI is not allowed`);
-    }
+    const queued = queuedOf(command, given, this.#selected());
     this.#queuedBytes += given.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, ARGUMENT_BYTES);
     if (this.#queuedBytes > QUEUED_BYTES_MAX) throw new RedisError('ERR this transaction is too long');
-    this.#queued?.push({ command, given });
+    this.#queued?.push(queued);
     return QUEUED;
   }
 
@@ -79,6 +89,8 @@ export class TransactionQueue {
 
   watch(keys: Arguments): Reply | Promise<Reply> {
     if (this.isOpen) return new RedisError('ERR WATCH inside MULTI is not allowed');
+    if (this.#watchesElsewhere) throw new RedisError(CROSS_SLOT);
+    this.#watchedDatabase = this.#selected();
     const [key] = keys;
     const watched = this.#watch?.key ?? key;
     // A transaction that reads has one key.
@@ -93,11 +105,13 @@ export class TransactionQueue {
   }
 
   /** Parses the queued commands. Throws RedisError, and closes the queue, if EXEC must not run them. */
-  steps(context: ScriptContext): readonly ScriptStep[] {
+  steps(context: ServerContext): readonly ScriptStep[] {
     if (this.#queued === undefined) throw new RedisError('ERR EXEC without MULTI');
-    if (this.#hasFailed) {
+    if (this.#hasFailed || this.#watchesElsewhere) {
       this.close();
-      throw new RedisError('EXECABORT Transaction discarded because of previous errors.');
+      throw new RedisError(
+        this.#hasFailed ? 'EXECABORT Transaction discarded because of previous errors.' : CROSS_SLOT,
+      );
     }
     return this.#queued.map((queued) => stepOf(queued, context));
   }
@@ -109,10 +123,28 @@ export class TransactionQueue {
   }
 }
 
+/**
+ * Besides commands on keys, a transaction takes those that change nothing. Any other would not run at its place in the
+ * order. Throws RedisError.
+ */
+function queuedOf(command: Command, given: Arguments, selected: number): Queued {
+  const { name } = command;
+  if (command.kind === 'keys' || command.kind === 'script') return (context) => command.step(given, context);
+  if (command.kind === 'server' && !command.isAboutAllKeys && name !== 'script') {
+    return (context) => ({ plans: [], join: () => command.run(given, context) });
+  }
+  // EXEC has checked the watched key before it comes to an UNWATCH.
+  if (name === 'unwatch' || (name === 'select' && integerOf(given[0]) === BigInt(selected))) {
+    return () => ({ plans: [], join: () => OK });
+  }
+  const advice = name === 'select' ? ' for another database; select it before MULTI' : '';
+  throw new RedisError(`ERR '${name}' inside MULTI is not allowed${advice}`);
+}
+
 /** A command with invalid arguments becomes a step that replies with the error; the other commands still run. */
-function stepOf({ command, given }: Queued, context: ScriptContext): ScriptStep {
+function stepOf(queued: Queued, context: ServerContext): ScriptStep {
   try {
-    return command.step(given, context);
+    return queued(context);
   } catch (error) {
     if (!(error instanceof RedisError)) throw error;
     return { plans: [], join: () => error };

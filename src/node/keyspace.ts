@@ -1,0 +1,37 @@
+import type { WireTopology } from '@memdb/protocol';
+import type { KeyEstimate } from '../redis/commands/command.js';
+import type { DatabaseCount } from '../storage/index/key-census.js';
+import type { Store } from '../storage/store.js';
+
+/** The keys of the whole cluster. */
+export interface Keyspace {
+  /** By the number of the Redis database. */
+  readonly databases: readonly DatabaseCount[];
+  /** What a scan has to visit: the keys of all databases, deleted and expired ones too, and counters. */
+  readonly versions: number;
+}
+
+/** The estimate that DBSIZE needs. */
+export function estimateOf({ databases, versions }: Keyspace, database: number): KeyEstimate {
+  return { keys: databases[database].keys, versions };
+}
+
+/**
+ * Estimates the keys of the cluster from those that a node holds, since keys are spread evenly over the partitions.
+ * Undefined while the node owns none.
+ */
+export function keyspaceOf(
+  { topology, number, store }: { topology: WireTopology | undefined; number: number; store: Store | undefined },
+  nowMs: number,
+): Keyspace | undefined {
+  const owned = topology?.owners.filter((owner) => owner === number).length ?? 0;
+  if (topology === undefined || store === undefined || owned === 0) return undefined;
+  const scaled = (count: number): number => Math.round((count * topology.partitions) / owned);
+  const { keys, tombstones, entries } = store.stats();
+  return {
+    databases: store.census
+      .take(nowMs)
+      .map((held) => ({ ...held, keys: scaled(held.keys), expiring: scaled(held.expiring) })),
+    versions: scaled(keys + tombstones + entries),
+  };
+}

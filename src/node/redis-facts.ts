@@ -1,0 +1,89 @@
+import type { Facts, Fields } from '../redis/commands/command.js';
+import { SERVER_FACTS } from '../redis/endpoint/connection-state.js';
+import type { RedisServer } from '../redis/endpoint/redis-server.js';
+import type { NodeConfig, NodeOptions } from './options.js';
+import type { NodeState } from './status.js';
+
+export interface FactSources {
+  readonly node: NodeState;
+  readonly server: RedisServer;
+  readonly ports: NodeOptions;
+  readonly limits: NodeConfig['limits'];
+}
+
+const DAY_SECONDS = 86_400;
+
+/** The sections of INFO, with the names that Redis tools expect. What MemDB does not measure is left out. */
+export function factsOf(sources: FactSources): Facts {
+  const { node, server, ports, limits } = sources;
+  return {
+    Server: () => serverFacts(sources),
+    Clients: () => ({ connected_clients: server.connections, maxclients: limits.connectionsMax, blocked_clients: 0 }),
+    Memory: () => ({
+      ...inBytes('used_memory', node.store?.accountedBytes ?? 0),
+      ...(node.process && inBytes('used_memory_rss', node.process.residentBytes())),
+      ...inBytes('maxmemory', memoryLimit(sources)),
+      maxmemory_policy: evictionPolicy(sources),
+    }),
+    Persistence: () => ({ loading: node.ready() === undefined ? 0 : 1, aof_enabled: ports.disk === undefined ? 0 : 1 }),
+    Stats: () => ({
+      total_connections_received: server.connectionsEver,
+      total_commands_processed: server.commandsEver,
+      rejected_connections: server.connectionsRefused,
+      evicted_keys: node.replication?.evictions ?? 0,
+      keyspace_hits: server.lookups.hits,
+      keyspace_misses: server.lookups.misses,
+    }),
+    Replication: () => ({ role: 'master', connected_slaves: 0 }),
+    Cluster: () => ({ cluster_enabled: 0 }),
+    Keyspace: () => keyspaceFacts(node),
+  };
+}
+
+/** The settings that CONFIG GET has from the configuration of the node. */
+export function settingsOf(sources: FactSources): Fields {
+  const { server, ports, limits } = sources;
+  return {
+    port: server.port,
+    maxclients: limits.connectionsMax,
+    maxmemory: memoryLimit(sources),
+    'maxmemory-policy': evictionPolicy(sources),
+    'proto-max-bulk-len': limits.valueBytesMax,
+    appendonly: ports.disk === undefined ? 'no' : 'yes',
+  };
+}
+
+function serverFacts({ node: { process }, server, ports }: FactSources): Fields {
+  const seconds = process && Math.max(0, Math.round((ports.clock.wallMs() - process.startedAtMs) / 1000));
+  return {
+    ...SERVER_FACTS,
+    process_id: process?.pid ?? 0,
+    tcp_port: server.port,
+    uptime_in_seconds: seconds ?? 0,
+    uptime_in_days: Math.floor((seconds ?? 0) / DAY_SECONDS),
+  };
+}
+
+function keyspaceFacts(node: NodeState): Fields {
+  const lines = (node.keyspace?.databases ?? []).flatMap(({ keys, expiring, averageTtlMs }, database) =>
+    keys === 0 ? [] : [[`db${database}`, `keys=${keys},expires=${expiring},avg_ttl=${averageTtlMs}`]],
+  );
+  return Object.fromEntries(lines);
+}
+
+/** The limit on `used_memory`. Each process of a server has its share of `storage.max_memory`. */
+function memoryLimit({ node }: FactSources): number {
+  return node.store?.bounds.memoryBytesMax ?? 0;
+}
+
+/** The nearest name that Redis has. */
+function evictionPolicy({ ports }: FactSources): string {
+  return ports.config.storage.eviction === 'lru' ? 'allkeys-lru' : 'noeviction';
+}
+
+/** A size, and the same for people, as in `1.50M`. */
+function inBytes(name: string, bytes: number): Fields {
+  const power = [1, 2, 3, 4].filter((one) => bytes >= 1024 ** one).length;
+  const human = power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${'BKMGT'[power]}`;
+  return { [name]: bytes, [`${name}_human`]: human };
+}

@@ -1,0 +1,116 @@
+import { byteText } from '@memdb/protocol';
+import { allDone } from './all-done.js';
+import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from './arguments.js';
+import type { Command, ServerCommand, ServerContext } from './command.js';
+import { checkedPattern, literalPrefix, matchesGlob } from './glob.js';
+import { OK, RedisError, type Reply } from './reply.js';
+import { REPLY_BYTES_MAX } from './reply-size.js';
+
+const NO_BYTES = new Uint8Array(0);
+const CURSOR = /^\d{1,16}$/;
+const SCAN_COUNT = 10;
+/** One SCAN reads a page for each so many of its COUNT, however few keys match. */
+const COUNT_PER_PAGE = 250;
+/** It may always read this many pages, which cover a small cluster of 256 partitions. */
+const SCAN_PAGES_MIN = 4;
+/** The memory that KEYS needs for a key besides its bytes. */
+const LISTED_KEY_BYTES = 128;
+/** Concurrent deletions during FLUSHDB and FLUSHALL. */
+const FLUSHED_AT_ONCE = 256;
+/** DBSIZE counts with a scan up to this many keys, unless they are among more than so many versions. */
+const COUNTED_KEYS_MAX = 10_000;
+const COUNTED_VERSIONS_MAX = 100_000;
+
+function onAllKeys(name: string, arity: number, flag: string, run: ServerCommand['run']): Command {
+  return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: true, run };
+}
+
+/** The commands that list, count or delete all keys. */
+export const ALL_KEYS_COMMANDS: readonly Command[] = [
+  onAllKeys('dbsize', 1, 'readonly', countKeys),
+  onAllKeys('scan', -2, 'readonly', scan),
+  onAllKeys('keys', 2, 'readonly', listKeys),
+  onAllKeys('flushdb', -1, 'write', (given, context) => flush('FLUSHDB', given, context)),
+  onAllKeys('flushall', -1, 'write', (given, context) => flush('FLUSHALL', given, context)),
+];
+
+async function scan(given: Arguments, { database }: ServerContext): Promise<Reply> {
+  const cursor = byteText(given[0]);
+  if (!CURSOR.test(cursor)) throw new RedisError('ERR invalid cursor');
+  const options = new OptionReader(given, 1);
+  let pattern: Uint8Array | undefined;
+  let count = SCAN_COUNT;
+  let hasType = true;
+  while (!options.isOver) {
+    const option = options.option();
+    if (option === 'MATCH') pattern = checkedPattern(options.value());
+    else if (option === 'COUNT') {
+      count = Number(integerOf(options.value()));
+      if (count < 1) syntaxError();
+    } else if (option === 'TYPE') hasType = optionOf(options.value()) === 'STRING';
+    else syntaxError();
+  }
+  const found = new KeyList();
+  let next = Number(cursor);
+  let pagesLeft = Math.max(SCAN_PAGES_MIN, count / COUNT_PER_PAGE);
+  do {
+    const page = await database.scan(next, pattern === undefined ? NO_BYTES : literalPrefix(pattern));
+    if (hasType) found.add(page.keys, pattern);
+    next = page.next;
+  } while (next !== 0 && found.keys.length < count && --pagesLeft > 0 && !found.isFull);
+  return [`${next}`, found.keys];
+}
+
+async function listKeys([pattern]: Arguments, { database }: ServerContext): Promise<Reply> {
+  const found = new KeyList();
+  for await (const keys of database.pages(literalPrefix(checkedPattern(pattern)))) {
+    found.add(keys, pattern);
+    if (found.isFull) throw new RedisError('ERR too many keys match for one reply; list them with SCAN');
+  }
+  return found.keys;
+}
+
+/** The keys of one reply. */
+class KeyList {
+  readonly keys: Uint8Array[] = [];
+  #bytes = 0;
+
+  get isFull(): boolean {
+    return this.#bytes > REPLY_BYTES_MAX;
+  }
+
+  /** Adds those that match. */
+  add(keys: readonly Uint8Array[], pattern: Uint8Array | undefined): void {
+    for (const key of keys) {
+      if (pattern !== undefined && !matchesGlob(pattern, key)) continue;
+      this.keys.push(key);
+      this.#bytes += key.length + LISTED_KEY_BYTES;
+    }
+  }
+}
+
+async function countKeys(_given: Arguments, { database, estimateKeys }: ServerContext): Promise<number> {
+  const { keys: estimate, versions } = await estimateKeys();
+  if (estimate > COUNTED_KEYS_MAX || versions > COUNTED_VERSIONS_MAX) return estimate;
+  let count = 0;
+  for await (const keys of database.pages(NO_BYTES)) count += keys.length;
+  return count;
+}
+
+/** The commands that flush accept SYNC or ASYNC, and ignore it. Throws RedisError for anything else. */
+export function checkFlushMode(given: Arguments): void {
+  if (given.length > 1 || (given.length === 1 && !['SYNC', 'ASYNC'].includes(optionOf(given[0])))) syntaxError();
+}
+
+/** Deletes every key that is there when it begins. */
+async function flush(command: 'FLUSHDB' | 'FLUSHALL', given: Arguments, context: ServerContext): Promise<Reply> {
+  checkFlushMode(given);
+  context.onFlush(command);
+  const database = command === 'FLUSHALL' ? context.allDatabases() : context.database;
+  for await (const keys of database.pages(NO_BYTES)) {
+    for (let at = 0; at < keys.length; at += FLUSHED_AT_ONCE) {
+      await allDone(keys.slice(at, at + FLUSHED_AT_ONCE).map((key) => database.delete(key)));
+    }
+  }
+  return OK;
+}

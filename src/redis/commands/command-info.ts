@@ -1,0 +1,71 @@
+import { byteText } from '@memdb/protocol';
+import { type Arguments, optionOf, syntaxError } from './arguments.js';
+import { type Command, subcommandOf } from './command.js';
+import { nameMatcher } from './glob.js';
+import { type Reply, Status } from './reply.js';
+
+/** The categories of Redis's access control that name a subject. Any other command on a key is of `string`. */
+const SUBJECTS: Readonly<Record<string, string>> = {
+  keyspace:
+    'del unlink exists touch type ttl pttl expiretime pexpiretime expire pexpire expireat pexpireat persist scan keys dbsize flushdb flushall',
+  connection: 'auth hello quit reset select client readonly readwrite ping echo wait command',
+  transaction: 'multi exec discard watch unwatch',
+  scripting: 'eval evalsha eval_ro evalsha_ro script',
+  pubsub: 'subscribe psubscribe unsubscribe punsubscribe',
+  dangerous: 'keys flushdb flushall info config',
+  admin: 'config',
+};
+
+/** COMMAND and its subcommands. */
+export function describeCommands(given: Arguments, commands: ReadonlyMap<string, Command>): Reply {
+  const all = [...commands.values()];
+  if (given.length === 0) return all.map(describe);
+  const [, ...rest] = given;
+  // DOCS is left out, so that redis-cli falls back to its built-in help.
+  switch (subcommandOf('command', { COUNT: 2, LIST: -2, INFO: -2 }, given)) {
+    case 'COUNT':
+      return all.length;
+    case 'LIST':
+      return all.filter(filterOf(rest)).map(({ name }) => name);
+    default: {
+      const described = new Map<string, Reply>(all.map((command) => [command.name, describe(command)]));
+      if (rest.length === 0) return [...described.values()];
+      return rest.map((name) => described.get(byteText(name).toLowerCase()) ?? null);
+    }
+  }
+}
+
+/** Throws RedisError. */
+function filterOf(given: Arguments): (command: Command) => boolean {
+  if (given.length === 0) return () => true;
+  const [word, kind, value] = given;
+  if (given.length !== 3 || optionOf(word) !== 'FILTERBY') syntaxError();
+  switch (optionOf(kind)) {
+    case 'MODULE':
+      return () => false;
+    case 'ACLCAT': {
+      const category = byteText(value).toLowerCase();
+      return (command) => categoriesOf(command).includes(category);
+    }
+    case 'PATTERN': {
+      const matches = nameMatcher(value);
+      return ({ name }) => matches(name);
+    }
+    default:
+      return syntaxError();
+  }
+}
+
+function categoriesOf({ name, kind, flags, keys }: Command): string[] {
+  const subjects = Object.keys(SUBJECTS).filter((subject) => SUBJECTS[subject].split(' ').includes(name));
+  if (subjects.length === 0 && keys[0] === 1) subjects.push('string');
+  if (flags.includes('readonly') && kind !== 'script') subjects.push('read');
+  if (flags.includes('write')) subjects.push('write');
+  return [...subjects, flags.includes('fast') ? 'fast' : 'slow'];
+}
+
+function describe(command: Command): Reply {
+  const { name, arity, flags, keys } = command;
+  const categories = categoriesOf(command).map((category) => new Status(`@${category}`));
+  return [name, arity, flags.map((flag) => new Status(flag)), ...keys, categories, [], [], []];
+}

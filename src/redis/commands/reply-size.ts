@@ -1,0 +1,12 @@
+import { type Reply, Resp3Reply } from './reply.js';
+
+/** Limit for the unsent replies of a connection. Their size is unknown when commands begin, so it is generous. */
+export const REPLY_BYTES_MAX: number = 512 * 1024 * 1024;
+
+/** The approximate size of the values in a reply. */
+export function bytesIn(reply: Reply): number {
+  if (typeof reply === 'string' || reply instanceof Uint8Array) return reply.length;
+  if (reply instanceof Resp3Reply) return bytesIn(reply.value.plain);
+  if (!Array.isArray(reply) && !(reply instanceof Map)) return 0;
+  return [...reply.values()].reduce((sum: number, item: Reply) => sum + bytesIn(item), 0);
+}

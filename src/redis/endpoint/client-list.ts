@@ -1,0 +1,88 @@
+import { type Arguments, integerOf, optionOf, shownOf, syntaxError } from '../commands/arguments.js';
+import { RedisError } from '../commands/reply.js';
+
+/** What a client has chosen for its connection. */
+interface ClientSettings {
+  readonly id: number;
+  readonly remote: string;
+  readonly name: string;
+  readonly database: number;
+  readonly key: { readonly id: string } | undefined;
+  readonly version: number;
+  readonly isReadOnly: boolean;
+  readonly library: string;
+  readonly libraryVersion: string;
+}
+
+/** What CLIENT LIST and CLIENT INFO tell about a connection. */
+export interface ClientFacts {
+  readonly state: ClientSettings;
+  readonly ageMs: number;
+  readonly idleMs: number;
+  readonly lastCommand: string;
+  readonly channels: number;
+  readonly patterns: number;
+  /** Undefined outside MULTI. */
+  readonly queued: { readonly commands: number; readonly bytes: number } | undefined;
+  /** Input that waits to be run, and output that waits to be sent. */
+  readonly inputBytes: number;
+  readonly outputBytes: number;
+}
+
+/** The reply to CLIENT LIST, whose `filter` is empty, `TYPE type` or `ID id...`. Throws RedisError. */
+export function clientList(clients: readonly ClientFacts[], filter: Arguments): string {
+  return clients.filter(filterOf(filter)).map(clientLine).join('');
+}
+
+function filterOf([word, ...values]: Arguments): (client: ClientFacts) => boolean {
+  if (word === undefined) return () => true;
+  if (optionOf(word) === 'ID' && values.length > 0) {
+    const ids = new Set(values.map((id) => Number(integerOf(id, 'ERR Invalid client ID'))));
+    return ({ state }) => ids.has(state.id);
+  }
+  if (optionOf(word) !== 'TYPE' || values.length !== 1) syntaxError();
+  const type = optionOf(values[0]);
+  if (!['NORMAL', 'PUBSUB', 'MASTER', 'REPLICA', 'SLAVE'].includes(type)) {
+    throw new RedisError(`ERR Unknown client type '${shownOf(values[0])}'`);
+  }
+  return (client) => type === (isSubscriber(client) ? 'PUBSUB' : 'NORMAL');
+}
+
+function isSubscriber({ channels, patterns }: ClientFacts): boolean {
+  return channels + patterns > 0;
+}
+
+/** Clients convert most of these fields without a test, so buffers that MemDB does not have are listed as empty. */
+function clientLine(client: ClientFacts): string {
+  const { state, queued, inputBytes, outputBytes } = client;
+  const flags = `${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${state.isReadOnly ? 'r' : ''}`;
+  const fields = {
+    id: state.id,
+    addr: state.remote,
+    name: state.name,
+    age: Math.floor(client.ageMs / 1000),
+    idle: Math.floor(client.idleMs / 1000),
+    flags: flags === '' ? 'N' : flags,
+    db: state.database,
+    sub: client.channels,
+    psub: client.patterns,
+    ssub: 0,
+    multi: queued?.commands ?? -1,
+    qbuf: inputBytes,
+    'qbuf-free': 0,
+    'argv-mem': 0,
+    'multi-mem': queued?.bytes ?? 0,
+    obl: 0,
+    oll: 0,
+    omem: outputBytes,
+    'tot-mem': inputBytes + outputBytes + (queued?.bytes ?? 0),
+    cmd: client.lastCommand,
+    user: state.key?.id ?? '',
+    redir: -1,
+    resp: state.version,
+    'lib-name': state.library,
+    'lib-ver': state.libraryVersion,
+  };
+  const texts = Object.entries(fields).map(([name, value]) => `${name}=${value}`);
+  return `${texts.join(' ')}\n`;
+}

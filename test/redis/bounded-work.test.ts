@@ -1,0 +1,69 @@
+import test from 'ava';
+import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
+import type { ServerCommand, ServerContext } from '../../src/redis/commands/command.js';
+import { COMMANDS } from '../../src/redis/commands/table.js';
+import { RealNode } from '../support/real-node.js';
+import { type Door, portDoor } from './doors.js';
+import { clientAt } from './node-client.js';
+
+/** The keys of each call of a whole SCAN. */
+async function scanned(ask: Door): Promise<string[][]> {
+  const calls: string[][] = [];
+  let cursor = '0';
+  do {
+    const reply = await ask(['SCAN', cursor]);
+    if (!Array.isArray(reply)) throw new Error(`${reply}`);
+    const [next, keys] = reply;
+    calls.push(keys);
+    cursor = next;
+  } while (cursor !== '0');
+  return calls;
+}
+
+async function filled(t: Parameters<typeof portDoor>[0], keys: readonly string[]): Promise<Door> {
+  const node = await RealNode.start({}, new TcpTransport(), { partitions: 1 });
+  t.teardown(() => node.stop());
+  await (await clientAt(t, node.redisPort)).send(keys.map((key) => ['SET', key, '']));
+  return portDoor(t, node);
+}
+
+function runOn(database: object, line: string) {
+  const [name, ...given] = line.split(' ');
+  const { run } = COMMANDS.get(name) as ServerCommand;
+  return run(
+    given.map((word) => Buffer.from(word)),
+    { database } as ServerContext,
+  );
+}
+
+test.serial('a SCAN that finds nothing returns a cursor after as many pages as its COUNT asks for', async (t) => {
+  const database = { scan: async (cursor: number) => ({ keys: [Buffer.from('page')], next: (cursor + 1) % 1000 }) };
+  t.deepEqual(await runOn(database, 'scan 0 MATCH *:avatar'), ['4', []]);
+  t.deepEqual(await runOn(database, 'scan 0 TYPE hash COUNT 10000'), ['40', []]);
+});
+
+test.serial('a SCAN returns a large partition in pages, and no key is lost or repeated between them', async (t) => {
+  const keys = Array.from({ length: 120 }, (_, at) => `${at}`.padEnd(1000, '.'));
+  const calls = await scanned(await filled(t, keys));
+  t.true(calls.every(({ length }) => length <= 20));
+  t.deepEqual(calls.flat().sort(), keys.sort());
+});
+
+test.serial('KEYS gives up when its reply outgrows the limit', async (t) => {
+  const page = [new Uint8Array(2 ** 20)];
+  const database = {
+    async *pages() {
+      for (let count = 0; count < 1000; count++) yield page;
+    },
+  };
+  await t.throwsAsync(async () => runOn(database, 'keys *'), { message: /list them with SCAN$/ });
+});
+
+test.serial('a transaction that reads a long value thousands of times gets an error for its replies', async (t) => {
+  const ask = await filled(t, []);
+  await ask(['SET', 'k', 'x'.repeat(2 ** 20)]);
+  await ask(['MULTI']);
+  await ask(['MGET', ...Array(5000).fill('k')]);
+  t.regex(`${await ask(['EXEC'])}`, /^-ERR the transaction was run, but its replies exceed 512 MiB/);
+  t.is(await ask(['STRLEN', 'k']), 2 ** 20);
+});
