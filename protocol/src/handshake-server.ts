@@ -1,4 +1,5 @@
 import { hex } from './bytes.js';
+import { areNamesakes } from './cluster-id.js';
 import { decodeErrorBody } from './error-body.js';
 import type { ErrorCodeName } from './error-codes.js';
 import { ProtocolError } from './errors.js';
@@ -25,7 +26,7 @@ import {
   isOtherCluster,
   ownIdentity,
 } from './handshake-messages.js';
-import { FEATURES_KNOWN, Flag, Opcode, Role } from './opcodes.js';
+import { FEATURES_KNOWN, Feature, Flag, Opcode, Role } from './opcodes.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { formatUuid, UUID_BYTES } from './uuid.js';
 
@@ -205,12 +206,18 @@ export class ServerHandshake {
       );
     }
     const clusterId = this.#options.clusterId;
-    if (clusterId !== undefined && isOtherCluster(clusterId, hello.clusterId)) {
+    if (clusterId !== undefined && isOtherCluster(clusterId, hello.clusterId) && !this.#mayFollow(hello, clusterId)) {
       const ids = `this node belongs to cluster ${formatUuid(clusterId)}, the peer asks for ${formatUuid(hello.clusterId)}`;
       return fail(out, Opcode.hello, 'wrong-cluster', `Not this cluster: ${ids}. Check the seeds.`, ids);
     }
     // Before the costly key agreement, because surplus clients dial again and again.
     return this.#refuseClient(hello.role, Opcode.hello, out);
+  }
+
+  /** A client that could follow this cluster gets the welcome, which proves the cluster's id, and then hangs up. */
+  #mayFollow(hello: Hello, clusterId: Uint8Array): boolean {
+    const isDiskless = (hello.features & (this.#options.features ?? FEATURES_KNOWN) & Feature.diskless) !== 0;
+    return hello.role !== Role.node && isDiskless && areNamesakes(clusterId, hello.clusterId);
   }
 
   #refuseClient(role: Role, opcode: Opcode, out: OutgoingBuffer): ServerHandshakeStep | undefined {

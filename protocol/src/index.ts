@@ -7,6 +7,7 @@ export { BodyReader } from './body-reader.js';
 export { BodyWriter } from './body-writer.js';
 export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes, viewOf } from './bytes.js';
 export * from './change-request.js';
+export * from './cluster-id.js';
 export * from './counter-entries.js';
 export * from './counter-messages.js';
 export * from './deadlines.js';

@@ -120,12 +120,20 @@ export const Feature = {
   watch: 4096,
   /** Nodes that share a server hold one copy and have one vote. */
   servers: 8192,
+  /** A client can follow a cluster that is founded anew. A node agrees to this only if it has no disk. */
+  diskless: 16384,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
 const FIRST_RELEASE = 511;
 /** What this version announces. */
 export const FEATURES_KNOWN: number =
-  FIRST_RELEASE | Feature.deadline | Feature.change | Feature.counterScan | Feature.watch | Feature.servers;
+  FIRST_RELEASE |
+  Feature.deadline |
+  Feature.change |
+  Feature.counterScan |
+  Feature.watch |
+  Feature.servers |
+  Feature.diskless;
 
 /** The feature that an operation requires; 0 if the first release has the operation. Hot. */
 export function featureOf(opcode: number): number {

@@ -112,7 +112,7 @@ const clusterSettings = {
     'name',
     kind.text(PLACE_NAME_RULE, PLACE_NAME),
     'memdb',
-    'a label; nodes recognize their cluster by its UUID',
+    'a label, by which clients follow a cluster without disks through a restart',
   ),
   seeds: cluster<readonly Address[]>('seeds', kind.addressList(64), [], 'some nodes of the cluster, to find the rest'),
   founders: cluster(

@@ -1,5 +1,5 @@
 import type { ClientHandshakeOptions, ServerHandshakeOptions } from '@memdb/protocol';
-import { FEATURES_KNOWN, parseUuid, Role, roleName } from '@memdb/protocol';
+import { FEATURES_KNOWN, Feature, parseUuid, Role, roleName } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { isSameSecret } from '../model/same-secret.js';
 import { formatAddress } from '../ports/address.js';
@@ -61,7 +61,7 @@ function secretOf(keys: NodeKeys, role: Role, keyId: string): Uint8Array | undef
 function common(node: NodeState, { uuid, generation, bootNonce }: Identity, options: NodeOptions) {
   return {
     clusterId: node.topology?.clusterId ?? new Uint8Array(16),
-    features: options.features ?? FEATURES_KNOWN,
+    features: (options.features ?? FEATURES_KNOWN) & ~(options.disk === undefined ? 0 : Feature.diskless),
     random: (bytes: Uint8Array) => options.random.fill(bytes),
     keyAgreement: options.keyAgreement,
     identity: parseUuid(uuid),

@@ -384,6 +384,7 @@ export class Node {
       },
       seeds: cluster.seeds,
       founders: cluster.founders,
+      name: cluster.name,
       placing: { partitions: cluster.partitions, replicationFactor: cluster.replicationFactor },
       store,
       timers,

@@ -117,7 +117,10 @@ export class Server {
       onRequest: (session, bytes, view, start, end) => {
         const { role } = session;
         if (session.isRefused) clientRequests.refuse(session, view, start, KEY_REMOVED);
-        else if (session.features !== FEATURES_KNOWN && !isAgreed(session.features, view, start, end)) {
+        else if (
+          (session.features | Feature.diskless) !== FEATURES_KNOWN &&
+          !isAgreed(session.features, view, start, end)
+        ) {
           if (role === Role.node)
             throw new ProtocolError('bad-request', start, 'needs a feature that was not agreed on');
           clientRequests.refuse(session, view, start, NO_OPTIONS);

@@ -11,6 +11,7 @@ import {
   frameOpcode,
   Opcode,
   processesOf,
+  writeClusterName,
 } from '@memdb/protocol';
 import { formatAddress, parseAddress } from '../../ports/address.js';
 import type { Timer, Timers } from '../../ports/timers.js';
@@ -36,6 +37,8 @@ export interface FoundingOptions {
   readonly seeds: readonly Address[];
   /** How many of the first seeds form epoch 1. */
   readonly founders: number;
+  /** `cluster.name`. A cluster without disks has it in its id, so that clients can follow its restart. */
+  readonly name: string;
   readonly placing: Placing;
   readonly store: Store;
   readonly timers: Timers;
@@ -178,6 +181,7 @@ export class Founding {
     const made = store.meta(PLEDGE_META);
     const clusterId = new Uint8Array(16);
     link.random.fill(clusterId);
+    if (store.durability === 'none') writeClusterName(clusterId, this.#options.name);
     const pledge = made === undefined ? { leader: self.uuid, clusterId, founders: names } : decodePledge(made);
     if (made === undefined) store.putMeta(PLEDGE_META, encodePledge(pledge));
     this.#state = { kind: 'leading', pledge, pledged: new Map([[self.address, self]]) };
