@@ -21,7 +21,7 @@ import { explain, type KeyExplanation } from './calls/explain.js';
 import { KeyScan, SCAN_START } from './calls/key-scan.js';
 import { KeyWatch } from './calls/key-watch.js';
 import { NodeSnapshot } from './calls/node-snapshot.js';
-import { parseOperation, resolveRequest, type Settlement } from './calls/serial-operation.js';
+import type { Settlement } from './calls/serial-operation.js';
 import { checkTtlMs, secretOf, seedsOf, settingsOf } from './calls/settings.js';
 import { type ClientEvents, Connections } from './cluster/connections.js';
 import { Events } from './cluster/events.js';
@@ -47,7 +47,7 @@ import type {
 } from './options.js';
 import type { ClientPorts } from './ports.js';
 import type { ManyResult } from './request/batch.js';
-import { badArgument, closedError, connectFailedError, isLasting } from './request/failures.js';
+import { badArgument, closedError, connectFailedError, isLasting, resetError } from './request/failures.js';
 import { KeyScratch } from './request/key-scratch.js';
 import { Form } from './request/operation.js';
 import { inspectRequest, readNothing, scanRequest } from './request/prepared-request.js';
@@ -136,6 +136,7 @@ export class Client {
         secret: secretOf(options),
         identity,
         clusterId: undefined,
+        isPinned: false,
       },
       session: this.session,
       scratch,
@@ -143,6 +144,7 @@ export class Client {
       patience: new Patience(),
       links: this.#links,
       onAllClosed: () => this.#whenAllClosed?.(),
+      onSuccessor: (address, clusterId) => this.#connections.onSuccessor(address, clusterId),
       onStaleTopology,
     };
     const seeds = seedsOf(options);
@@ -280,7 +282,7 @@ export class Client {
    * @example if ((await db.resolve(error.operationId)) === 'not-applied') await again();
    */
   async resolve(operationId: string, options?: OperationOptions): Promise<Settlement> {
-    return this.#calls.prepared(resolveRequest(parseOperation(operationId)), options);
+    return this.#calls.resolve(operationId, options);
   }
 
   /**
@@ -303,14 +305,15 @@ export class Client {
   async explain(key: Key, options: OperationOptions = {}): Promise<KeyExplanation> {
     await this.#ready;
     const problem = problemOf(key);
-    const { routes } = this.#dispatcher;
     if (problem !== undefined) throw problem;
-    if (routes === undefined) throw closedError();
+    const { routes } = this.#dispatcher;
+    if (routes === undefined) throw resetError();
+    const ask = this.#calls.series(options, this.#dispatcher.era);
     const body = bytesOf(key);
     return explain(
       routes.placeOf(body),
       (replies) => this.quorumGet(key, { ...options, replies }),
-      (node) => this.#calls.prepared(inspectRequest(node, body), options),
+      (node) => ask(inspectRequest(node, body)),
     );
   }
 
@@ -419,7 +422,7 @@ export class Client {
    * @example const snapshot = await db.openSnapshot(1); … await snapshot.close();
    */
   openSnapshot(node: number, options?: OperationOptions): Promise<NodeSnapshot> {
-    return NodeSnapshot.open(node, (request) => this.#calls.prepared(request, options));
+    return NodeSnapshot.open(node, this.#calls.series(options));
   }
 
   /**
@@ -436,7 +439,7 @@ export class Client {
     return this.#connections.topology;
   }
 
-  /** Adds a listener for `topology`, `node` or `error` events. An `error` without a listener is ignored. */
+  /** Adds a listener for `topology`, `node`, `reset` or `error` events. An `error` without a listener is ignored. */
   on<Name extends keyof ClientEvents>(name: Name, listener: (event: ClientEvents[Name]) => void): this {
     this.#events.on(name, listener);
     return this;
@@ -490,7 +493,8 @@ export class Client {
 
   #scan<Read>(opcode: Opcode, options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
     const prefix = prefixOf(options?.prefix ?? '');
-    return new KeyScan((place) => this.#calls.prepared(scanRequest(opcode, place, prefix), options), read);
+    const ask = this.#calls.series(options);
+    return new KeyScan((place) => ask(scanRequest(opcode, place, prefix)), read);
   }
 }
 

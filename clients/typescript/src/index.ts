@@ -17,7 +17,7 @@ export type { NodeSnapshot, SnapshotSegment } from './calls/node-snapshot.js';
 export type { Settlement } from './calls/serial-operation.js';
 export { type DeleteEvent, jsonOfEvent, type MarkEvent, type PutEvent, type WatchEvent } from './calls/watch-event.js';
 export { Client, type CompareAndSetResult, type CreateClientOptions, createClient } from './client.js';
-export type { ClientEvents, NodeEvent } from './cluster/connections.js';
+export type { ClientEvents, NodeEvent, ResetEvent } from './cluster/connections.js';
 export type { NodeDescription, TopologyDescription } from './cluster/topology.js';
 export { connect } from './connect.js';
 export type { Session } from './connection/session.js';

@@ -36,6 +36,7 @@ import { simulateMemory } from './simulate-memory.js';
 import { simulateOverload } from './simulate-overload.js';
 import { simulatePipelines } from './simulate-pipelines.js';
 import { simulateReconnects } from './simulate-reconnects.js';
+import { simulateResets } from './simulate-resets.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateStarts } from './simulate-starts.js';
 import { simulateWishes } from './simulate-wishes.js';
@@ -110,6 +111,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['servers', simulateServers],
   ['overload', simulateOverload],
   ['hedges', simulateHedges],
+  ['resets', simulateResets],
   ['reconnects', simulateReconnects],
   ['pipelines', simulatePipelines],
   ['memory', simulateMemory],

@@ -15,6 +15,7 @@ export const SIM_PORT = 10_000;
 
 export interface SimClusterOptions {
   readonly nodes: number;
+  readonly name?: string;
   readonly founders?: number;
   /** Hosts that nodes dial first; default: all. */
   readonly seeds?: readonly string[];
@@ -294,7 +295,7 @@ export class SimCluster {
         weight: 1,
       },
       cluster: {
-        name: 'sim',
+        name: options.name ?? 'sim',
         seeds: seeds.map((seed) => ({ host: seed, port: SIM_PORT })),
         founders,
         replicationFactor: options.replicationFactor ?? 3,

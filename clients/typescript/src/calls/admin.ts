@@ -114,10 +114,9 @@ export class Admin {
    * @example await db.admin.change({ kind: 'remove', node: 3 });
    */
   async change(change: ClusterChange, { node, ...options }: ChangeOptions = {}): Promise<void> {
-    await this.#calls.prepared(
-      { ...nodeRequest(node, Opcode.epochChange, encodeRequest(change), readNothing), acts: true },
-      options,
-    );
+    // A change names nodes by number, and in a new cluster those numbers mean other nodes.
+    const request = nodeRequest(node, Opcode.epochChange, encodeRequest(change), readNothing);
+    await this.#calls.prepared({ ...request, acts: true, era: this.#calls.era }, options);
   }
 
   /** Describes what data a change would move, as a JSON object. Changes nothing. */

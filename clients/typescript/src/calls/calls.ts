@@ -11,7 +11,14 @@ import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 import { checkedBytes, checkOptionNames, checkSignal, problemOf, sizeProblem } from './arguments.js';
 import { SerialCall, type SerialContext } from './serial-call.js';
-import { keyAsk, OperationIds, type SerialAsk } from './serial-operation.js';
+import {
+  keyAsk,
+  OperationIds,
+  parseOperation,
+  resolveRequest,
+  type SerialAsk,
+  type Settlement,
+} from './serial-operation.js';
 import { checkTimeoutMs, checkTtlMs, levelOf } from './settings.js';
 
 export interface CallsContext {
@@ -53,6 +60,10 @@ export class Calls {
     this.#serials = { dispatcher, ports, statistics, ids: new OperationIds(session, ports.random) };
   }
 
+  get era(): number {
+    return this.#dispatcher.era;
+  }
+
   /** Refuses new calls, and calls `callback` once all earlier ones have ended. */
   close(callback: () => void): void {
     this.#isClosed = true;
@@ -88,8 +99,37 @@ export class Calls {
 
   async prepared<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {
     const operation = this.#prepare(options);
-    operation.prepared = request;
+    // In a new cluster the number of a node means another node.
+    operation.prepared = request.target.kind === 'node' ? { ...request, era: request.era ?? this.era } : request;
     return this.#launch(operation, request.opcode, Form.prepared, '', '');
+  }
+
+  /** Sends requests that build on each other, such as the pages of a scan: all go to the cluster of the first answer. */
+  series(
+    options: OperationOptions | undefined,
+    firstEra?: number,
+  ): <Result>(request: PreparedRequest<Result>) => Promise<Result> {
+    let era = firstEra;
+    return (request) => {
+      const read: typeof request.read = (...body) => {
+        era = this.era;
+        return request.read(...body);
+      };
+      return this.prepared({ ...request, era, read }, options);
+    };
+  }
+
+  /** A new cluster knows nothing of what the former one applied, so it is not asked. */
+  async resolve(operationId: string, options: OperationOptions | undefined): Promise<Settlement> {
+    const named = parseOperation(operationId);
+    const { era } = this;
+    if (this.#serials.ids.isBefore(named.id, era)) return 'unknown';
+    try {
+      return await this.prepared({ ...resolveRequest(named), era }, options);
+    } catch (error) {
+      if (this.era === era) throw error;
+      return 'unknown';
+    }
   }
 
   /** The long poll of a watch; `isNew` for its first one. `stopper` ends it, and so does `close`. */

@@ -54,6 +54,8 @@ export class SerialCall<Result> {
   readonly #next: Alarm;
   readonly #open: Set<Attempt> = new Set();
   #id: OperationId;
+  /** The id is sent only in this era, because a new cluster would not recognize a repeated attempt. */
+  #era: number;
   #freshIds = 0;
   #attempts = 0;
   /** An earlier attempt may have been applied. */
@@ -68,7 +70,8 @@ export class SerialCall<Result> {
     this.#options = options;
     this.#endMs = context.dispatcher.turn.nowMs() + options.timeoutMs;
     this.#next = new Alarm(context.ports.timers);
-    this.#id = context.ids.next();
+    this.#era = context.dispatcher.era;
+    this.#id = context.ids.next(this.#era);
   }
 
   start(): void {
@@ -110,7 +113,7 @@ export class SerialCall<Result> {
     operation.opcode = ask.opcode;
     operation.form = Form.prepared;
     operation.isWrite = false;
-    operation.prepared = { opcode: ask.opcode, acts: true, hasId: true, body, target, read };
+    operation.prepared = { opcode: ask.opcode, acts: true, hasId: true, era: this.#era, body, target, read };
     operation.timeoutMs = timeoutMs;
     operation.signal = signal;
     operation.resolve = (result: Result): void => later((isOvertaken) => this.#onResult(result, isOvertaken));
@@ -157,21 +160,22 @@ export class SerialCall<Result> {
   #onError(error: MemDbError, isOvertaken: boolean): void {
     // A repeated add that overflows is remembered as refused, so no other attempt can succeed.
     const isFinal = error.code === 'aborted' || (error.code === 'counter-overflow' && !isOvertaken);
+    const isStale = error.code === 'operation-forgotten' || this.#era !== this.#context.dispatcher.era;
     if (isFinal) this.#fail(error);
     else if (isOvertaken || this.#failure !== undefined) this.#failIfAlone();
-    else if (error.code === 'operation-forgotten' && error.outcome === 'not-applied' && !this.#isRepeated) {
-      this.#renewId(error);
-    } else this.#replace(error);
+    else if (isStale && error.outcome === 'not-applied' && !this.#isRepeated) this.#renewId(error);
+    else this.#replace(error);
   }
 
-  /** No node has seen this id, but it is older than all that the key remembers. A newer one is needed. */
+  /** No attempt had an effect, but the id is older than all that the key remembers, or than the cluster. */
   #renewId(error: MemDbError): void {
     if (this.#leftMs < 1 || ++this.#freshIds > FRESH_IDS_MAX) {
       this.#end();
       this.#options.reject(error);
       return;
     }
-    this.#id = this.#context.ids.next();
+    this.#era = this.#context.dispatcher.era;
+    this.#id = this.#context.ids.next(this.#era);
     this.#send();
   }
 

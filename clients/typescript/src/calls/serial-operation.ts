@@ -60,7 +60,7 @@ export function addAsk(name: Uint8Array, amount: bigint): SerialAsk {
 /** Bytes before the key in the text that names an operation. */
 const NAME_BYTES: number = OPERATION_ID_BYTES + 1;
 
-/** The ids of one client's serial operations. */
+/** The ids of one client's serial operations. Each era has a session of its own, since sequences begin anew in it. */
 export class OperationIds {
   readonly #session: Session;
   readonly #low: number;
@@ -73,10 +73,16 @@ export class OperationIds {
   }
 
   /** Above every counter seen, so that it is newer than the ids that the key has forgotten, and never repeats. */
-  next(): OperationId {
+  next(era: number): OperationId {
     const sequence = this.#session.counter + 1;
     this.#session.observe(sequence);
-    return clientOperationId(sequence, this.#low, this.#high);
+    return clientOperationId(sequence, this.#low + era, this.#high);
+  }
+
+  /** Whether this client made the id before `era`. */
+  isBefore({ sessionLow, sessionHigh }: OperationId, era: number): boolean {
+    const first = clientOperationId(1, this.#low, this.#high);
+    return sessionHigh === first.sessionHigh && (sessionLow - first.sessionLow) >>> 0 < era;
   }
 }
 

@@ -5,8 +5,8 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { NodeEntry, Routes } from '../dispatch/routes.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { Address } from '../ports.js';
-import { isLasting } from '../request/failures.js';
-import { ContactCheck, type Verdict } from './contact-check.js';
+import { connectionLostError, isLasting, successorError } from '../request/failures.js';
+import { ContactCheck, takenOverError, type Verdict } from './contact-check.js';
 import { Dialer, type DialerEvents } from './dialer.js';
 import type { Events } from './events.js';
 import { Heartbeat } from './heartbeat.js';
@@ -25,8 +25,18 @@ export interface ClientEvents {
   topology: TopologyDescription;
   /** The first connection to a node came up, or the last one went down. */
   node: NodeEvent;
+  /**
+   * The cluster has no disks and has restarted whole. The client now uses the new, empty cluster, whose stamps begin
+   * anew. Listeners are called before any result from it.
+   */
+  reset: ResetEvent;
   /** A problem that retries cannot fix, such as a key that the cluster no longer accepts. */
   error: MemDbError;
+}
+
+export interface ResetEvent {
+  readonly formerClusterId: string;
+  readonly clusterId: string;
 }
 
 export interface NodeEvent {
@@ -46,8 +56,10 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
   readonly #events: Events<ClientEvents>;
-  readonly #contacts: readonly Address[];
-  readonly #seeds: SeedSearch;
+  readonly #given: readonly Address[];
+  /** The given seeds and, after a reset, the address at which the new cluster was seen. */
+  #contacts: readonly Address[];
+  #seeds: SeedSearch;
   /** Checks that the first node that answered belongs to the right cluster. */
   #check: ContactCheck | undefined = undefined;
   readonly #heartbeat: Heartbeat;
@@ -82,6 +94,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#statistics = statistics;
     this.#events = events;
     this.#whenOpen = whenOpen;
+    this.#given = seeds;
     this.#contacts = seeds;
     this.#seeds = new SeedSearch(context, seeds, this);
     this.#heartbeat = new Heartbeat(context, dispatcher);
@@ -126,6 +139,32 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     Object.assign(this.#context.credentials, { keyId, secret });
     if (this.#isClosed) return;
     for (const dialers of this.#dialers.values()) for (const dialer of dialers) dialer.renew();
+  }
+
+  /**
+   * Follows a cluster that was founded anew, once every known node was dialled in vain. While one of them answers, the
+   * cluster has split, and the client stays with the part that has the data.
+   */
+  onSuccessor(address: Address, clusterId: Uint8Array): void {
+    if (this.#isClosed) return;
+    if (this.up > 0) this.#events.emit('error', takenOverError(address, successorError(address)));
+    const dialers = [...this.#dialers.values()].flat();
+    if (this.#guests.size > 0 || !dialers.every(({ isRefused }) => isRefused)) return;
+    const { credentials, session, links } = this.#context;
+    this.#seeds.stop();
+    for (const dialer of dialers) dialer.stop();
+    for (const link of [...links]) link.destroy(connectionLostError(link.address, undefined));
+    this.#dialers.clear();
+    this.#nodes.clear();
+    this.#nodeAt.clear();
+    this.#dispatcher.routes = undefined;
+    credentials.clusterId = clusterId;
+    // The new nodes would refuse a counter that is far ahead of theirs.
+    session.counter = 0;
+    session.epoch = 0;
+    this.#contacts = [address, ...this.#given.filter((seed) => formatSeed(seed) !== formatSeed(address))];
+    this.#seeds = new SeedSearch(this.#context, this.#contacts, this);
+    this.#seeds.start();
   }
 
   /** Closes every connection once the replies that are due have come. */
@@ -223,6 +262,11 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (known !== undefined && topology.epoch < known.epoch) {
       this.#seatGuests();
       return;
+    }
+    if (known === undefined && this.#topology !== undefined) {
+      this.#dispatcher.beginEra();
+      const formerClusterId = this.#topology.clusterId;
+      this.#events.emit('reset', { formerClusterId, clusterId: formatUuid(topology.clusterId) });
     }
     const isNew = known === undefined || topology.epoch > known.epoch;
     this.#context.session.epoch = topology.epoch;

@@ -27,6 +27,7 @@ export class Dialer implements LinkOwner {
   #servedLink: Link | undefined = undefined;
   readonly #redial: Alarm;
   #failures = 0;
+  #isRefused = false;
   #wasEverUp = false;
   #isStopped = false;
 
@@ -44,6 +45,11 @@ export class Dialer implements LinkOwner {
   /** Consecutive dials that failed. */
   get failures(): number {
     return this.#failures;
+  }
+
+  /** Whether the last dial failed. A connection that was lost does not show that its node is gone. */
+  get isRefused(): boolean {
+    return this.#isRefused;
   }
 
   /** Takes over a connection that is ready. */
@@ -108,6 +114,7 @@ export class Dialer implements LinkOwner {
     this.#link = undefined;
     const wasUp = this.#servedLink === link;
     this.#servedLink = undefined;
+    this.#isRefused = !wasUp;
     const heldMs = this.#context.ports.clock.monotonicMs() - link.readyAtMs;
     if (wasUp && heldMs >= GOOD_AFTER_MS) this.#failures = 0;
     else this.#failures++;
@@ -122,6 +129,7 @@ export class Dialer implements LinkOwner {
   #up(link: Link): void {
     const isFirst = !this.#wasEverUp;
     this.#wasEverUp = true;
+    this.#isRefused = false;
     this.#upLink = link;
     this.#servedLink = link;
     this.#node.add(link);

@@ -1,4 +1,5 @@
 import {
+  areNamesakes,
   ClientHandshake,
   type ClientHandshakeResult,
   decodeErrorBody,
@@ -32,7 +33,13 @@ import {
 import type { Key, Settings, Value } from '../options.js';
 import type { Address, ClientPorts, Connection, ConnectionHandler } from '../ports.js';
 import type { BatchPart } from '../request/batch.js';
-import { connectionLostError, dialFailedError, malformedReplyError } from '../request/failures.js';
+import {
+  connectionLostError,
+  dialFailedError,
+  malformedReplyError,
+  noMemberError,
+  successorError,
+} from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { type Carrier, Form, type Operation, OperationList } from '../request/operation.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
@@ -60,6 +67,8 @@ export interface Credentials {
   readonly identity: Uint8Array;
   /** Undefined until the first topology came. */
   clusterId: Uint8Array | undefined;
+  /** Set for good once a node with a disk has answered: no other cluster is followed then. */
+  isPinned: boolean;
 }
 
 /** Decides what happens to the operations on a connection; implemented by the dispatcher. */
@@ -90,6 +99,8 @@ export interface LinkContext {
   onAllClosed(): void;
   /** A frame came from a node that knows a newer topology. */
   onStaleTopology(link: Link): void;
+  /** The node at `address` has proved that it is of a cluster that could be followed. Its link has closed. */
+  onSuccessor(address: Address, clusterId: Uint8Array): void;
 }
 
 /** The creator of a connection, which is notified when the connection changes state. */
@@ -143,6 +154,8 @@ export class Link implements ConnectionHandler, Carrier {
   /** The operation whose reply is being read. */
   #replying: Operation | undefined = undefined;
   #failure: MemDbError | undefined = undefined;
+  /** The node's cluster, if that is a possible successor of the expected one. */
+  #successor: Uint8Array | undefined = undefined;
 
   constructor(context: LinkContext, address: Address, owner: LinkOwner) {
     this.#context = context;
@@ -321,6 +334,7 @@ export class Link implements ConnectionHandler, Carrier {
     this.#closeTimer.stop();
     this.#context.links.delete(this);
     this.owner.onClosed(this, failure);
+    if (this.#successor !== undefined) this.#context.onSuccessor(this.address, this.#successor);
     if (this.#context.links.size === 0) this.#context.onAllClosed();
   }
 
@@ -364,8 +378,11 @@ export class Link implements ConnectionHandler, Carrier {
       case 'failed':
         // The other side is told why before the connection closes.
         this.flush();
-        throw step.error;
+        if (step.error.code !== 'wrong-cluster' || !this.#isSuccessor(step.peer)) throw step.error;
+        this.#successor = step.peer.clusterId;
+        throw successorError(this.address);
       case 'done':
+        this.#admit(step.result);
         this.peer = step.result;
         this.#handshake = undefined;
         this.#state = 'ready';
@@ -375,6 +392,20 @@ export class Link implements ConnectionHandler, Carrier {
         this.#context.patience.reset(this.address);
         this.owner.onReady(this);
     }
+  }
+
+  #isSuccessor(peer: ClientHandshakeResult | undefined): peer is ClientHandshakeResult {
+    const { clusterId, isPinned } = this.#context.credentials;
+    if (isPinned || clusterId === undefined || peer === undefined) return false;
+    return (peer.features & Feature.diskless) !== 0 && areNamesakes(clusterId, peer.clusterId);
+  }
+
+  /** The handshake lets a node without a cluster pass, but that node may join any cluster while this link lives. */
+  #admit(peer: ClientHandshakeResult): void {
+    const { credentials } = this.#context;
+    const { clusterId } = credentials;
+    if (clusterId !== undefined && Buffer.compare(clusterId, peer.clusterId) !== 0) throw noMemberError(this.address);
+    if ((peer.features & Feature.diskless) === 0) credentials.isPinned = true;
   }
 
   #onWritten(operation: Operation, bytes: number): void {

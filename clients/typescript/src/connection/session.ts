@@ -6,7 +6,7 @@ const COUNTER_MAX: number = Number.MAX_SAFE_INTEGER;
  * everything that the client has read or written before.
  */
 export class Session {
-  /** The highest counter seen. Only `observe` raises it. */
+  /** The highest counter seen. Only `observe` raises it. It is 0 again after a `reset` event. */
   counter: number;
   /** Epoch of the topology that requests are routed by; 0 before the first. */
   epoch = 0;
@@ -22,7 +22,7 @@ export class Session {
 
   /**
    * Carries the session to another process: a client made with `connect(url, { token })` stamps its writes newer than
-   * everything that this one has seen. The token only grows, and is safe to send as text or JSON.
+   * everything that this one has seen. The token only grows until a `reset` event, and is safe to send as text or JSON.
    */
   get token(): number {
     return this.counter;

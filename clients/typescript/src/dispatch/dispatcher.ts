@@ -18,6 +18,7 @@ import {
   lostRequestError,
   nodeAwayError,
   olderNodeError,
+  resetError,
   silentNodeError,
   timeoutError,
   unreachableError,
@@ -48,6 +49,8 @@ export interface DispatcherContext extends OperationsContext {
 export class Dispatcher implements OperationHandler {
   /** Undefined until the first topology came. */
   routes: Routes | undefined = undefined;
+  /** How often the client has followed a cluster that was founded anew. */
+  era = 0;
   readonly operations: Operations;
   readonly turn: Turn;
   readonly #context: DispatcherContext;
@@ -119,6 +122,10 @@ export class Dispatcher implements OperationHandler {
       this.#batches.scatter(operation, part, routes);
       return;
     }
+    if (prepared?.era !== undefined && prepared.era !== this.era) {
+      this.operations.fail(operation, resetError());
+      return;
+    }
     const link = prepared && routes?.find(prepared.target, operation.attempts);
     if (link === undefined) this.operations.park(operation);
     else this.operations.sendOrQueue(operation, link);
@@ -127,6 +134,12 @@ export class Dispatcher implements OperationHandler {
   /** Dispatches the operations that waited for a connection, now that one is ready. */
   unpark(): void {
     for (const operation of this.operations.takeParked()) this.dispatch(operation);
+  }
+
+  /** The next routes are those of a new cluster, in which keys have other hashes. */
+  beginEra(): void {
+    this.era++;
+    this.operations.order.forget();
   }
 
   pump(link: Link): void {

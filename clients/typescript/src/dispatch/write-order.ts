@@ -38,6 +38,12 @@ export class WriteOrder {
     return true;
   }
 
+  /** Makes all writes so far too old for `isLast`. */
+  forget(): void {
+    this.#last.fill(0);
+    this.#next = (this.#next + LOG_LENGTH) >>> 0;
+  }
+
   /** The connection that carries earlier writes to this key, or undefined when none is under way. */
   linkInUse(hash: number): Link | undefined {
     const bucket = hash & (BUCKETS - 1);

@@ -121,6 +121,23 @@ export function lostRequestError(operation: Operation, lost: MemDbError): MemDbE
   });
 }
 
+export function noMemberError(address: Address): MemDbError {
+  const node = formatSeed(address);
+  return new MemDbError('not-founded', `The node at ${node} is in no cluster yet.`, { node });
+}
+
+export function successorError(address: Address): MemDbError {
+  const node = formatSeed(address);
+  const message = `The node at ${node} has founded the cluster anew. The client follows once no node of the former cluster answers.`;
+  return new MemDbError('unavailable', message, { node });
+}
+
+/** The request belongs to the cluster as it was before a reset. */
+export function resetError(): MemDbError {
+  const message = 'The cluster has restarted without its data since this began, so it was not continued. Begin anew.';
+  return new MemDbError('connection-lost', message, { outcome: 'not-applied', retryable: false });
+}
+
 export function silentNodeError(address: Address): MemDbError {
   return new MemDbError('timeout', `The node at ${formatSeed(address)} has gone silent.`, {
     outcome: 'not-applied',

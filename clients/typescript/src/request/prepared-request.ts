@@ -39,6 +39,8 @@ export interface PreparedRequest<Result = unknown> {
   readonly hasId?: boolean;
   /** True for a long poll. Waiting for it does not count as silence, and it uses none of the send window. */
   readonly isHeld?: boolean;
+  /** If it is set, the request fails unsent unless this is still the dispatcher's `era`. */
+  readonly era?: number | undefined;
   readonly read: ReadBody<Result>;
 }
 

@@ -74,7 +74,8 @@ final class Calls {
 
   Call<Resolution> resolve(String operationId, Option[] options) {
     Choices choices = new Choices("resolve", Choices.TIMEOUT, options);
-    return plain(SerialRequest.resolve(Arguments.given("operationId", operationId)), choices);
+    Request<Resolution> request = SerialRequest.resolve(Arguments.given("operationId", operationId));
+    return new ResolveCall(engine, request, choices.timeoutMsOr(settings.timeoutMs()));
   }
 
   Call<List<KeyResult<String>>> getMany(Collection<String> keys, Option[] options) {

@@ -1,5 +1,7 @@
 package memdb.client;
 
+import java.util.UUID;
+
 /**
  * Receives the events of a client's connections; {@link ClientBuilder#listener} takes one. Its methods are called one
  * at a time, in the order of the events, and never on a thread that reads a connection. Their exceptions go to the
@@ -14,6 +16,12 @@ public interface ClusterListener {
 
   /** The client routes by this topology from now on. */
   default void onTopology(Topology topology) {}
+
+  /**
+   * The cluster has no disks and has restarted whole. The client now uses the new, empty cluster, whose stamps begin
+   * anew. Calls may return results from it before this method has run.
+   */
+  default void onReset(UUID formerClusterId, UUID clusterId) {}
 
   /** A problem that retrying cannot solve, such as a shared key that is no longer accepted. */
   default void onError(MemDbException error) {}

@@ -7,6 +7,8 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * Finds a node through the seeds, learns the topology from it, and keeps a connection to every node that it names. A
@@ -20,8 +22,9 @@ final class Connections implements Link.Owner {
   /** Pause between topology requests while a node cannot be dialed, since it may have moved. */
   private static final int REFRESH_PAUSE_MS = 1000;
 
+  /** The latest one; null until a node has sent one. */
+  Topology topology;
   private final Engine engine;
-  private final SeedSearch seeds;
   private final Heartbeat heartbeat;
   private final TopologyRequest request;
   /** Runs from the first topology until the client is open. */
@@ -31,6 +34,7 @@ final class Connections implements Link.Owner {
   /** The number of the node that last answered at a seed. */
   private final Map<Address, Integer> nodeAt = new HashMap<>();
   private Map<Integer, Dialer> nodes = Map.of();
+  private SeedSearch seeds;
   private ContactCheck check;
   /** Why the last dial to a node failed; null once one succeeded. */
   private MemDbException dialError;
@@ -39,7 +43,7 @@ final class Connections implements Link.Owner {
 
   Connections(Engine engine) {
     this.engine = engine;
-    seeds = new SeedSearch(engine, this);
+    seeds = new SeedSearch(engine, this, engine.settings.seeds());
     heartbeat = new Heartbeat(engine);
     request = new TopologyRequest(engine, this::judge);
     settleTimer = engine.loop.timer(() -> engine.onOpened(null));
@@ -102,8 +106,33 @@ final class Connections implements Link.Owner {
 
   /** Every seed that answers refuses this client permanently. */
   void onHopeless(MemDbException error) {
-    if (engine.dispatcher.routes == null) engine.onOpened(error);
+    if (topology == null) engine.onOpened(error);
     else if (up() == 0) engine.callbacks.tell(listener -> listener.onError(error));
+  }
+
+  /**
+   * Follows a cluster that was founded anew, once every known node was dialed in vain. While one of them answers, the
+   * cluster has split, and the client stays with the part that has the data.
+   */
+  void onSuccessor(Address address, UUID clusterId) {
+    if (isClosed) return;
+    if (up() > 0) {
+      engine.callbacks.tell(listener -> listener.onError(Failures.takenOver(address, Failures.successor(address))));
+    }
+    if (!guests.isEmpty() || !nodes.values().stream().allMatch(node -> node.isRefused)) return;
+    seeds.stop();
+    nodes.values().forEach(Dialer::stop);
+    for (Link link : List.copyOf(engine.links)) link.hangUp();
+    nodes = Map.of();
+    nodeAt.clear();
+    engine.dispatcher.routes = null;
+    engine.clusterId = clusterId;
+    // The new nodes would refuse a counter that is far ahead of theirs.
+    engine.session.counter = 0;
+    engine.session.epoch = 0;
+    List<Address> contacts = Stream.concat(Stream.of(address), engine.settings.seeds().stream()).distinct().toList();
+    seeds = new SeedSearch(engine, this, contacts);
+    seeds.start();
   }
 
   /** Called only for the links in {@code guests}. */
@@ -155,11 +184,18 @@ final class Connections implements Link.Owner {
   }
 
   private void learn(Placement placement) {
+    Topology earlier = this.topology;
     Topology topology = placement.topology();
     Routes known = engine.dispatcher.routes;
     if (known != null && topology.epoch() < known.topology.epoch()) {
       seatGuests();
       return;
+    }
+    this.topology = topology;
+    if (known == null && earlier != null) {
+      engine.session.era++;
+      engine.dispatcher.operations.order.forget();
+      engine.callbacks.tell(listener -> listener.onReset(earlier.clusterId(), topology.clusterId()));
     }
     Map<Integer, Dialer> former = new HashMap<>(nodes);
     List<Dialer> freshOrMoved = new ArrayList<>();
@@ -179,7 +215,7 @@ final class Connections implements Link.Owner {
     if (known == null || !topology.equals(known.topology)) {
       engine.callbacks.tell(listener -> listener.onTopology(topology));
     }
-    if (known == null) settleTimer.after(SETTLE_MS);
+    if (earlier == null) settleTimer.after(SETTLE_MS);
     seatGuests();
     freshOrMoved.forEach(Dialer::dial);
     // Another node may have taken the address of one that is gone.
@@ -204,14 +240,15 @@ final class Connections implements Link.Owner {
 
   private void refreshFromAny() {
     if (engine.loop.nowMs() < refreshedAtMs + REFRESH_PAUSE_MS) return;
-    Link link = engine.dispatcher.routes.any();
+    Routes routes = engine.dispatcher.routes;
+    Link link = routes == null ? null : routes.any();
     if (link == null) return;
     refreshedAtMs = engine.loop.nowMs();
     request.send(link);
   }
 
   private void searchIfWanted() {
-    if (isClosed || engine.settings.seeds().stream().noneMatch(this::isWanted)) seeds.stop();
+    if (isClosed || seeds.seeds.stream().noneMatch(this::isWanted)) seeds.stop();
     else if (guests.isEmpty()) seeds.start();
   }
 

@@ -14,6 +14,8 @@ final class Dialer implements Link.Owner {
   Link up;
   /** Consecutive dials that failed. */
   int failures;
+  /** Whether the last dial failed. A connection that was lost does not show that its node is gone. */
+  boolean isRefused;
   private final Engine engine;
   private final Loop.Timer timer;
   /** The connection from its dial to its end; {@code hasServed} says whether it has taken requests. */
@@ -76,6 +78,7 @@ final class Dialer implements Link.Owner {
     boolean wasUp = hasServed;
     link = null;
     hasServed = false;
+    isRefused = !wasUp;
     failures = wasUp && engine.loop.nowMs() - closed.readyAtMs >= GOOD_AFTER_MS ? 0 : failures + 1;
     if (!isStopped) timer.after(Retry.backoffMs(failures, REDIAL_FIRST_MS, REDIAL_MAX_MS));
     engine.connections.onDown(this, Failures.ofDial(closed.address, error), wasUp);
@@ -85,6 +88,7 @@ final class Dialer implements Link.Owner {
     if (wasEverUp) engine.counts.reconnects++;
     wasEverUp = true;
     hasServed = true;
+    isRefused = false;
     up = link;
     engine.connections.onUp(this);
   }

@@ -9,7 +9,7 @@ import java.util.List;
  */
 final class Dispatcher {
   final Operations operations;
-  /** Null until the first topology has come. */
+  /** Null until the first topology of the cluster has come. */
   Routes routes;
   private final Engine engine;
 
@@ -31,9 +31,10 @@ final class Dispatcher {
     link.send(operation);
   }
 
-  /** Programs get a client only once it has a topology, so every operation finds routes. */
   void dispatch(Operation<?> operation) {
-    operation.route(routes);
+    if (routes == null) operations.park(operation);
+    else if (operation.era == Operation.ANY_ERA || operation.era == engine.session.era) operation.route(routes);
+    else operations.fail(operation, Failures.reset());
   }
 
   /** Routes the parked operations, now that a connection takes requests. */

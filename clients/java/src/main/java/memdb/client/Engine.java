@@ -26,6 +26,8 @@ final class Engine {
   final Set<Watch> watches = new LinkedHashSet<>();
   /** The cluster that nodes must belong to, once the first topology has come. */
   UUID clusterId = Handshake.NO_CLUSTER;
+  /** Set for good once a node with a disk has answered: no other cluster is followed then. */
+  boolean isPinned;
   boolean isClosing;
   private final Loop.Timer connectTimer;
   /** Completes with null, or with the reason why the client could not be opened. */

@@ -80,6 +80,23 @@ final class Failures {
     return at(address, ErrorCode.CONNECTION_LOST, "The connection to " + address + " was lost: " + why + ".", cause);
   }
 
+  static MemDbException noMember(Address address) {
+    return at(address, ErrorCode.NOT_FOUNDED, "The node at " + address + " is in no cluster yet.", null);
+  }
+
+  static MemDbException successor(Address address) {
+    String message = "The node at " + address + " has founded the cluster anew. The client follows once no node of the"
+        + " former cluster answers.";
+    return at(address, ErrorCode.UNAVAILABLE, message, null);
+  }
+
+  /** The request belongs to the cluster as it was before a reset. */
+  static MemDbException reset() {
+    String message =
+        "The cluster has restarted without its data since this began, so it was not continued. Begin anew.";
+    return new MemDbException(ErrorCode.CONNECTION_LOST, message, Outcome.NOT_APPLIED, false, null, null);
+  }
+
   static MemDbException silent(Address address) {
     return at(address, ErrorCode.TIMEOUT, "The node at " + address + " has gone silent.", null);
   }
@@ -92,7 +109,10 @@ final class Failures {
 
   /** Rewords the error if a node of another cluster now answers at this address; returns other errors as they are. */
   static MemDbException ofDial(Address address, MemDbException error) {
-    if (error.code() != ErrorCode.WRONG_CLUSTER) return error;
+    return error.code() == ErrorCode.WRONG_CLUSTER ? takenOver(address, error) : error;
+  }
+
+  static MemDbException takenOver(Address address, MemDbException error) {
     String message = "The node at " + address + " is of another cluster, and is left alone: nothing is read or written"
         + " there. " + error.getMessage();
     return at(address, ErrorCode.WRONG_CLUSTER, message, error);

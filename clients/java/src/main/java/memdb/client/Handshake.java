@@ -27,7 +27,11 @@ final class Handshake {
   private static final byte[] BASE_POINT = Arrays.copyOf(new byte[] {9}, KEY_BYTES);
 
   /** The authenticated node. Its number is 0, and its cluster is NO_CLUSTER, while the cluster is not founded. */
-  record Peer(int number, int features, UUID clusterId) {}
+  record Peer(int number, int features, UUID clusterId) {
+    boolean isDiskless() {
+      return (features & Wire.FEATURE_DISKLESS) != 0;
+    }
+  }
 
   /** What each side sends to show that it knows the secret. */
   record Proofs(byte[] server, byte[] client) {}
@@ -40,6 +44,8 @@ final class Handshake {
   private final UUID clusterId;
   private final byte[] scalar = new byte[KEY_BYTES];
   final byte[] hello;
+  /** The node, if {@link #onWelcome} refused it only because it is of another cluster. */
+  Peer stranger;
 
   /** {@code clusterId} is the cluster that is expected, or NO_CLUSTER for any. {@code random} fills an array. */
   Handshake(String keyId, byte[] secret, UUID identity, UUID clusterId, Consumer<byte[]> random) {
@@ -79,6 +85,7 @@ final class Handshake {
     }
     if ((peer.features() & ~Wire.FEATURES) != 0) throw new MalformedException("features that were not offered");
     if (!clusterId.equals(NO_CLUSTER) && !peer.clusterId().equals(NO_CLUSTER) && !clusterId.equals(peer.clusterId())) {
+      stranger = peer;
       throw new MemDbException(ErrorCode.WRONG_CLUSTER,
           "The node belongs to cluster " + peer.clusterId() + ", expected is " + clusterId + ". Check the seeds.");
     }

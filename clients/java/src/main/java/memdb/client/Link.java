@@ -186,12 +186,26 @@ final class Link {
 
   void onReady(Handshake.Peer proved) {
     if (state != State.DIALING) return;
+    // The handshake lets a node without a cluster pass, but that node may join any cluster while this link lives.
+    if (!engine.clusterId.equals(Handshake.NO_CLUSTER) && !engine.clusterId.equals(proved.clusterId())) {
+      destroy(Failures.noMember(address));
+      return;
+    }
+    if (!proved.isDiskless()) engine.isPinned = true;
     peer = proved;
     state = State.READY;
     readyAtMs = engine.loop.nowMs();
     dialTimer.stop();
     engine.patience.reset(address);
     owner.onReady(this);
+  }
+
+  /** The node has proved that it is of another cluster. The first half of a diskless cluster's id is its name. */
+  void onStranger(Handshake.Peer stranger) {
+    boolean isNamesake = stranger.clusterId().getMostSignificantBits() == engine.clusterId.getMostSignificantBits();
+    if (state != State.DIALING || engine.isPinned || !stranger.isDiskless() || !isNamesake) return;
+    destroy(Failures.successor(address));
+    engine.loop.soon(() -> engine.connections.onSuccessor(address, stranger.clusterId()));
   }
 
   void onData(FrameInput input) {
@@ -268,7 +282,7 @@ final class Link {
     closeTimer.after(CLOSE_MS);
   }
 
-  private void hangUp() {
+  void hangUp() {
     destroy(Failures.connectionLost(address, "it was closed", null));
   }
 

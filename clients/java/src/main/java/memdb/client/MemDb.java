@@ -262,14 +262,14 @@ public final class MemDb implements AutoCloseable {
     return new Watch(engine, true, prefix, options);
   }
 
-  /** {@return the session's logical time, which only grows} {@link ClientBuilder#token} continues the session. */
+  /** {@return the session's logical time, which grows until a reset} {@link ClientBuilder#token} continues it. */
   public long token() {
     return engine.loop.get(() -> engine.session.counter);
   }
 
   /** {@return the nodes of the cluster, as the client last learned them} */
   public Topology topology() {
-    return engine.loop.get(() -> engine.dispatcher.routes.topology);
+    return engine.loop.get(() -> engine.connections.topology);
   }
 
   /** {@return totals since the client was made, and its current load} */

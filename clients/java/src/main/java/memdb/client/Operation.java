@@ -10,6 +10,8 @@ abstract class Operation<T> {
   private static final double SILENCE_MS = 500;
   private static final double SILENCE_PARTS = 4;
 
+  static final int ANY_ERA = -1;
+
   final Engine engine;
   final Operations operations;
   final Request.Kind kind;
@@ -20,6 +22,8 @@ abstract class Operation<T> {
   Request<T> request;
   State state = State.NEW;
   double deadlineMs;
+  /** Unless it is ANY_ERA, the operation fails unsent once the session is in another era. */
+  int era = ANY_ERA;
   /** The connection that it was sent on, or waits for. */
   Link link;
   int correlation;

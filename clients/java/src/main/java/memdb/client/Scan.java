@@ -9,6 +9,8 @@ final class Scan<T> extends Cursor<T> {
   private final long timeoutMs;
   private final Function<byte[], T> convert;
   private ScanPlace place = ScanPlace.START;
+  /** All pages come from the cluster that answered the first. */
+  private int era = Operation.ANY_ERA;
   /** Null while no page is wanted. */
   private Operation<ScanPlace.Page> operation;
 
@@ -27,6 +29,7 @@ final class Scan<T> extends Cursor<T> {
       if (operation != null) onFailure(error);
     });
     operation = new SingleOperation<>(engine, place.request(opcode, prefix), timeoutMs, receiver);
+    operation.era = era;
     engine.dispatcher.start(operation);
   }
 
@@ -43,6 +46,7 @@ final class Scan<T> extends Cursor<T> {
       onFailure(new MemDbException(ErrorCode.BAD_REQUEST, message));
       return;
     }
+    era = engine.session.era;
     place = page.next();
     onItems(page.keys().stream().map(convert).toList(), place == null);
   }

@@ -18,7 +18,7 @@ final class SeedSearch implements Link.Owner {
 
   private final Engine engine;
   private final Connections connections;
-  private final List<Address> seeds;
+  final List<Address> seeds;
   private final Set<Link> dialing = new LinkedHashSet<>();
   private final Loop.Timer timer;
   private MemDbException lastFailure;
@@ -34,10 +34,10 @@ final class SeedSearch implements Link.Owner {
   /** Consecutive rounds in which all seeds that answered refused this client. */
   private int refusedRounds;
 
-  SeedSearch(Engine engine, Connections connections) {
+  SeedSearch(Engine engine, Connections connections, List<Address> seeds) {
     this.engine = engine;
     this.connections = connections;
-    seeds = engine.settings.seeds();
+    this.seeds = seeds;
     timer = engine.loop.timer(this::dialNext);
   }
 

@@ -28,6 +28,8 @@ final class SerialCall<T> extends Call<T> {
   private final List<Copy> open = new ArrayList<>();
   private double endMs;
   private byte[] id;
+  /** The id is sent only in this era, because a new cluster would not recognize a repeated copy. */
+  private int era;
   private int freshIds;
   /** An earlier copy may have been applied. */
   private boolean isRepeated;
@@ -74,8 +76,7 @@ final class SerialCall<T> extends Call<T> {
   @Override
   void start() {
     endMs = engine.loop.nowMs() + timeoutMs;
-    id = engine.session.nextOperationId();
-    sendCopy();
+    sendWithNewId();
   }
 
   @Override
@@ -88,10 +89,17 @@ final class SerialCall<T> extends Call<T> {
     return endMs - engine.loop.nowMs();
   }
 
+  private void sendWithNewId() {
+    era = engine.session.era;
+    id = engine.session.nextOperationId();
+    sendCopy();
+  }
+
   private void sendCopy() {
     Copy copy = new Copy();
     Operation<?> operation = new SingleOperation<>(engine, request.copy(id, isRepeated, copies++), timeoutMs, copy);
     operation.deadlineMs = endMs;
+    operation.era = era;
     copy.operation = operation;
     open.add(copy);
     planHedge();
@@ -107,7 +115,8 @@ final class SerialCall<T> extends Call<T> {
    * being refused has had no effect, and a hedge would make its outcome unknown.
    */
   private void hedgeIfDue() {
-    boolean isDue = leftMs() >= 1 && open.size() < engine.dispatcher.routes.ownersAtHand();
+    Routes routes = engine.dispatcher.routes;
+    boolean isDue = leftMs() >= 1 && routes != null && open.size() < routes.ownersAtHand();
     for (Copy copy : open) {
       if (copy.operation.state != Operation.State.SENT || copy.operation.attempts != copy.refusals) isDue = false;
       copy.refusals = copy.operation.attempts;
@@ -130,23 +139,22 @@ final class SerialCall<T> extends Call<T> {
   }
 
   private void onFailure(MemDbException error, boolean isOvertaken) {
-    boolean isStale = error.code() == ErrorCode.OPERATION_FORGOTTEN && error.outcome() == Outcome.NOT_APPLIED;
+    boolean isStale = error.code() == ErrorCode.OPERATION_FORGOTTEN || era != engine.session.era;
     // A repeated add that overflows is remembered as refused, so no other copy can succeed.
     if (error.code() == ErrorCode.COUNTER_OVERFLOW && !isOvertaken) failWithId(error);
     else if (isOvertaken || failure != null) failIfAlone();
-    else if (isStale && !isRepeated) renewId(error);
+    else if (isStale && error.outcome() == Outcome.NOT_APPLIED && !isRepeated) renewId(error);
     else replace(error);
   }
 
-  /** No node has seen this id, but it is older than all that the key remembers. A newer one is needed. */
+  /** No copy had an effect, but the id is older than all that the key remembers, or than the cluster. */
   private void renewId(MemDbException error) {
     if (leftMs() < 1 || ++freshIds > FRESH_IDS_MAX) {
       finish();
       fail(error);
       return;
     }
-    id = engine.session.nextOperationId();
-    sendCopy();
+    sendWithNewId();
   }
 
   private void replace(MemDbException error) {

@@ -10,6 +10,8 @@ final class Session {
   long counter;
   /** The epoch of the topology that requests are routed by; 0 before the first. */
   long epoch;
+  /** How often the client has followed a cluster that was founded anew. */
+  int era;
 
   Session(long token, long random) {
     counter = token;
@@ -23,6 +25,14 @@ final class Session {
 
   /** A unique id above all Lamport counters seen, so that keys do not take it for one that they have forgotten. */
   byte[] nextOperationId() {
-    return new BodyWriter(Wire.OPERATION_ID_BYTES).u64(++counter).u64(serialSession).finish();
+    return new BodyWriter(Wire.OPERATION_ID_BYTES)
+        .u64(++counter).u32((int) serialSession + era).u32(serialSession >>> 32).finish();
+  }
+
+  /** Whether this client made the id in an earlier era. Each has its own session, since sequences begin anew in it. */
+  boolean isOfEarlierEra(BodyReader id) {
+    id.skip(8);
+    int erasLater = (int) id.u32() - (int) serialSession;
+    return id.u32() == serialSession >>> 32 && erasLater >= 0 && erasLater < era;
   }
 }

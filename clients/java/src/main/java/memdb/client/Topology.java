@@ -7,7 +7,7 @@ import java.util.UUID;
  * The cluster as the client last learned it.
  *
  * @param epoch grows with each change of the cluster
- * @param clusterId the permanent id of the cluster
+ * @param clusterId the id of the cluster, which changes only with a reset
  * @param partitions the number of partitions into which the keys are divided
  * @param replicas how many nodes own each partition
  * @param nodes all nodes, also those that join or leave

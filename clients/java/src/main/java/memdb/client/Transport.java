@@ -166,6 +166,7 @@ final class Transport {
       } catch (IOException nodeIsGone) {
         refusal.addSuppressed(nodeIsGone);
       }
+      if (handshake.stranger != null) engine.loop.run(() -> link.onStranger(handshake.stranger));
       throw refusal;
     }
     output.write(new OutgoingFrame(Wire.PROOF, 0, welcomed.proof()).bytes());

@@ -49,8 +49,10 @@ final class Wire {
   private static final int FEATURE_CHANGE = 1024;
   private static final int FEATURE_COUNTER_SCAN = 2048;
   private static final int FEATURE_WATCH = 4096;
+  static final int FEATURE_DISKLESS = 16_384;
   /** Nodes of the first release refuse a peer that lacks one of the nine lowest bits. */
-  static final int FEATURES = 511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN | FEATURE_WATCH;
+  static final int FEATURES =
+      511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN | FEATURE_WATCH | FEATURE_DISKLESS;
 
   static final int ALL_REPLIES = 255;
   static final int REPLICAS_MAX = 7;

@@ -1,5 +1,7 @@
 package memdb.client;
 
+import java.util.Arrays;
+
 /**
  * Keeps writes to one key in the order in which they were called, also when the program did not wait in between. A
  * write follows the connection of those to its key that are still under way. One that was refused is not sent again
@@ -34,6 +36,12 @@ final class WriteOrder {
       if (log[(int) (later % LOG_LENGTH)] == hash) return false;
     }
     return true;
+  }
+
+  /** Makes all writes so far too old for {@link #isLast}, since keys have other hashes in a new cluster. */
+  void forget() {
+    Arrays.fill(last, 0);
+    called += LOG_LENGTH;
   }
 
   /** The connection that a write takes, and is bound to from now on; null while no node is connected. */

@@ -12,7 +12,10 @@ import java.util.stream.Collectors;
 
 /** Fake nodes with one partition, whose owners are all of them in their order. */
 final class FakeCluster {
-  final long id;
+  /** The halves of the cluster's id. Both are 0 while it is not founded. */
+  volatile long id;
+  volatile long founding;
+  volatile boolean hasDisks = true;
   final List<FakeNode> nodes = new CopyOnWriteArrayList<>();
   final BlockingQueue<FakeNode.Asked> requests = new LinkedBlockingQueue<>();
   volatile long epoch = 1;
@@ -37,7 +40,7 @@ final class FakeCluster {
     List<byte[]> addresses = members.stream()
         .map(node -> Objects.requireNonNullElse(node.advertised, node.address()).getBytes(US_ASCII)).toList();
     BodyWriter body = new BodyWriter(32 + addresses.stream().mapToInt(address -> 32 + address.length).sum())
-        .u32(epoch).u64(id).zeros(8 + 4).u32(1).u16(members.size()).u16(members.size());
+        .u32(epoch).u64(id).u64(founding).zeros(4).u32(1).u16(members.size()).u16(members.size());
     for (int at = 0; at < members.size(); at++) {
       body.u16(members.get(at).number).zeros(20).u16(addresses.get(at).length).bytes(addresses.get(at)).zeros(6);
     }

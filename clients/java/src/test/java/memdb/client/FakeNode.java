@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** A node on a real socket. It answers pings and requests for the topology, and hands all others to the test. */
 final class FakeNode {
@@ -26,6 +27,9 @@ final class FakeNode {
   volatile Semaphore reads = new Semaphore(Integer.MAX_VALUE);
   /** What the topology names instead of its address, unless it is null. */
   volatile String advertised;
+  /** It has founded a cluster of its own, under the same name. */
+  volatile boolean hasSplit;
+  final AtomicInteger welcomes = new AtomicInteger();
   private volatile ServerSocket listener;
   private Thread accepting;
 
@@ -106,6 +110,7 @@ final class FakeNode {
     Frame hello = input.await();
     if (hello == null) return null;
     send(socket, new OutgoingFrame(Wire.WELCOME, 0, welcome(Handshake.bodyOf(hello, Wire.HELLO))));
+    welcomes.incrementAndGet();
     Frame proof = input.await();
     if (proof == null || proof.opcode() != Wire.PROOF) return null;
     send(socket, new OutgoingFrame(Wire.READY, 0, new byte[0]));
@@ -124,8 +129,9 @@ final class FakeNode {
 
   private byte[] welcome(byte[] hello) {
     byte[] scalar = new byte[32];
+    int features = Wire.FEATURES & ~(cluster.hasDisks ? Wire.FEATURE_DISKLESS : 0);
     byte[] welcome = new BodyWriter(148)
-        .u16(Wire.VERSION).u16(number).u32(Wire.FEATURES).u64(cluster.id).zeros(8 + 28)
+        .u16(Wire.VERSION).u16(number).u32(features).u64(cluster.id).u64(hasSplit ? 1 : cluster.founding).zeros(28)
         .bytes(Handshake.publicKey(scalar)).zeros(64)
         .finish();
     byte[] shared = Handshake.agree(scalar, Arrays.copyOfRange(hello, 52, 84));
@@ -159,7 +165,7 @@ final class FakeNode {
     });
   }
 
-  private static void close(Closeable resource) {
+  static void close(Closeable resource) {
     io(() -> {
       resource.close();
       return null;
