@@ -75,3 +75,26 @@ test('where no node tells since when, it is at least since this manager looked, 
   const left = { state: 'left', sinceMs: STARTED_MS - 7, why: 'it was stopped in order' };
   t.like(await late.look(left), { state: 'dead', sinceMs: STARTED_MS - 7, isSinceKnown: true });
 });
+
+test('after its client has followed a reset, the manager shows the nodes of the new cluster, whatever its epoch', async (t) => {
+  const clusterOf = (clusterId: string, epoch: number, number: number) => ({
+    clusterId,
+    epoch,
+    nodes: [{ number, uuid: `${clusterId}-${number}`, address: 'h:1' }],
+  });
+  const away = () => Promise.reject(new MemDbError('unavailable', 'It is away.'));
+  const client = {
+    topology: clusterOf('old', 5, 4),
+    admin: { topology: async (): Promise<object> => client.topology, status: away, metrics: away },
+  };
+  const kinds: string[] = [];
+  const world = { wallMs: () => STARTED_MS };
+  const events = { add: (kind: string) => kinds.push(kind) };
+  const watcher = new Watcher({ link: { client }, world, events, onLook: () => {} } as unknown as WatcherOptions);
+  await watcher.look();
+  client.topology = clusterOf('new', 1, 1);
+  await watcher.look();
+  await watcher.look();
+  t.deepEqual([watcher.topology?.epoch, watcher.nodes.map(({ id }) => id)], [1, ['new-1']]);
+  t.is(kinds.filter((kind) => kind === 'cluster-reset').length, 1);
+});

@@ -32,6 +32,7 @@ export class Watcher {
   readonly #options: WatcherOptions;
   #nodes: ReadonlyMap<number, NodeView> = new Map();
   #topology: ClusterTopology | undefined;
+  #clusterId: string | undefined;
   /** Nodes to which there is no connection, each with the reason why the last one ended. */
   readonly #cutOff: Map<number, string> = new Map();
   #stopTimer: () => void = () => {};
@@ -112,7 +113,9 @@ export class Watcher {
   }
 
   async #refreshTopology(client: Client): Promise<void> {
-    if (client.topology === undefined || client.topology.epoch === this.#topology?.epoch) return;
+    if (client.topology === undefined) return;
+    this.#noteCluster(client.topology.clusterId);
+    if (client.topology.epoch === this.#topology?.epoch) return;
     try {
       const topology = await client.admin.topology(undefined, { timeoutMs: STATUS_TIMEOUT_MS });
       const before = this.#topology;
@@ -124,6 +127,16 @@ export class Watcher {
     } catch {
       // No node answered. The known topology stays, and the next poll asks again.
     }
+  }
+
+  /** In a cluster that was founded anew, epochs and node numbers begin again. */
+  #noteCluster(clusterId: string): void {
+    if (this.#clusterId !== undefined && this.#clusterId !== clusterId) {
+      this.#topology = undefined;
+      this.#nodes = new Map();
+      this.#options.events.add('cluster-reset', 'warning', 'The cluster has restarted without its data.');
+    }
+    this.#clusterId = clusterId;
   }
 
   #take(answers: ReadonlyMap<number, Answer>): void {
