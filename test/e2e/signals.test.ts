@@ -67,7 +67,8 @@ test('a node that is the first process of a container ends when it is asked to, 
 
 test('in a container, a node warns of the memory limit, and memdb kill finds it and ends it as process 1', async (t) => {
   if (process.getuid?.() !== 0) {
-    t.pass('skipped: only root can make a PID namespace');
+    t.log('skipped: only root can make a PID namespace');
+    t.pass();
     return;
   }
   const node = await prepare(t);

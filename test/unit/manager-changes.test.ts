@@ -48,7 +48,8 @@ test('the event feed tells of a change what it is, that it waits or goes on, and
 });
 
 test('a node that joins is no fault, a paused change neither; and nobody lags behind one that has left', (t) => {
-  const { nodes, ...rest } = topology(2, [1, 2, 3], { pending: pending([{ kind: 'join', node: 3 }], true) });
+  const { nodes: all, ...rest } = topology(2, [1, 2, 3], { pending: pending([{ kind: 'join', node: 3 }], true) });
+  const nodes = all.map((node) => (node.number === 3 ? { ...node, standing: 'joining' as const } : node));
   const member = (number: number): object => ({ number, reachable: number > 0, stream: 'live', lagRecords: 0 });
   const storage = {
     keys: 0,
@@ -75,7 +76,7 @@ test('a node that joins is no fault, a paused change neither; and nobody lags be
         status,
         reason: 'why',
       },
-      ...{ state: node.number === 3 ? 'starting' : 'up', standing: node.number === 3 ? 'joining' : 'member' },
+      state: node.number === 3 ? 'starting' : 'up',
     }),
   );
   const watcher = { topology: { nodes, ...rest }, nodes: views, rates: new Rates() } as unknown as Watcher;

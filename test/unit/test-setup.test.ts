@@ -47,7 +47,7 @@ test('CI fails on a skip that is not on its list', (t) => {
 test('the build removes the compiled copy of a deleted test', (t) => {
   const directory = temporaryDirectory(t);
   const compiled = ['kept.test.js', 'kept.test.d.ts', 'gone.test.js', 'gone.test.js.map', 'gone.test.d.ts'];
-  for (const path of ['test/unit/kept.test.ts', ...compiled.map((name) => `dist/test/unit/${name}`)]) {
+  for (const path of [join('test', 'unit', 'kept.test.ts'), ...compiled.map((name) => `dist/test/unit/${name}`)]) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), '');
   }
