@@ -75,7 +75,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A node judges by its own clock alone whether a value is over, and erases it by that.',
     workload: 'clocks',
     file: 'dist/src/cluster/links/majority-clock.js',
-    find: 'return within(this.#over, this.#own.wallMs());',
+    find: 'return corrected(this.#over, this.#own.wallMs());',
     replace: 'return this.#own.wallMs();',
   },
   {
@@ -83,7 +83,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'The node that takes a value counts its time to live from its own clock alone.',
     workload: 'clocks',
     file: 'dist/src/cluster/links/majority-clock.js',
-    find: 'return nowMs + within(this.#begun, this.#own.wallMs() - nowMs);',
+    find: 'return nowMs + corrected(this.#begun, this.#own.wallMs() - nowMs);',
     replace: 'return this.#own.wallMs();',
   },
   {

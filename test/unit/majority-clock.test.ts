@@ -9,7 +9,13 @@ const NOW_MS = 50_000;
 /** A node's own clock, `aheadMs` before noon or after it, and those that it was told just now. */
 function clockOf(aheadMs: number, others: readonly number[], change: Partial<ToldClock> = {}): MajorityClock {
   const clock = new MajorityClock({ monotonicMs: () => NOW_MS, wallMs: () => NOON_MS + aheadMs });
-  const told = others.map((ms) => ({ wallMs: NOON_MS + ms, askedMs: NOW_MS, isRecent: true, ...change }));
+  const told = others.map((ms) => ({
+    wallMs: NOON_MS + ms,
+    askedMs: NOW_MS,
+    heardMs: NOW_MS,
+    isRecent: true,
+    ...change,
+  }));
   clock.hear(told, NOW_MS);
   return clock;
 }
@@ -56,13 +62,41 @@ test('a release that does not tell its clock has no say', (t) => {
 test('a monotonic clock that jumps along with the own one passes no deadline', (t) => {
   let aheadMs = 0;
   const clock = new MajorityClock({ monotonicMs: () => NOW_MS + aheadMs, wallMs: () => NOON_MS + aheadMs });
-  const told = [0, 0].map(() => ({ wallMs: NOON_MS, askedMs: NOW_MS, isRecent: true }));
+  const told = [0, 0].map(() => ({ wallMs: NOON_MS, askedMs: NOW_MS, heardMs: NOW_MS, isRecent: true }));
   aheadMs = HOUR_MS;
   clock.hear(told, NOW_MS + aheadMs);
   t.is(clock.wallMs(), NOON_MS + CLOCKS_AGREE_MS);
 });
 
 test('members that fall silent are thought to go on', (t) => {
-  const clock = clockOf(0, [-HOUR_MS, -HOUR_MS], { askedMs: NOW_MS - HOUR_MS, isRecent: false });
+  const clock = clockOf(0, [-HOUR_MS, -HOUR_MS], {
+    askedMs: NOW_MS - HOUR_MS,
+    heardMs: NOW_MS - HOUR_MS,
+    isRecent: false,
+  });
   t.deepEqual(errors(clock), [0, 0]);
+});
+
+/** Readings that were asked for `lateMs` ago, taken `takenMs` ago, and have just come. */
+function lateClockOf(aheadMs: number, lateMs: number, takenMs: number, isRecent: boolean): MajorityClock {
+  return clockOf(aheadMs, [-takenMs, -takenMs], { askedMs: NOW_MS - lateMs, isRecent });
+}
+
+test('late answers leave a right clock as it is, whichever way was slow', (t) => {
+  for (const isRecent of [true, false]) {
+    for (const takenMs of [0, 1500, 4000]) {
+      const clock = lateClockOf(0, 4000, takenMs, isRecent);
+      t.deepEqual(errors(clock), [0, 0]);
+      t.is(clock.aheadMs, 0);
+    }
+  }
+});
+
+test('late answers add nothing to what a wrong clock takes off a time to live', (t) => {
+  for (const wrongMs of [-HOUR_MS, HOUR_MS]) {
+    for (const takenMs of [0, 4000]) {
+      const [over, begin] = errors(lateClockOf(wrongMs, 4000, takenMs, false));
+      t.true(over <= CLOCKS_AGREE_MS && begin >= -CLOCKS_AGREE_MS, `${over} and ${begin}`);
+    }
+  }
 });

@@ -35,7 +35,13 @@ export class ClockWatch {
   /** A member answered a `ping`, with its clock. */
   onAnswer(link: PeerLink, view: DataView, start: number, end: number): void {
     const wasRecent = link.clock?.isRecent === true;
-    link.onAnswer(frameCorrelation(view, start), view, start + FRAME_HEADER_BYTES, end);
+    link.onAnswer(
+      frameCorrelation(view, start),
+      view,
+      start + FRAME_HEADER_BYTES,
+      end,
+      this.#options.clock.monotonicMs(),
+    );
     if (!wasRecent || this.#hasPaused) this.hear();
   }
 

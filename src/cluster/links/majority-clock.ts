@@ -4,17 +4,17 @@ import type { Clock } from '../../ports/clock.js';
 export interface ToldClock {
   /** Unix milliseconds; 0 from a release that does not tell its clock. */
   readonly wallMs: number;
-  /** When it was asked, by this node's monotonic clock. */
+  /** The member read its clock between these two times of this node's monotonic clock. */
   readonly askedMs: number;
+  readonly heardMs: number;
   /** True while the member answers, so that the reading is only a moment old. */
   readonly isRecent: boolean;
 }
 
-/**
- * While the local clock is within this distance of the majority's, it is used as it is. A member's reading may be a
- * second old, plus the time that its answer took.
- */
+/** While the local clock is within this distance of the majority's, it is used as it is. A reading may be a second old. */
 export const CLOCKS_AGREE_MS = 2000;
+/** A longer wait for a reading is taken for a jump of the local monotonic clock, which must not excuse a wrong time. */
+const ROUND_TRIP_MS_MAX = 5000;
 
 /**
  * The wall clock by which values expire. It follows the majority of the cluster's clocks, so one wrong clock has no
@@ -23,15 +23,18 @@ export const CLOCKS_AGREE_MS = 2000;
  * Invariant: a value expires when a majority of the clocks of this node and its connected members have passed the
  * deadline, and not before. A node without connections uses its own clock; it cannot affect other nodes then.
  *
+ * A late answer leaves open when its clock was read. The local clock counts as wrong only if no such time fits it, and
+ * is then replaced by the time that lets values live longest. So no delay makes a value expire early.
+ *
  * When an even number of clocks splits in half, a value lives longer: it expires by the slower half, and its time to
  * live starts by the faster half.
  */
 export class MajorityClock {
   readonly #own: Clock;
-  /** Bounds for `wallMs`, in Unix milliseconds. */
-  #over: Span = ANY;
-  /** Bounds for `beginMs`, as offsets from the local monotonic clock. */
-  #begun: Span = ANY;
+  /** For `wallMs`, in Unix milliseconds. */
+  #over: Correction = NONE;
+  /** For `beginMs`, as offsets from the local monotonic clock. */
+  #begun: Correction = NONE;
 
   constructor(own: Clock) {
     this.#own = own;
@@ -39,13 +42,18 @@ export class MajorityClock {
 
   /** Values with a deadline up to this time have expired. */
   wallMs(): number {
-    return within(this.#over, this.#own.wallMs());
+    return corrected(this.#over, this.#own.wallMs());
   }
 
   /** The start, in Unix milliseconds, of a time to live that begins now. */
   beginMs(): number {
     const nowMs = this.#own.monotonicMs();
-    return nowMs + within(this.#begun, this.#own.wallMs() - nowMs);
+    return nowMs + corrected(this.#begun, this.#own.wallMs() - nowMs);
+  }
+
+  /** The local monotonic clock, read anew: the time of a turn may be from before a pause of the process. */
+  monotonicMs(): number {
+    return this.#own.monotonicMs();
   }
 
   /** How far the local clock is ahead of the majority's; negative if behind, 0 if they agree. */
@@ -60,28 +68,39 @@ export class MajorityClock {
   hear(clocks: readonly ToldClock[], nowMs: number): void {
     const told = clocks.filter(({ wallMs }) => wallMs !== 0);
     const majority = Math.floor((told.length + 1) / 2) + 1;
+    const roundTripMs = ({ askedMs, heardMs }: ToldClock): number => Math.min(heardMs - askedMs, ROUND_TRIP_MS_MAX);
     // A recent reading is not extrapolated to now, because the local monotonic clock may jump.
-    const shown = told.map(({ wallMs, askedMs, isRecent }) => (isRecent ? wallMs : wallMs + nowMs - askedMs));
-    shown.sort((a, b) => b - a);
+    const shownMs = ({ wallMs, heardMs, isRecent }: ToldClock): number => wallMs + (isRecent ? 0 : nowMs - heardMs);
+    const earliest = told.map(shownMs).sort((a, b) => b - a);
+    const latest = told.map((clock) => shownMs(clock) + roundTripMs(clock)).sort((a, b) => b - a);
     this.#over = {
-      fromMs: shown[majority - 1] ?? Number.NEGATIVE_INFINITY,
-      toMs: (shown[majority - 2] ?? Number.POSITIVE_INFINITY) + CLOCKS_AGREE_MS,
+      fromMs: earliest[majority - 1] ?? NONE.fromMs,
+      belowMs: earliest[majority - 1] ?? NONE.fromMs,
+      toMs: (latest[majority - 2] ?? NONE.toMs) + CLOCKS_AGREE_MS,
+      aboveMs: (earliest[majority - 2] ?? NONE.toMs) + CLOCKS_AGREE_MS,
     };
-    const leads = told.map(({ wallMs, askedMs }) => wallMs - askedMs).sort((a, b) => a - b);
+    const least = told.map(({ wallMs, heardMs }) => wallMs - heardMs).sort((a, b) => a - b);
+    // A reading is rounded down to a millisecond.
+    const most = told.map(({ wallMs, askedMs }) => wallMs + 1 - askedMs).sort((a, b) => a - b);
     this.#begun = {
-      fromMs: (leads[majority - 2] ?? Number.NEGATIVE_INFINITY) - CLOCKS_AGREE_MS,
-      toMs: leads[majority - 1] ?? Number.POSITIVE_INFINITY,
+      fromMs: (least[majority - 2] ?? NONE.fromMs) - CLOCKS_AGREE_MS,
+      belowMs: (most[majority - 2] ?? NONE.fromMs) - CLOCKS_AGREE_MS,
+      toMs: most[majority - 1] ?? NONE.toMs,
+      aboveMs: most[majority - 1] ?? NONE.toMs,
     };
   }
 }
 
-interface Span {
+/** A local time from `fromMs` to `toMs` is used as it is. `belowMs` replaces an earlier one, `aboveMs` a later one. */
+interface Correction {
   readonly fromMs: number;
   readonly toMs: number;
+  readonly belowMs: number;
+  readonly aboveMs: number;
 }
 
-const ANY: Span = { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY };
+const NONE: Correction = { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY, belowMs: 0, aboveMs: 0 };
 
-function within({ fromMs, toMs }: Span, ms: number): number {
-  return Math.max(fromMs, Math.min(toMs, ms));
+function corrected({ fromMs, toMs, belowMs, aboveMs }: Correction, ms: number): number {
+  return ms < fromMs ? belowMs : ms > toMs ? aboveMs : ms;
 }

@@ -225,14 +225,14 @@ export class PeerLink implements ConnectionHandler {
     return question;
   }
 
-  /** Handles the answer to a ping. An older release echoes the zeros in place of its clock. */
-  onAnswer(question: number, view: DataView, start: number, end: number): void {
+  /** Handles the answer to a ping, which has come by `heardMs`. An older release echoes the zeros in place of its clock. */
+  onAnswer(question: number, view: DataView, start: number, end: number, heardMs: number): void {
     this.answered = Math.max(this.answered, question);
     const asked = this.#clockAsked;
     if (asked?.question !== question) return;
     this.#clockAsked = undefined;
     const wallMs = end - start === PING_BYTES ? readCounter(view, start) : 0;
-    this.clock = { wallMs, askedMs: asked.atMs, isRecent: true };
+    this.clock = { wallMs, askedMs: asked.atMs, heardMs, isRecent: true };
   }
 
   /** Sends all buffered frames in one write. Called at the end of the turn. */
