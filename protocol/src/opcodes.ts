@@ -122,6 +122,8 @@ export const Feature = {
   servers: 8192,
   /** A client can follow a cluster that is founded anew. A node agrees to this only if it has no disk. */
   diskless: 16384,
+  /** A transferPage may ask for promises alone. */
+  promises: 32768,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
 const FIRST_RELEASE = 511;
@@ -133,7 +135,8 @@ export const FEATURES_KNOWN: number =
   Feature.counterScan |
   Feature.watch |
   Feature.servers |
-  Feature.diskless;
+  Feature.diskless |
+  Feature.promises;
 
 /** The feature that an operation requires; 0 if the first release has the operation. Hot. */
 export function featureOf(opcode: number): number {

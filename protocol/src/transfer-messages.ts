@@ -16,7 +16,8 @@ import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
  * transferList      0 u32 partition · 4 floor · 24 u32 position · 28 buckets as 64 bits, two u32
  *   reply           0 u32 partition · 4 floor · 24 u8 1 at the end · 25 3 zero · 28 u32 next position · 32 u32 count,
  *                   then per version 20 bytes: u32 key hash, u64 counter, u16 node, u16 record kind, u32 record bytes
- * transferPage      0 u32 partition · 4 u32 position · 8 u16 last key bytes · 10 2 zero · 12 last key
+ * transferPage      0 u32 partition · 4 u32 position · 8 u16 last key bytes · 10 u8 1 promises alone · 11 1 zero ·
+ *                   12 last key
  *   reply           0 u32 partition · 4 floor · 24 u8 1 at the end · 25 1 zero · 26 u16 last key bytes ·
  *                   28 u32 position · 32 last key, then log records as in a streamRun at offset 0 of generation 0
  * transferProgress  empty
@@ -52,6 +53,11 @@ export interface TransferPlace {
   readonly partition: number;
   readonly position: number;
   readonly after: Uint8Array;
+}
+
+export interface TransferPageRequest extends TransferPlace {
+  /** Asks for the promises of serial keys instead of all records. Needs `Feature.promises`. */
+  readonly isPromises?: boolean;
 }
 
 export interface TransferPage extends PartitionFloor {
@@ -129,8 +135,13 @@ export function decodeTransferList(bytes: Uint8Array, view: DataView, start: num
   return { partition, floor, next: isEnd ? undefined : position, versions };
 }
 
-export function encodeTransferPageRequest({ partition, position, after }: TransferPlace): Uint8Array {
-  return new BodyWriter().u32(partition).u32(position).u16(after.length).zeros(2).finish(after);
+export function encodeTransferPageRequest({
+  partition,
+  position,
+  after,
+  isPromises = false,
+}: TransferPageRequest): Uint8Array {
+  return new BodyWriter().u32(partition).u32(position).u16(after.length).flag(isPromises).zeros(1).finish(after);
 }
 
 export function decodeTransferPageRequest(
@@ -138,15 +149,16 @@ export function decodeTransferPageRequest(
   view: DataView,
   start: number,
   end: number,
-): TransferPlace {
+): TransferPageRequest {
   const reader = new BodyReader('transferPage', bytes, view, start, end);
   const partition = reader.u32('partition');
   const position = reader.u32('position');
   const length = reader.u16('last key bytes');
-  reader.zeros(2);
+  const isPromises = reader.flag('promises');
+  reader.zeros(1);
   const place = { partition, position, after: reader.bytes(length, 'last key') };
   reader.finish();
-  return place;
+  return isPromises ? { ...place, isPromises } : place;
 }
 
 export function encodeTransferPage(

@@ -1,11 +1,4 @@
-import {
-  type Ballot,
-  compareBallots,
-  FRESH_SERIAL_STATE,
-  NO_BALLOT,
-  SerialContent,
-  type SerialState,
-} from '@memdb/protocol';
+import { type Ballot, compareBallots, FRESH_SERIAL_STATE, SerialContent, type SerialState } from '@memdb/protocol';
 import { RecordKind } from './record.js';
 import { compareVersions } from './version-order.js';
 
@@ -70,22 +63,15 @@ export function relay(state: SerialState, copy: SerialState): SerialState | unde
 }
 
 /**
- * A copy that a joining owner gets with the transfer of a partition. It is kept even below the promise, since a
- * majority of the old owners may have decided it, but it is no vote until a real Accept comes
- * (docs/design/serial-keys.md#copies-obey-promises).
+ * What a next owner makes of a source's state of a key (docs/design/serial-keys.md#promises-move-with-a-partition). It
+ * keeps the newer content even below its promise, since a majority of the old owners may have decided it, and takes
+ * over the higher promise. Neither is a vote until a real Accept comes: this node's earlier answers did not report the
+ * content, and a round under that promise may not have seen the vote.
  */
-export function takeTransferred(state: SerialState, copy: SerialState): SerialState | undefined {
-  if (copy.accepted.counter === 0) return undefined;
-  if (compareBallots(copy.accepted, state.accepted) <= 0) return undefined;
-  const isBelow = compareBallots(copy.accepted, state.promised) < 0;
-  // It is no vote, because this node's earlier answers did not report it.
-  return { ...copy, isVote: false, promised: isBelow ? state.promised : copy.accepted };
-}
-
-/** A plain version that a joining owner gets by transfer after a promise but before any Accept: the newer one stays. */
-export function takeTransferredPlain(state: SerialState, plain: SerialState): SerialState | undefined {
-  if (!isNewer(plain, state)) return undefined;
-  return { ...plain, promised: state.promised, accepted: NO_BALLOT, isVote: false };
+export function takeTransferred(state: SerialState, copy: SerialState, isCopyNewer: boolean): SerialState | undefined {
+  const isHigher = compareBallots(copy.promised, state.promised) > 0;
+  if (!isCopyNewer && !isHigher) return undefined;
+  return { ...(isCopyNewer ? copy : state), isVote: false, promised: isHigher ? copy.promised : state.promised };
 }
 
 /**

@@ -36,8 +36,8 @@ export interface RecordRun {
   /** Check each record first, and copy none that is held or superseded. For runs that may be mostly known. */
   readonly skipsHeld: boolean;
   /**
-   * This node is joining the owners: it keeps serial states below its promise too, as no vote. Otherwise they count as
-   * relayed Accepts.
+   * This node is joining the owners: it keeps serial states below its promise too, as no vote, and takes over their
+   * promises. Otherwise they count as relayed Accepts.
    */
   readonly isJoining: boolean;
 }

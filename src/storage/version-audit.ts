@@ -79,6 +79,12 @@ export class VersionAudit {
     return this.#directory.versions.mortal[partition];
   }
 
+  /** Whether the partition has a serial key or a register. */
+  hasSerial(partition: number): boolean {
+    const { serial, registers } = this.#directory.versions;
+    return serial[partition] + registers[partition] !== 0;
+  }
+
   /** Number of keys in the partition, deleted ones included. */
   keysOf(partition: number): number {
     return this.#directory.index.countOf(partition);

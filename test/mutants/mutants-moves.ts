@@ -102,8 +102,8 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'A source counts as soon as it has listed what it holds.',
     workload: 'moves',
     file: `${TRANSFERS}/partition-fill.js`,
-    find: "if (lacking.length === 0) this.#goOn(then, nowMs); else this.#step = { kind: 'fetch', lacking, then };",
-    replace: 'this.#goOn(then, nowMs);',
+    find: "if (lacking.length === 0) this.#goOn(then); else this.#step = { kind: 'fetch', lacking, then };",
+    replace: 'this.#goOn(then);',
   },
   {
     name: 'purge-beside-a-former-owner',

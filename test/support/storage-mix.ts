@@ -7,7 +7,7 @@ import {
   SerialContent,
   type SerialState,
 } from '@memdb/protocol';
-import { accept, promise, relay, takeTransferred } from '../../src/model/acceptor-rules.js';
+import { accept, isNewer, promise, relay, takeTransferred } from '../../src/model/acceptor-rules.js';
 import { contentHash } from '../../src/model/content-hash.js';
 import { ENTRY_ID_BYTES, RecordKind, recordBytes } from '../../src/model/record.js';
 import type { Disk } from '../../src/ports/disk.js';
@@ -351,7 +351,7 @@ export class StorageMix {
     if (!this.#hasRoom(store.serial.bytesOf(key.length, state) + 16, RecordKind.tombstone)) return;
     const hash = isRegister ? this.#counterHash(name) : world.hashOf(name);
     store.takeSerial(isRegister ? Namespace.counter : Namespace.key, hash, key, state, isJoining);
-    const next = isJoining ? takeTransferred(own, state) : relay(own, state);
+    const next = isJoining ? takeTransferred(own, state, isNewer(state, own)) : relay(own, state);
     if (next !== undefined) model.set(name, { lsn: store.lastLsn, state: next });
     this.#note('take-state', `${name} b${state.accepted.counter}`);
     this.#check(name, 'taken');

@@ -185,7 +185,7 @@ test('a plain version that is streamed to a joining owner stays under its bare p
   const late = new StorageWorld(10, ONE);
   ship(from, late, true);
   t.is(late.get('k'), 'acknowledged');
-  t.is(read(late, 'k').promised.counter, 0, 'the promise of another is not its own');
+  t.deepEqual(read(late, 'k').promised, first, 'the promise moves with the key');
 });
 
 test('compaction and a restart keep the latest state of each serial key, and its stamp in the audit is the ballot', (t) => {

@@ -6,6 +6,7 @@ import {
   encodeAuditTableRequest,
   encodeTransferListRequest,
   encodeTransferPageRequest,
+  Feature,
   Opcode,
   type TransferPlace,
   type TransferVersion,
@@ -35,16 +36,18 @@ type Step =
   /** Fetch versions that the source listed and this node lacks. `then` continues the list, if it has more. */
   | { readonly kind: 'fetch'; readonly lacking: readonly TransferVersion[]; readonly then: Step | undefined }
   /** The fetch returned nothing, because the source has newer versions by now. Wait for those to arrive. */
-  | { readonly kind: 'wait'; readonly lacking: readonly TransferVersion[]; readonly then: Step | undefined };
+  | { readonly kind: 'wait'; readonly lacking: readonly TransferVersion[]; readonly then: Step | undefined }
+  | { readonly kind: 'promises'; readonly place: TransferPlace };
 
 /**
  * Copies one partition from its current owners, one after the other, until it holds the data of enough of them
  * (docs/design/owners.md#moving-partitions). An empty partition is first copied in pages, from any source. Then digests
- * are compared, and the source lists its versions in the buckets that differ. The source is verified once this node has
- * each listed version or a newer one. Concurrent writes cannot keep this from ending, because they also go to the next
- * owners.
+ * are compared, and the source lists its versions in the buckets that differ. Once this node has each listed version or a
+ * newer one, it takes over the source's promises, and the source is verified. Concurrent writes cannot keep this from
+ * ending, because they also go to the next owners.
  *
- * Invariant: for each owner in `verified`, this node has all that the owner held at some moment in the pending epoch.
+ * Invariant: for each owner in `verified`, this node has all that the owner held and had promised when it entered the
+ * pending epoch.
  */
 export class PartitionFill {
   readonly plan: FillPlan;
@@ -66,7 +69,7 @@ export class PartitionFill {
   constructor(plan: FillPlan, isEmpty: boolean, options: FillOptions) {
     this.plan = plan;
     this.#options = options;
-    if (isEmpty) this.#bulk = { partition: plan.partition, position: 0, after: new Uint8Array(0) };
+    if (isEmpty) this.#bulk = firstPlace(plan);
   }
 
   /** Whether this node holds the data of enough owners. If it is a current owner, it counts itself. */
@@ -114,7 +117,7 @@ export class PartitionFill {
     switch (step.kind) {
       case 'compare':
         this.#send(Opcode.auditTable, encodeAuditTableRequest(partition, floor), nowMs, (answer) =>
-          this.#onTable(answer, nowMs),
+          this.#onTable(answer),
         );
         return;
       case 'page':
@@ -129,7 +132,7 @@ export class PartitionFill {
         const { low, high, position } = step;
         const request = { partition, floor, position, bucketsLow: low, bucketsHigh: high };
         this.#send(Opcode.transferList, encodeTransferListRequest(request), nowMs, (answer) =>
-          this.#onList(answer, low, high, nowMs),
+          this.#onList(answer, low, high),
         );
         return;
       }
@@ -140,9 +143,17 @@ export class PartitionFill {
         );
         return;
       }
+      case 'promises': {
+        // An older release cannot send promises alone, but its whole records have them too.
+        const request = { ...step.place, isPromises: this.#options.asks.has(this.#source, Feature.promises) };
+        this.#send(Opcode.transferPage, encodeTransferPageRequest(request), nowMs, (answer) =>
+          this.#onPromises(answer, nowMs),
+        );
+        return;
+      }
       case 'wait': {
         const lacking = this.#lackingOf(step.lacking);
-        if (lacking.length === 0) this.#goOn(step.then, nowMs);
+        if (lacking.length === 0) this.#goOn(step.then);
         // The source may have replaced it by a version that never arrives here, so compare again.
         else if (++this.#looks > TRANSFER_LOOKS_MAX) this.#restart();
         else this.dueMs = nowMs + TRANSFER_WAIT_MS;
@@ -172,7 +183,7 @@ export class PartitionFill {
     this.#looks = 0;
   }
 
-  #onTable({ view, start, end }: PeerAnswer, nowMs: number): void {
+  #onTable({ view, start, end }: PeerAnswer): void {
     const { audit } = this.#options.store;
     const theirs = decodeAuditTable(view, start, end, AUDIT_TABLE_WORDS);
     this.#sourceFloor = theirs.floor;
@@ -185,7 +196,7 @@ export class PartitionFill {
       if (bucket < 32) low |= 1 << bucket;
       else high |= 1 << (bucket - 32);
     }
-    if (low === 0 && high === 0) this.#onHeld(nowMs);
+    if (low === 0 && high === 0) this.#goOn(undefined);
     else if (this.#bulk !== undefined) this.#step = { kind: 'page' };
     else this.#step = { kind: 'list', low: low >>> 0, high: high >>> 0, position: 0 };
   }
@@ -197,11 +208,11 @@ export class PartitionFill {
     if (page.next === undefined) this.#restart();
   }
 
-  #onList({ bytes, view, start, end }: PeerAnswer, low: number, high: number, nowMs: number): void {
+  #onList({ bytes, view, start, end }: PeerAnswer, low: number, high: number): void {
     const { versions, next } = decodeTransferList(bytes, view, start, end);
     const then: Step | undefined = next === undefined ? undefined : { kind: 'list', low, high, position: next };
     const lacking = this.#lackingOf(versions);
-    if (lacking.length === 0) this.#goOn(then, nowMs);
+    if (lacking.length === 0) this.#goOn(then);
     else this.#step = { kind: 'fetch', lacking, then };
   }
 
@@ -215,14 +226,21 @@ export class PartitionFill {
     if (!this.#ingest(bytes, view, start, end, nowMs)) return;
     const rest = [...this.#lackingOf(wanted), ...lacking.slice(wanted.length)];
     const came = end > start;
-    if (rest.length === 0) this.#goOn(then, nowMs);
+    if (rest.length === 0) this.#goOn(then);
     else if (came) this.#step = { kind: 'fetch', lacking: rest, then };
     else this.#step = { kind: 'wait', lacking: rest, then };
   }
 
-  #goOn(then: Step | undefined, nowMs: number): void {
-    if (then === undefined) this.#onHeld(nowMs);
-    else this.#step = then;
+  /** Goes on with the list if it has more, and otherwise with the promises. */
+  #goOn(then: Step | undefined): void {
+    this.#step = then ?? { kind: 'promises', place: firstPlace(this.plan) };
+  }
+
+  #onPromises({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {
+    const { recordsStart, next } = decodeTransferPage(bytes, view, start, end);
+    if (!this.#ingest(bytes, view, recordsStart, end, nowMs)) return;
+    if (next === undefined) this.#onHeld(nowMs);
+    else this.#step = { kind: 'promises', place: next };
   }
 
   /** Marks the source as verified. A new owner first adopts the source's purge watermark. */
@@ -252,6 +270,10 @@ export class PartitionFill {
     const own = audit.likeThose(partition, versions);
     return missingVersions(own, versions, audit.floorOf(partition));
   }
+}
+
+function firstPlace({ partition }: FillPlan): TransferPlace {
+  return { partition, position: 0, after: new Uint8Array(0) };
 }
 
 /** As many of the missing versions as fit into one answer. */

@@ -48,6 +48,11 @@ export class PeerAsks {
     this.#epoch = epoch;
   }
 
+  /** Whether the member has this `Feature`; false while the link to it is down. */
+  has(member: number, feature: number): boolean {
+    return ((this.#links[member]?.features ?? 0) & feature) !== 0;
+  }
+
   /** Returns false, and never calls `done`, if the link to the member is down. */
   ask(member: number, opcode: number, body: Uint8Array, nowMs: number, done: OnPeerAnswer): boolean {
     const link = this.#links[member];

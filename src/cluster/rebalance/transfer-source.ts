@@ -6,6 +6,7 @@ import {
   Opcode,
   OutgoingBuffer,
   ProtocolError,
+  type TransferPageRequest,
   type TransferPlace,
   type TransferVersion,
   type WireTopology,
@@ -28,7 +29,7 @@ import {
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { ScanWindow } from '../../storage/index/ordered-scan.js';
 import { bucketOfHash } from '../../storage/index/partition-digests.js';
-import { appendMoved } from '../../storage/log/moved-record.js';
+import { appendMoved, appendPromise } from '../../storage/log/moved-record.js';
 import type { Segment } from '../../storage/log/segment.js';
 import type { Store } from '../../storage/store.js';
 import { listedVersion } from '../../storage/version-audit.js';
@@ -47,6 +48,8 @@ interface Job {
   readonly epoch: number;
   /** Where the next slice begins. */
   place: TransferPlace;
+  /** The page is to have the promises of serial keys, and no other records. */
+  readonly isPromises: boolean;
   slices: number;
   readonly buckets: { readonly low: number; readonly high: number };
   readonly records: OutgoingBuffer;
@@ -57,8 +60,8 @@ const TWO_32 = 4294967296;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * The sending side of a change: gives a partition's next owners pages of records and lists of versions. It reads the
- * index one slice at a time, so that no client operation waits for long.
+ * The sending side of a change: gives a partition's next owners pages of records or promises, and lists of versions.
+ * It reads the index one slice at a time, so that no client operation waits for long.
  *
  * Invariants: it answers only as a current owner in the pending epoch, and only once the records are synced.
  */
@@ -88,7 +91,7 @@ export class TransferSource {
   onRequest(request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const list =
       request.opcode === Opcode.transferList ? decodeTransferListRequest(bytes, view, start, end) : undefined;
-    const place: TransferPlace =
+    const place: TransferPageRequest =
       list === undefined
         ? decodeTransferPageRequest(bytes, view, start, end)
         : { partition: list.partition, position: list.position, after: NO_BYTES };
@@ -105,6 +108,7 @@ export class TransferSource {
         request,
         epoch: this.#topology.epoch,
         place,
+        isPromises: place.isPromises === true,
         slices: 0,
         buckets: { low: list?.bucketsLow ?? 0, high: list?.bucketsHigh ?? 0 },
         records: new OutgoingBuffer(),
@@ -135,6 +139,7 @@ export class TransferSource {
     const window = store.scanWindow;
     if (job.epoch !== this.#topology.epoch) return this.#refuse(job, 'wrong-epoch', 'the epoch has changed meanwhile');
     const isList = job.request.opcode === Opcode.transferList;
+    if (job.isPromises && !store.audit.hasSerial(partition)) return this.#finish(job, undefined);
     window.collect(partition, position, after, NO_BYTES, undefined);
     // Only a page can resume between keys with the same hash; a list cannot.
     if (isList && window.truncated) return this.#refuse(job, 'unavailable', 'too many keys share a hash: take pages');
@@ -143,8 +148,8 @@ export class TransferSource {
       const segment = window.segmentOf(at);
       const offset = window.offsetOf(at);
       window.verify(at);
-      const bytes = paddedRecordBytes(lengthOf(recordKindLength(segment.view, offset)));
-      appendMoved(job.records, segment, offset, bytes);
+      if (job.isPromises) appendPromise(job.records, segment, offset);
+      else appendMoved(job.records, segment, offset, segment.sizeAt(offset));
       const isLast = job.records.end >= TRANSFER_PAGE_BYTES || (window.truncated && at === window.count - 1);
       if (isLast) return this.#finish(job, placeOf(partition, window.positionOf(at), segment, offset));
     }

@@ -1,5 +1,5 @@
 import { compareStamps, Namespace, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
-import { isNewer, relay, takeTransferred, takeTransferredPlain } from '../../model/acceptor-rules.js';
+import { isNewer, relay, takeTransferred } from '../../model/acceptor-rules.js';
 import {
   isConsensus,
   kindOf,
@@ -49,21 +49,21 @@ export class SerialIntake {
   /** As `take`, for a decoded state. */
   takeState(namespace: number, hash: number, key: Uint8Array, copy: SerialState, isJoining: boolean): boolean {
     const own = this.#states.read(namespace, hash, viewOf(key), 0, key.length);
+    if (isJoining) {
+      const next = takeTransferred(own, copy, isNewerCopy(copy, own));
+      if (next !== undefined) this.#states.keep(namespace, hash, key, next);
+      return true;
+    }
     if (copy.accepted.counter !== 0) {
-      const next = isJoining ? takeTransferred(own, copy) : relay(own, copy);
+      const next = relay(own, copy);
       if (next !== undefined) this.#states.keep(namespace, hash, key, next);
       else this.#noteRefused(namespace, hash, key, own, copy);
       return true;
     }
     // The sender has accepted nothing, so only the plain version under its promise counts.
-    if (copy.content === SerialContent.never) return true;
-    if (own.promised.counter === 0) {
-      if (isNewerPlain(copy, own)) this.#states.keepPlain(hash, key, copy);
-      return true;
-    }
-    const next = isJoining ? takeTransferredPlain(own, copy) : undefined;
-    if (next !== undefined) this.#states.keep(namespace, hash, key, next);
-    return isJoining;
+    if (own.promised.counter !== 0) return copy.content === SerialContent.never;
+    if (isNewerCopy(copy, own)) this.#states.keepPlain(hash, key, copy);
+    return true;
   }
 
   /**
@@ -91,8 +91,9 @@ function recordKey(bytes: Uint8Array, view: DataView, at: number): Uint8Array {
   return bytes.subarray(keyStart, keyStart + recordKeyLength(view, at));
 }
 
-/** Whether a plain version is newer than the held plain one. An absent key counts as deleted at the floor. */
-function isNewerPlain(plain: SerialState, held: SerialState): boolean {
-  if (held.content !== SerialContent.never) return isNewer(plain, held);
-  return compareStamps(plain.stamp.counter, plain.stamp.node, held.stamp.counter, held.stamp.node) > 0;
+/** As `isNewer`, but a plain version must be above the floor of a key that is absent here. */
+function isNewerCopy(copy: SerialState, held: SerialState): boolean {
+  if (!isNewer(copy, held)) return false;
+  if (copy.accepted.counter !== 0 || held.content !== SerialContent.never) return true;
+  return compareStamps(copy.stamp.counter, copy.stamp.node, held.stamp.counter, held.stamp.node) > 0;
 }

@@ -1,5 +1,24 @@
-import type { OutgoingBuffer } from '@memdb/protocol';
-import { recordChecksum, recordLsnLow, recordSalt } from '../../model/record.js';
+import {
+  FRESH_SERIAL_STATE,
+  type OutgoingBuffer,
+  serialPromised,
+  serialStateBytes,
+  writeSerialState,
+} from '@memdb/protocol';
+import { contentHash } from '../../model/content-hash.js';
+import {
+  isConsensus,
+  paddedRecordBytes,
+  RECORD_HEADER_BYTES,
+  recordChecksum,
+  recordCounter,
+  recordKeyLength,
+  recordLsnLow,
+  recordNode,
+  recordSalt,
+  writeRecordHeader,
+} from '../../model/record.js';
+import { serialBodyAt } from '../../model/serial-record.js';
 import type { Segment } from './segment.js';
 
 /**
@@ -12,4 +31,27 @@ export function appendMoved(run: OutgoingBuffer, segment: Segment, offset: numbe
   const lsnLow = recordLsnLow(segment.view, offset);
   const moved = recordSalt(0, at, lsnLow) - recordSalt(segment.generation, offset, lsnLow);
   run.view.setUint32(at + 4, recordChecksum(run.view, at) + moved, true);
+}
+
+/**
+ * If the verified record at `offset` is a serial state that has promised more than it has accepted, appends a record
+ * with that promise alone to the run.
+ */
+export function appendPromise(run: OutgoingBuffer, segment: Segment, offset: number): void {
+  const { view } = segment;
+  const kind = segment.kindAt(offset);
+  if (!isConsensus(kind)) return;
+  const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
+  const promised = serialPromised(view, serialBodyAt(view, offset), counter, node);
+  if (promised.counter === counter && promised.node === node) return;
+  const state = { ...FRESH_SERIAL_STATE, promised };
+  const keyLength = recordKeyLength(view, offset);
+  const keyStart = offset + RECORD_HEADER_BYTES;
+  const length = RECORD_HEADER_BYTES + keyLength + serialStateBytes(state);
+  const at = run.reserve(paddedRecordBytes(length));
+  run.bytes.fill(0, at, run.end);
+  writeRecordHeader(run.view, at, kind, length, keyLength, 0, 0, 0);
+  run.bytes.set(segment.bytes.subarray(keyStart, keyStart + keyLength), at + RECORD_HEADER_BYTES);
+  writeSerialState(run.bytes, run.view, at + RECORD_HEADER_BYTES + keyLength, state);
+  run.view.setInt32(at + 4, (contentHash(run.view, at + 8, run.end) + recordSalt(0, at, 0)) | 0, true);
 }

@@ -1,4 +1,6 @@
 import { keyHash, partitionOfHash } from '@memdb/protocol';
+import { rowOf } from '../../../src/cluster/epochs/epoch-roles.js';
+import type { SimCluster } from '../world/sim-cluster.js';
 
 /** A key as a store looks it up. */
 export interface HashedKey {
@@ -24,4 +26,19 @@ export function hashedKey(
   const hashed = { key, hash, partition: partitionOfHash(hash, partitions), bytes, view, hashSeed, partitions };
   known.set(key, hashed);
   return hashed;
+}
+
+/** A key whose owners, by name and in the order of preference, are as `isWanted` asks. */
+export function keyWithOwners(
+  cluster: SimCluster,
+  isWanted: (owners: readonly (string | undefined)[]) => boolean,
+  prefix = 'key',
+): HashedKey {
+  const { topology } = cluster;
+  for (let index = 0; topology !== undefined && index < 1000; index++) {
+    const hashed = hashedKey(`${prefix}-${index}`, topology);
+    const owners = [...rowOf(topology.owners, topology.replicas, hashed.partition)];
+    if (isWanted(owners.map((owner) => cluster.nameOf(owner)))) return hashed;
+  }
+  throw new Error('no key has such owners');
 }
