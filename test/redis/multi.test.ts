@@ -45,6 +45,10 @@ const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
   ['WATCH a, SET a 9, UNWATCH, MULTI, SET a 10, EXEC', ['OK']],
   ['WATCH a, SET a 9, MULTI, NOPE, EXEC, MULTI, GET a, EXEC', ['9']],
   ['WATCH a, SET a 9, EXEC, MULTI, GET a, EXEC', null],
+  // An absent key has changed if it was there meanwhile, and only then.
+  ['DEL a, WATCH a, SET a 9, DEL a, MULTI, SET a 10, EXEC', null],
+  ['WATCH new, SET new 9, GETDEL new, MULTI, SET new 10, EXEC', null],
+  ['WATCH absent, SET absent 9 XX, DEL absent, MULTI, SET absent 10, EXEC', ['OK']],
   // Scripts have their place among the commands.
   ['MULTI, SET a 5, EVAL return{redis.call("incr",KEYS[1])} 1 a, GET a, EVAL return(7) 0, EXEC', ['OK', [6], '6', 7]],
   ['WATCH a, SET a 1, MULTI, EVAL return(redis.call("incr",KEYS[1])) 1 a, EXEC, GET a', '1'],

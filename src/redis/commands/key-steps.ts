@@ -29,8 +29,8 @@ export class KeySteps {
     this.#database = database;
   }
 
-  /** `content` must have been read after the step's command arrived. */
-  run<Result>(key: Uint8Array, content: KeyContent, step: KeyStep<Result>): Promise<Result> {
+  /** `content` saves a read. It must have been read after the step's command arrived, and its earlier writes ended. */
+  run<Result>(key: Uint8Array, content: KeyContent | undefined, step: KeyStep<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const one = { step, resolve, reject };
       const waiting = this.#waiting.get(byteText(key));
@@ -39,7 +39,7 @@ export class KeySteps {
     });
   }
 
-  async #begin(key: Uint8Array, content: KeyContent, first: Waiting): Promise<void> {
+  async #begin(key: Uint8Array, content: KeyContent | undefined, first: Waiting): Promise<void> {
     const waiting: Waiting[] = [];
     this.#waiting.set(byteText(key), waiting);
     await this.#runGroup(key, [first], content);
@@ -56,7 +56,7 @@ export class KeySteps {
         const view = new KeyView(content);
         const answers: (() => void)[] = [];
         for (const one of group) answers.push(await answerOf(one, view));
-        if (view.next === undefined || (await this.#replace(key, content, view.next))) {
+        if (view.next === undefined || (await this.#replace(key, content, view.next, view.isWatched))) {
           for (const answer of answers) answer();
           return;
         }
@@ -68,12 +68,18 @@ export class KeySteps {
     }
   }
 
-  /** Compare-and-set: false if the key no longer holds `content`. */
-  async #replace(key: Uint8Array, content: KeyContent, { value, expiresAtMs }: NextContent): Promise<boolean> {
+  /** Compare-and-set: false if the key no longer holds `content`. Unless it `isWatched`, all absences are alike. */
+  async #replace(
+    key: Uint8Array,
+    content: KeyContent,
+    { value, expiresAtMs }: NextContent,
+    isWatched: boolean,
+  ): Promise<boolean> {
     const expiry: ChangeExpiry =
       expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false };
     const change: KeyChange = {
-      condition: content.value === undefined ? { kind: 'absent' } : { kind: 'stamp', stamp: content.stamp },
+      condition:
+        content.value === undefined && !isWatched ? { kind: 'absent' } : { kind: 'stamp', stamp: content.stamp },
       effect: value === undefined ? { kind: 'remove' } : { kind: 'put', value },
       // A deadline that is sent again may travel as a time to live, and would move with each write.
       expiry: expiresAtMs !== 0 && expiresAtMs === content.expiresAtMs ? { kind: 'keep' } : expiry,

@@ -12,6 +12,8 @@ export type KeyStep<Result> = (view: KeyView) => Promise<Result>;
 
 /** A private copy of one key for a transaction or script. Writes change only the copy; the caller stores `next`. */
 export class KeyView {
+  /** `isAsAt` was asked, so `next` may only replace this very version. */
+  isWatched = false;
   #content: KeyContent | undefined;
   #next: NextContent | undefined;
 
@@ -23,8 +25,10 @@ export class KeyView {
   /** Whether the key is still the version `then`, and was not written through this view. */
   isAsAt(then: KeyContent): boolean {
     const now = this.#content;
+    this.isWatched = true;
     if (this.#next !== undefined || now === undefined) return false;
-    if (then.value === undefined || now.value === undefined) return then.value === now.value;
+    // A plain value that expires, or is evicted, keeps its stamp.
+    if ((then.value === undefined) !== (now.value === undefined)) return false;
     return now.stamp.counter === then.stamp.counter && now.stamp.node === then.stamp.node;
   }
 

@@ -1,4 +1,4 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, type KeyChange } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { allDone } from './all-done.js';
 import type { Database } from './database.js';
@@ -23,6 +23,25 @@ export interface ScriptStep {
 interface Watched {
   readonly key: Uint8Array;
   readonly content: KeyContent;
+}
+
+/** A change whose condition never holds, since no node has the number 0. It only makes its key serial. */
+const NO_CHANGE: KeyChange = {
+  condition: { kind: 'stamp', stamp: { counter: 1, node: 0 } },
+  effect: { kind: 'keep' },
+  expiry: { kind: 'keep' },
+  tells: 'nothing',
+};
+
+/**
+ * The version of a key that WATCH remembers. An absent plain key has the purge watermark as its stamp, which differs
+ * between replicas and rises with other keys. So it is made serial first; then only a write changes its stamp.
+ */
+export async function watchedVersion(database: Database, key: Uint8Array): Promise<KeyContent> {
+  const content = await database.get(key);
+  if (content.value !== undefined) return content;
+  await database.change(key, NO_CHANGE);
+  return database.get(key);
 }
 
 /**

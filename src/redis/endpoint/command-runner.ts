@@ -184,9 +184,11 @@ export class CommandRunner {
         return this.#queue.open();
       case 'discard':
         return this.#queue.discard();
-      case 'watch':
-        if (this.#busy.blocks(given.map((key) => ({ key })))) return LATER;
-        return this.#queue.watch(given);
+      case 'watch': {
+        // Later reads wait too, or one could see an older version than WATCH does.
+        const keys = given.map((key) => ({ key }));
+        return this.#busy.blocks(keys) ? LATER : this.#busy.hold(keys, Promise.resolve(this.#queue.watch(given)));
+      }
       case 'unwatch':
         return this.#queue.unwatch();
       case 'exec': {

@@ -8,6 +8,7 @@ const WORDS: Partial<Record<ErrorCodeName, string>> = {
   'memory-full': 'OOM',
   'storage-full': 'OOM',
   'not-permitted': 'NOPERM',
+  aborted: 'TRYAGAIN',
 };
 
 /** Translates a MemDB error into the text of a Redis error. */

@@ -92,8 +92,8 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
   readonly #options: NodeDatabaseOptions;
   readonly #request: Request = new Request();
   readonly #calls: Map<number, Call> = new Map();
-  /** By key: the read that precedes a step, while it is under way. */
-  readonly #looking: Map<string, Promise<KeyContent>> = new Map();
+  /** By key: the steps in flight, and the read that preceded the first of them. */
+  readonly #stepping: Map<string, { steps: number; readonly read: Promise<KeyContent> }> = new Map();
   readonly #held: HeldCalls;
   #correlation = 0;
 
@@ -148,10 +148,16 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
   async step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
     const stored = this.prefixed(key);
     const name = byteText(stored);
-    // The read follows the connection's earlier writes. Steps that arrive meanwhile share it, and so keep their order.
-    const looking = this.#looking.get(name) ?? this.get(key).finally(() => this.#looking.delete(name));
-    this.#looking.set(name, looking);
-    return this.#options.steps().run(stored, await looking, step);
+    // The first step's read follows the connection's earlier writes. Later steps queue behind that step, and read anew.
+    const running = this.#stepping.get(name) ?? { steps: 0, read: this.get(key) };
+    this.#stepping.set(name, running);
+    const isFirst = running.steps++ === 0;
+    try {
+      const content = await running.read;
+      return await this.#options.steps().run(stored, isFirst ? content : undefined, step);
+    } finally {
+      if (--running.steps === 0) this.#stepping.delete(name);
+    }
   }
 
   /** Polls the change feed. Its keys have their database prefixes. */

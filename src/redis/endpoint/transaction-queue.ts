@@ -3,8 +3,8 @@ import { type Arguments, integerOf } from '../commands/arguments.js';
 import type { Command, ServerContext } from '../commands/command.js';
 import type { Database } from '../commands/database.js';
 import { CROSS_SLOT } from '../commands/key-view.js';
-import { OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
-import { type ScriptStep, transact } from '../commands/transaction.js';
+import { NO_LIST, OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
+import { type ScriptStep, transact, watchedVersion } from '../commands/transaction.js';
 
 /** Parses a command of a transaction, when EXEC comes. Throws RedisError. */
 type Queued = (context: ServerContext) => ScriptStep;
@@ -95,7 +95,7 @@ export class TransactionQueue {
     const watched = this.#watch?.key ?? key;
     // A transaction that reads has one key.
     if (keys.some((one) => Buffer.compare(one, watched) !== 0)) throw new RedisError(CROSS_SLOT);
-    this.#watch ??= { key, content: this.#database.get(key) };
+    this.#watch ??= { key, content: watchedVersion(this.#database, key) };
     return this.#watch.content.then(() => OK);
   }
 
@@ -119,7 +119,10 @@ export class TransactionQueue {
   async run(steps: readonly ScriptStep[]): Promise<Reply> {
     const watch = this.#watch;
     this.close();
-    return transact(this.#database, steps, watch && { key: watch.key, content: await watch.content });
+    if (watch === undefined) return transact(this.#database, steps, undefined);
+    // WATCH has answered with its error. Nothing shows that the key is unchanged.
+    const content = await watch.content.catch(() => undefined);
+    return content === undefined ? NO_LIST : transact(this.#database, steps, { key: watch.key, content });
   }
 }
 
