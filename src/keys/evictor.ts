@@ -1,6 +1,7 @@
 import { Opcode, PRESSURE_BYTES, writePressure } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import type { KeyValue } from '../model/key-value.js';
 import {
   EVICTION_CEILING_MAX_PART,
   EVICTION_CEILING_MIN_PART,
@@ -14,7 +15,7 @@ import {
   EVICTION_URGENT_TIME_CONSTANT_MS,
   entriesSlack,
 } from '../model/limits.js';
-import { RecordKind, recordBytes } from '../model/record.js';
+import { expiryBytes, RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
@@ -40,6 +41,8 @@ export interface EvictorOptions {
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
 }
+
+type AwaitedKey = Pick<KeyValue, 'hash' | 'view' | 'keyStart' | 'keyLength'>;
 
 /** Pause between two steps, so that other work has its turn. */
 const STEP_PAUSE_MS = 1;
@@ -79,6 +82,9 @@ export class Evictor {
   #allowance = 0;
   /** By member number: its excess in keys, and when it reported that. */
   readonly #pressures: Map<number, { readonly keys: number; readonly saidMs: number }> = new Map();
+  /** The longest record that has waited for room since the last sweep, and in the interval before. */
+  #awaitedBytes = 0;
+  #awaitedBytesBefore = 0;
   #saidPressure = false;
   #steppedMs = 0;
   #partition = 0;
@@ -119,6 +125,30 @@ export class Evictor {
     else this.#pressures.set(member, { keys, saidMs: this.#options.turn.nowMs });
   }
 
+  /** Whether a write has waited for room since the sweep before the last. */
+  get isAwaited(): boolean {
+    return this.#awaitedBytes + this.#awaitedBytesBefore !== 0;
+  }
+
+  /**
+   * Whether the write of a value must wait, because it has no room now and eviction or compaction will make some. The
+   * caller asks again in later turns. Hot.
+   */
+  isAwaitedBy({ hash, view, keyStart, keyLength }: AwaitedKey, valueLength: number): boolean {
+    const { store, limits } = this.#options;
+    const { candidates } = store;
+    const bytes = recordBytes(keyLength, expiryBytes(1) + valueLength);
+    if (store.room(bytes, RecordKind.value) === 'memory-full') {
+      const roomMax = limits.memoryBytesMax * EVICTION_CEILING_MAX_PART - bytes;
+      if (roomMax <= 0 || (candidates.keys === 0 && candidates.heldBytes > roomMax)) return false;
+    } else {
+      if (!store.isFull || candidates.keys === 0) return false;
+      if (store.lookup(hash, view, keyStart, keyLength) && store.found.kind === RecordKind.value) return false;
+    }
+    this.#awaitedBytes = Math.max(this.#awaitedBytes, bytes);
+    return true;
+  }
+
   /** At each sweep: adapts the ceiling, and reports the excess to the peers. */
   tick(): void {
     const { limits, store } = this.#options;
@@ -131,6 +161,8 @@ export class Evictor {
     } else if (store.accountedBytes < max * EVICTION_EASY_PART) {
       this.#ceiling = Math.min(max * EVICTION_CEILING_MAX_PART, this.#ceiling + max * RAISED_PART);
     }
+    this.#awaitedBytesBefore = this.#awaitedBytes;
+    this.#awaitedBytes = 0;
     this.#tell();
     if (this.#timer === undefined) this.#step();
   }
@@ -214,7 +246,7 @@ export class Evictor {
     const { candidates } = store;
     const entries = limits.entriesMax === 0 ? 0 : store.keys - limits.entriesMax;
     if (limits.memoryBytesMax === 0) return entries;
-    const bytes = candidates.heldBytes - this.#ceiling;
+    const bytes = candidates.heldBytes + this.#awaitedBytesBefore - this.#ceiling;
     return bytes <= 0 ? entries : Math.max(entries, Math.ceil(bytes / candidates.versionBytes));
   }
 

@@ -5,6 +5,7 @@ import { OVERWRITTEN, WRITE_TIMEOUT } from '../replies/write-errors.js';
 interface OvertakenWrite {
   /** LSN of the later write; it changes when that one is stamped again. */
   lsn: number;
+  readonly hash: number;
   readonly target: ReplyTarget;
   readonly opcode: number;
   readonly correlation: number;
@@ -25,6 +26,11 @@ export class OvertakenWrites {
 
   get size(): number {
     return this.#writes.length;
+  }
+
+  /** Whether one of them belongs to `session`, and is to a key with this hash. Hot while there are none. */
+  has(session: object, hash: number): boolean {
+    return this.size !== 0 && this.#writes.some((write) => write.hash === hash && write.target.session === session);
   }
 
   add(write: OvertakenWrite): void {

@@ -91,6 +91,18 @@ export class KeyWrites extends WriteQueues {
     return super.pending + this.#overtaken.size;
   }
 
+  override isUnderWay(session: object, hash: number): boolean {
+    return super.isUnderWay(session, hash) || this.#overtaken.has(session, hash);
+  }
+
+  /** False if no write to the key waits here. Unlike `isUnderWay` it does not search the queues. Hot. */
+  mayBeUnderWay({ hash, view, keyStart, keyLength }: KeyValue, set: ReplicaSet): boolean {
+    const { store } = this.#options;
+    const oldestLsn = this.oldestLsnOf(set);
+    if (oldestLsn > store.lastLsn) return false;
+    return store.lookup(hash, view, keyStart, keyLength) && store.found.lsn >= oldestLsn;
+  }
+
   /** Whether a write of `bytes`, among `inflight` of its connection, would be refused because the node is busy. Hot. */
   isHeldUp(inflight: number, bytes: number): boolean {
     const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
@@ -255,7 +267,7 @@ export class KeyWrites extends WriteQueues {
       // as done, and overwritten, once the later one is.
       this.#overtaken.move(oldLsn, later);
       const counter = queue.counter(slot);
-      this.#overtaken.add({ lsn: later, target, opcode, correlation, counter, deadlineMs });
+      this.#overtaken.add({ lsn: later, hash, target, opcode, correlation, counter, deadlineMs });
       queue.answer(slot);
       return;
     }

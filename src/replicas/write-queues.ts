@@ -142,6 +142,16 @@ export abstract class WriteQueues {
     return false;
   }
 
+  /** The lowest LSN of a write that waits for these owners; infinity when there is none. Hot. */
+  protected oldestLsnOf({ index }: ReplicaSet): number {
+    let lowest = Number.POSITIVE_INFINITY;
+    for (let lane = index * CONSISTENCIES; lane < (index + 1) * CONSISTENCIES; lane++) {
+      const queue = this.queues[lane];
+      if (queue.size !== 0) lowest = Math.min(lowest, queue.lsn(queue.headSlot));
+    }
+    return lowest;
+  }
+
   /** Answers the writes that enough owners hold now. Called after a sync or a peer's acknowledgement. Hot. */
   release(): void {
     for (let lane = 0; lane < this.queues.length; lane++) {

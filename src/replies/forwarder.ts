@@ -15,7 +15,7 @@ import {
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { HashChains } from '../model/hash-chains.js';
-import { SERIAL_VALUES_BYTES_MAX } from '../model/limits.js';
+import { SERIAL_VALUES_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
@@ -55,10 +55,12 @@ export interface Forwarded {
   owners: Uint16Array | undefined;
   /** Kept for reads and serial operations, which may be sent again to another owner. */
   body: Uint8Array | undefined;
+  /** Length of the body, kept or not. */
+  bytes: number;
   /** Sequence number, so that requests keep their order when they move to another owner. */
   order: number;
   isSerial: boolean;
-  /** It was sent to another owner before, or proposed here, so it may be applied even if this owner refuses it. */
+  /** It was sent to another owner before, so it may be applied even if this owner refuses it. */
   isRepeated: boolean;
   /** Continues a serial operation on this node when the other one is lost. */
   resume: (() => void) | undefined;
@@ -66,6 +68,14 @@ export interface Forwarded {
 
 /** Requests forwarded at once: a slot number is the low half of the correlation id. */
 const FORWARDED_MAX = 65_536;
+/**
+ * An owner is silent when it has owed an answer for half a second and sent no byte, as for clients. Sweeps are counted,
+ * and not time, so that a pause of this node is not held against it.
+ */
+const SILENT_SWEEPS: number = 500 / SWEEP_INTERVAL_MS;
+/** So many bytes may take long on a slow line. Then only the node's usual failure detection counts. */
+const SLOW_BYTES: number = 256 * 1024;
+const NO_OWNERS = new Uint16Array(0);
 /** A power of two. */
 const BUCKETS = 2048;
 /** The reply to an applied write has at most a stamp and a number. A longer reply carries a value. */
@@ -91,6 +101,8 @@ export class Forwarder {
   readonly underWay: HashChains<Forwarded> = new HashChains(BUCKETS);
   /** How many of them are serial operations. */
   serialUnderWay = 0;
+  /** By member: when it was last heard, and for how many sweeps since then it has owed an answer. */
+  readonly #silences: ({ readonly heardMs: number; readonly sweeps: number } | undefined)[] = [];
   #order = 0;
   /** Size of all kept bodies. */
   #bodyBytes = 0;
@@ -129,6 +141,7 @@ export class Forwarder {
     if (isSerial) this.serialUnderWay++;
     forwarded.body = write && !isSerial ? undefined : body.slice();
     this.#bodyBytes += forwarded.body?.length ?? 0;
+    forwarded.bytes = body.length;
     forwarded.isRepeated = isRepeated;
     forwarded.order = ++this.#order;
     forwarded.resume = serial?.resume;
@@ -164,29 +177,56 @@ export class Forwarder {
 
   /** The link to a member went down. Reads and serial operations fail over; plain writes end as `unknown`. */
   onLost(member: number): void {
-    const lost = this.#slots.filter((forwarded) => forwarded.target !== undefined && forwarded.member === member);
-    for (const forwarded of lost.sort((a, b) => a.order - b.order)) {
-      const { body, resume, isSerial, owners } = forwarded;
-      const next = owners === undefined ? 0 : this.choose(owners, member);
-      if (resume !== undefined) {
-        this.#release(forwarded);
-        resume();
-      } else if (body !== undefined && next !== 0) {
-        if (isSerial && !isRead(forwarded.opcode)) {
-          body[1] |= RequestOption.repeated;
-          forwarded.isRepeated = true;
-        }
-        this.#send(forwarded, next, body);
-      } else this.#fail(forwarded, isRead(forwarded.opcode) ? LOST_READ : isSerial ? SERIAL_UNKNOWN : LOST_WRITE);
+    for (const forwarded of this.#sentTo(member)) {
+      const { opcode, isSerial, owners = NO_OWNERS } = forwarded;
+      if (this.#failOver(forwarded, this.choose(owners, member))) continue;
+      this.#fail(forwarded, isRead(opcode) ? LOST_READ : isSerial ? SERIAL_UNKNOWN : LOST_WRITE);
     }
   }
 
+  /** Fails the requests that are past their deadline. Those that may be repeated leave an owner that is silent. */
   sweep(nowMs: number): void {
+    /** By member: the bytes of the requests that it owes an answer. */
+    const awaited = new Map<number, number>();
     for (const forwarded of this.#slots) {
-      if (forwarded.target === undefined || forwarded.deadlineMs > nowMs) continue;
-      const write = forwarded.isSerial ? SERIAL_UNKNOWN : TIMEOUT_WRITE;
-      this.#fail(forwarded, isRead(forwarded.opcode) ? TIMEOUT_READ : write);
+      const { target, deadlineMs, member, opcode, isSerial, bytes } = forwarded;
+      if (target === undefined) continue;
+      if (deadlineMs > nowMs) awaited.set(member, (awaited.get(member) ?? 0) + bytes);
+      else this.#fail(forwarded, isRead(opcode) ? TIMEOUT_READ : isSerial ? SERIAL_UNKNOWN : TIMEOUT_WRITE);
     }
+    for (const [member, bytes] of awaited) {
+      const heardMs = this.#options.links[member]?.heardMs ?? 0;
+      const before = this.#silences[member];
+      const isCounted = before?.heardMs === heardMs && bytes < SLOW_BYTES;
+      this.#silences[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
+      if (this.answers(member)) continue;
+      for (const forwarded of this.#sentTo(member)) {
+        this.#failOver(forwarded, forwarded.owners?.find((owner) => this.answers(owner)) ?? 0);
+      }
+    }
+  }
+
+  /** The unanswered requests to a member, in their order. */
+  #sentTo(member: number): Forwarded[] {
+    const sent = this.#slots.filter((forwarded) => forwarded.target !== undefined && forwarded.member === member);
+    return sent.sort((a, b) => a.order - b.order);
+  }
+
+  /** Continues a read or serial operation on this node, or at `next`. False if that is not possible. */
+  #failOver(forwarded: Forwarded, next: number): boolean {
+    const { body, resume, isSerial, opcode } = forwarded;
+    if (resume !== undefined) {
+      this.#release(forwarded);
+      resume();
+      return true;
+    }
+    if (body === undefined || next === 0) return false;
+    if (isSerial && !isRead(opcode)) {
+      body[1] |= RequestOption.repeated;
+      forwarded.isRepeated = true;
+    }
+    this.#send(forwarded, next, body);
+    return true;
   }
 
   #refuse(target: ReplyTarget, opcode: number, correlation: number, isRepeated: boolean, error: ReplyError): void {
@@ -208,6 +248,7 @@ export class Forwarder {
       deadlineMs: 0,
       owners: undefined,
       body: undefined,
+      bytes: 0,
       order: 0,
       isSerial: false,
       isRepeated: false,
@@ -217,24 +258,37 @@ export class Forwarder {
   }
 
   /**
-   * Whether a forwarded request of `session` on this hash has to end before a later one may begin at `member`. A member
-   * executes requests in the order of arrival, except that a plain read may see a later write. Hot while nothing is
-   * under way.
+   * Whether a forwarded request of `session` on this hash has to end before a later one may begin at `member`
+   * (`KeyRouter`). Hot while nothing is under way.
    */
   isUnderWay(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
     for (let earlier = this.underWay.first(hash); earlier !== undefined; earlier = earlier.following) {
       if (earlier.hash !== hash || earlier.target?.session !== session) continue;
-      const wasRead = isRead(earlier.opcode);
-      if (wasRead && !isWrite) continue;
-      if (earlier.member !== member || earlier.isSerial !== isSerial || (wasRead && !isSerial)) return true;
+      const isSameRoute = earlier.member === member && earlier.isSerial === isSerial;
+      if (isRead(earlier.opcode) ? isWrite : !(isSameRoute && (isWrite || isSerial))) return true;
     }
     return false;
   }
 
-  /** The first of these owners that can be reached; 0 if there is none. */
+  /** Whether the member can be reached, and has not fallen silent. */
+  answers(member: number): boolean {
+    return this.#options.reachable(member) && !this.#isSilent(member);
+  }
+
+  /** The first of these owners that answers, or else that can be reached; 0 if there is none. */
   choose(owners: Uint16Array, except = 0): number {
+    for (const member of owners) if (member !== except && this.answers(member)) return member;
     for (const member of owners) if (member !== except && this.#options.reachable(member)) return member;
     return 0;
+  }
+
+  #isSilent(member: number): boolean {
+    const silence = this.#silences[member];
+    return (
+      silence !== undefined &&
+      silence.sweeps >= SILENT_SWEEPS &&
+      silence.heardMs === this.#options.links[member]?.heardMs
+    );
   }
 
   #send(forwarded: Forwarded, member: number, body: Uint8Array): void {

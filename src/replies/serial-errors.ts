@@ -53,6 +53,11 @@ export const CANCELLED: ReplyError = refusal(
   'not applied, and it never will be: it was cancelled by resolve(), or its comparison failed',
 );
 
+export const OVERTAKEN: ReplyError = refusal(
+  'aborted',
+  'not applied: its answer was lost with a node, and a later write of this connection to the key is applied already',
+);
+
 export const NO_NUMBER: ReplyError = refusal(
   'no-number',
   'the value is not a whole number of 64 bits in decimal digits, so nothing was added',
@@ -67,5 +72,5 @@ export const UNTOLD: ReplyError = {
   code: 'operation-forgotten',
   outcome: 'unknown',
   message:
-    'the change was applied once, but its answer was lost, and others have changed the key since; read the key to see what it holds now',
+    'the change was applied once, but its answer was lost, and the key no longer has the value to return; read the key to see what it holds now',
 };

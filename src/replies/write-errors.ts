@@ -26,13 +26,13 @@ export const NO_ROOM: Record<'busy' | 'disk-full' | 'memory-full', ReplyError> =
   ),
   'memory-full': refusal(
     'memory-full',
-    'storage.max_memory is reached: delete data, or raise it; with storage.eviction = "lru" try again in a moment',
+    'storage.max_memory is reached: delete data, raise it, or set storage.eviction = "lru", which evicts plain keys',
   ),
 };
 
 export const ENTRIES_FULL: ReplyError = refusal(
   'memory-full',
-  'storage.max_entries is reached: delete keys, or raise it; with storage.eviction = "lru" try again in a moment',
+  'storage.max_entries is reached: delete keys, raise it, or set storage.eviction = "lru", which evicts plain keys',
 );
 
 export const LEASE_SHORT: ReplyError = refusal(

@@ -51,10 +51,16 @@ export function applyAll(
 ): { readonly state: SerialState; readonly results: SerialResult[] } {
   const remembered = new RememberedOperations(namespace, base, operations.length);
   let state = base;
+  /** The writes since the last new version that had no effect. */
+  const refused: (readonly [SerialOperation, SerialResult])[] = [];
   const results = operations.map((operation): SerialResult => {
-    const applied = apply(state, remembered, operation, stamp);
-    state = applied.state;
-    return applied.result;
+    const { state: next, result } = apply(state, remembered, operation, stamp);
+    if (next !== state) {
+      for (const [earlier, its] of refused.splice(0))
+        earlier.proposed = [...earlier.proposed, { stamp: next.stamp, result: its }];
+    } else if (isRefusal(result)) refused.push([operation, result]);
+    state = next;
+    return result;
   });
   remembered.keep(kept);
   if (!remembered.hasChanged) return { state, results };
@@ -119,7 +125,7 @@ function apply(
       }
       const next = write(state, remembered, operation, changed.value, changed.expiresAtMs, stamp);
       const result = changeResult(task.change, true, state, next);
-      operation.proposed = [...operation.proposed, result];
+      operation.proposed = [...operation.proposed, { stamp: next.stamp, result }];
       return { state: next, result };
     }
   }
@@ -132,10 +138,20 @@ function find(
   operation: SerialOperation,
 ): SerialResult | undefined {
   const { id, task } = operation;
-  if (id === undefined) return undefined;
-  const index = remembered.find(id);
-  if (index === -1) return isForgotten(state, remembered, operation, id) ? { kind: 'forgotten' } : undefined;
-  const known = remembered.at(index);
+  const index = id === undefined ? -1 : remembered.find(id);
+  const known = index === -1 ? undefined : remembered.at(index);
+  if (known === undefined || known.verdict === SerialVerdict.failed) {
+    // Judged anew, it would see the operations that came after it.
+    const earlier = operation.proposed.find(({ stamp, result }) => isRefusal(result) && remembered.hasVersion(stamp));
+    if (earlier !== undefined) return earlier.result;
+    if (id === undefined) return undefined;
+    if (known === undefined && isForgotten(state, remembered, operation, id)) return { kind: 'forgotten' };
+    if (remembered.hasLater(id)) {
+      if (known === undefined) remembered.add({ id, stamp: NO_STAMP, verdict: SerialVerdict.cancelled });
+      return { kind: 'overtaken' };
+    }
+    if (known === undefined) return undefined;
+  }
   if (known.verdict === SerialVerdict.cancelled) return { kind: 'cancelled' };
   if (task.kind === 'add') {
     if (known.verdict === SerialVerdict.failed) return { kind: 'overflow' };
@@ -172,6 +188,12 @@ function isForgotten(
   if (sequence <= remembered.forgotten) return true;
   const { isRepeated, isElsewhere, since } = operation;
   return isRepeated && (isElsewhere ? sequence : since) <= remembered.forgottenUpTo(state.stamp.counter);
+}
+
+/** Whether a write was judged, and had no effect. */
+function isRefusal(result: SerialResult): boolean {
+  if (result.kind === 'changed' || result.kind === 'compared') return !result.applied;
+  return result.kind === 'no-number' || result.kind === 'too-long';
 }
 
 function appliedBy({ isElsewhere }: SerialOperation): number {

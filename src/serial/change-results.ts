@@ -44,7 +44,7 @@ export function knownChange(
     return changed.kind === 'applied' ? { kind: 'cancelled' } : refusedChange(state, change, changed);
   }
   const isSame = (other: SerialState['stamp']): boolean => other.counter === stamp.counter && other.node === stamp.node;
-  const result = proposed.find((one) => isSame(one.stamp));
+  const result = proposed.find((one) => isSame(one.stamp))?.result;
   if (result !== undefined) return result;
   if (change.tells === 'nothing') return { kind: 'changed', applied: true, stamp, value: undefined, expiresAtMs: 0 };
   return change.tells === 'after' && isSame(state.stamp)

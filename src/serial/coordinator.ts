@@ -40,6 +40,7 @@ import {
   CANCELLED,
   FORGOTTEN,
   NO_NUMBER,
+  OVERTAKEN,
   SERIAL_NOT_APPLIED,
   SERIAL_UNKNOWN,
   STALE,
@@ -75,6 +76,7 @@ const FAILURES = {
   untold: UNTOLD,
   overflow: OVERFLOW,
   cancelled: CANCELLED,
+  overtaken: OVERTAKEN,
 } as const;
 
 export interface SerialCoordinatorOptions extends RoundOptions, QuestionsOptions {
@@ -84,8 +86,6 @@ export interface SerialCoordinatorOptions extends RoundOptions, QuestionsOptions
   readonly replies: Replies;
   readonly telemetry: Telemetry;
   readonly traces: Traces;
-  /** Sends the operation to an owner, since this node does not own the key any more. */
-  readonly reroute: (operation: SerialOperation) => void;
 }
 
 /**
@@ -196,13 +196,10 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     return driver !== undefined;
   }
 
-  /**
-   * Whether an operation of `session` on a key with this hash is under way here. Reads count only if `isWrite`. Hot
-   * while there are none.
-   */
-  isUnderWay(session: object, hash: number, isWrite: boolean): boolean {
+  /** See `RoundDriver.isUnderWay`. Hot while no operation on a key with this hash is under way here. */
+  isUnderWay(session: object, hash: number, reads: boolean, writes: boolean): boolean {
     for (let driver = this.underWay.first(hash); driver !== undefined; driver = driver.following) {
-      if (driver.hash === hash && driver.isUnderWay(session, isWrite)) return true;
+      if (driver.hash === hash && driver.isUnderWay(session, reads, writes)) return true;
     }
     return false;
   }
@@ -226,14 +223,12 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   /** Another epoch is in force. No answer or promise carries over, so every round begins anew with another ballot. */
   onEpoch(): void {
     this.#kept.clear();
-    for (const driver of this.underWay.all()) {
-      const others = driver.onEpoch();
-      if (driver.size === 0) this.done(driver);
-      for (const operation of others) {
-        this.#letGo(operation);
-        this.options.reroute(operation);
-      }
-    }
+    for (const driver of this.underWay.all()) driver.onEpoch();
+  }
+
+  /** Fails all operations, because this node is no member any more. */
+  giveUp(why: ReplyError): void {
+    for (const driver of this.underWay.all()) driver.abandon(why);
   }
 
   override onLost(member: number): void {

@@ -67,12 +67,19 @@ export interface SerialOperation extends SerialName, SerialAsker {
   since: number;
   /** An Accept with its effect was sent, so from now on a failure has an unknown outcome. */
   isSent: boolean;
-  /** For a change: the result of each version that this node has proposed for it, any of which may be decided. */
-  proposed: readonly ChangeResult[];
+  /** Its results in the proposals of this node, any of which may be decided, as far as a state does not keep them. */
+  proposed: readonly ProposedResult[];
   /** Bytes of its values that the coordinator has counted against its limit. */
   heldBytes: number;
   /** The coordinator counts it among the unanswered. */
   isCounted: boolean;
+}
+
+/** A result that holds if the version with this stamp becomes part of the key's history. */
+export interface ProposedResult {
+  /** The operation's own version or, if it wrote none, a later one of the same proposal. */
+  readonly stamp: WireStamp;
+  readonly result: SerialResult;
 }
 
 /** The result of a change that was applied, or whose condition did not hold. */
@@ -107,6 +114,8 @@ export type SerialResult =
   | { readonly kind: 'resolved'; readonly resolution: number; readonly stamp: WireStamp }
   /** A `resolve` cancelled it, or an earlier attempt failed its comparison. */
   | { readonly kind: 'cancelled' }
+  /** It was not applied, and must not be any more, since a later write of its connection was. */
+  | { readonly kind: 'overtaken' }
   /** The state has forgotten whether it was applied. */
   | { readonly kind: 'forgotten' };
 
@@ -169,7 +178,7 @@ function valuesOf(task: SerialTask): readonly (Uint8Array | undefined)[] {
   return ['value' in condition ? condition.value : undefined, 'value' in effect ? effect.value : undefined];
 }
 
-const NONE: readonly ChangeResult[] = [];
+const NONE: readonly ProposedResult[] = [];
 const NO_BYTES = new Uint8Array(0);
 
 export function serialOperation(

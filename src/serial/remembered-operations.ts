@@ -7,6 +7,7 @@ import {
   countOperations,
   findOperation,
   highestAwaited,
+  listOperations,
   Namespace,
   NO_OPERATIONS,
   type OperationId,
@@ -15,13 +16,18 @@ import {
   REGISTER_NUMBER_BYTES,
   SERIAL_OPERATIONS_MIN,
   type SerialState,
+  SerialVerdict,
   viewOf,
+  type WireStamp,
   writeAppliedOperation,
 } from '@memdb/protocol';
 import { resultsOf } from './register.js';
 
 /** A round forgets at most this many operations for each of its own. So 1023 shrink to 63 within 320 operations. */
 const FORGOTTEN_PER_ADDED = 4;
+
+/** The high half of a session numbers a node's connections up to here (PROTOCOL.md, "Operation ids"). */
+export const CONNECTIONS_MAX: number = 2 ** 31 - 1;
 
 const NO_RESULTS = new Uint8Array(0);
 
@@ -82,6 +88,25 @@ export class RememberedOperations {
 
   at(index: number): AppliedOperation {
     return operationAt(this.#operations, index);
+  }
+
+  /** Whether a remembered operation wrote or found the version with this stamp. */
+  hasVersion(stamp: WireStamp): boolean {
+    const { counter, node } = stamp;
+    return listOperations(this.#operations).some((one) => one.stamp.counter === counter && one.stamp.node === node);
+  }
+
+  /** Whether a later operation of the same connection was applied; false if the id names no connection. */
+  hasLater({ sequence, sessionLow, sessionHigh }: OperationId): boolean {
+    if (sessionHigh === 0 || sessionHigh > CONNECTIONS_MAX) return false;
+    const view = viewOf(this.#operations);
+    for (let index = countOperations(this.#operations) - 1; index >= 0; index--) {
+      if (view.getUint32(index * APPLIED_OPERATION_BYTES + 12, true) !== sessionHigh) continue;
+      const { id, verdict } = this.at(index);
+      const isApplied = verdict === SerialVerdict.applied || verdict === SerialVerdict.repeated;
+      if (isApplied && id.sessionLow === sessionLow) return id.sequence > sequence;
+    }
+    return false;
   }
 
   /** The value of the register after that add. */

@@ -143,10 +143,10 @@ export class RoundDriver extends Question implements SerialName {
     return this.#waiting.length + this.#batch.length;
   }
 
-  /** Whether an operation of `session` is under way. Reads count only if `isWrite`. */
-  isUnderWay(session: object, isWrite: boolean): boolean {
+  /** Whether an operation of `session` is under way: with `reads` a read, with `writes` a write. */
+  isUnderWay(session: object, reads: boolean, writes: boolean): boolean {
     const counts = (operation: SerialOperation): boolean =>
-      operation.target?.session === session && (isWrite || isSerialWrite(operation));
+      operation.target?.session === session && (isSerialWrite(operation) ? writes : reads);
     return this.#waiting.some(counts) || this.#batch.some(counts);
   }
 
@@ -164,15 +164,21 @@ export class RoundDriver extends Question implements SerialName {
 
   /**
    * Another epoch is in force. The owners that it names are asked anew, in another ballot. What was sent before may
-   * still be accepted, so those operations count as repeated. Returns the operations if this node is no owner any more.
+   * still be accepted, so those operations count as repeated. A node that is no owner any more still completes its
+   * operations, since it alone knows the results that it has proposed.
    */
-  onEpoch(): SerialOperation[] {
+  onEpoch(): void {
     this.#giveUp();
     this.#outbid = NO_BALLOT;
     this.#findOwners();
-    if (!this.set.coordinates) return this.#waiting.splice(0);
     this.#step();
-    return [];
+  }
+
+  /** Fails all operations. */
+  abandon(error: ReplyError): void {
+    this.#giveUp();
+    for (const operation of this.#waiting.splice(0)) this.#context.fail(operation, error);
+    this.#step();
   }
 
   /** An acceptor's answer to the present question. */

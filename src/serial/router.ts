@@ -7,7 +7,6 @@ import {
   Namespace,
   Opcode,
   type OperationId,
-  operationIdOfStamp,
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
@@ -20,6 +19,7 @@ import { TOO_MANY_EARLY } from '../replies/serial-errors.js';
 import { LEASE_SHORT } from '../replies/write-errors.js';
 import type { SerialCoordinator } from './coordinator.js';
 import { heldBytesOf, isSerialWrite, type SerialAsker, type SerialOperation, serialOperation } from './operation.js';
+import { CONNECTIONS_MAX } from './remembered-operations.js';
 
 export interface SerialRouterOptions {
   readonly self: number;
@@ -30,7 +30,6 @@ export interface SerialRouterOptions {
   readonly coordinator: SerialCoordinator;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
-  readonly reachable: (member: number) => boolean;
 }
 
 const READ = { kind: 'read' } as const;
@@ -53,6 +52,9 @@ export class SerialRouter {
   #early: EarlyOperation[] = [];
   /** Bytes of the values in `#early`. */
   #earlyBytes = 0;
+  /** By session. An id names its connection, so that an owner can tell when a retry comes after a later write. */
+  readonly #numbers: WeakMap<object, number> = new WeakMap();
+  #lastNumber = 0;
 
   constructor(options: SerialRouterOptions) {
     this.#options = options;
@@ -106,8 +108,7 @@ export class SerialRouter {
       return;
     }
     const isOwner = sets.ofHash(hash).coordinates;
-    // A round here may have proposed it before the owners changed, whatever another node answers now.
-    const mayBeApplied = isSerialWrite(operation) && (operation.isSent || operation.isRepeated);
+    const mayBeApplied = isSerialWrite(operation) && operation.isRepeated;
     const resume = (): void => {
       operation.isRepeated = true;
       operation.isElsewhere = true;
@@ -154,9 +155,18 @@ export class SerialRouter {
 
   /** The first live owner of a key that this node owns. */
   preferredOwner(hash: number): number {
-    const { self, sets, links, reachable } = this.#options;
-    const isLive = (member: number): boolean => member === self || (reachable(member) && links[member]?.isUp === true);
+    const { self, sets, links, forwarder } = this.#options;
+    const isLive = (member: number): boolean =>
+      member === self || (forwarder.answers(member) && links[member]?.isUp === true);
     return sets.preferenceOfHash(hash).find(isLive) ?? self;
+  }
+
+  #numberOf(session: object): number {
+    const known = this.#numbers.get(session);
+    if (known !== undefined) return known;
+    this.#lastNumber = (this.#lastNumber % CONNECTIONS_MAX) + 1;
+    this.#numbers.set(session, this.#lastNumber);
+    return this.#lastNumber;
   }
 
   /** Encodes the operation for forwarding. Undefined if it needs an id, and the clock's lease has none left now. */
@@ -166,7 +176,7 @@ export class SerialRouter {
     if (isSerialWrite(operation) && operation.id === undefined) {
       const counter = lamport.next(0);
       if (counter === 0) return undefined;
-      operation.id = operationIdOfStamp({ counter, node: self });
+      operation.id = { sequence: counter, sessionLow: self, sessionHigh: this.#numberOf(target?.session ?? this) };
     }
     const { id, isRepeated } = operation;
     if (task.kind === 'add') return encodeSerialAdd({ name: key, amount: task.amount, id, isRepeated });

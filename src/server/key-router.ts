@@ -5,9 +5,11 @@ import {
   OutgoingBuffer,
   RequestOption,
   TTL_BYTES,
+  viewOf,
   writeCounter,
 } from '@memdb/protocol';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { Evictor } from '../keys/evictor.js';
 import type { LocalReads } from '../keys/local-reads.js';
 import type { KeyReads } from '../keys/reads.js';
 import type { KeyWrites } from '../keys/writes.js';
@@ -19,10 +21,10 @@ import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { Asker, Request } from '../replies/request.js';
 import type { Traces } from '../replies/traces.js';
 import type { SerialCoordinator } from '../serial/coordinator.js';
-import { heldBytesOf, isSerialWrite, type SerialOperation } from '../serial/operation.js';
+import { heldBytesOf, isSerialWrite, type SerialOperation, writtenBytes } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
-import { EARLIER_UNANSWERED, NOT_REPLICA, TOO_MANY_BEHIND } from './refusals.js';
+import { EARLIER_UNANSWERED, EVICTION_TOO_SLOW, NOT_REPLICA, TOO_MANY_BEHIND } from './refusals.js';
 
 export interface KeyRouterOptions {
   readonly self: number;
@@ -33,6 +35,8 @@ export interface KeyRouterOptions {
   readonly coordinator: SerialCoordinator;
   readonly router: SerialRouter;
   readonly forwarder: Forwarder;
+  /** Undefined when nothing is evicted. */
+  readonly evictor: Evictor | undefined;
   readonly store: Store;
   readonly replies: Replies;
   readonly traces: Traces;
@@ -67,8 +71,8 @@ const FIXED_BYTES = 500;
  * round, or to another node.
  *
  * The operations of one session (a connection) on one key take effect in the order in which they came
- * (docs/client.md#order-and-sessions). Most begin at once, because they take the same route as the earlier ones, and
- * each route keeps the order. The others wait in a `Line`, and begin at the end of a turn once nothing is in their way.
+ * (docs/client.md#order-and-sessions). An operation that could overtake an earlier one waits in a `Line`, and begins at
+ * the end of a turn once nothing is in its way. So does a write for which eviction has yet to make room.
  */
 export class KeyRouter {
   readonly #options: KeyRouterOptions;
@@ -90,8 +94,23 @@ export class KeyRouter {
   run(request: Request, set: ReplicaSet): void {
     // The usual case: no earlier operation can conflict.
     const isPlain = request.consistency !== Consistency.serial;
-    if (isPlain && set.coordinates && this.#isIdle(request.keyValue.hash)) this.#beginPlain(request, set);
+    const isFree =
+      isPlain && set.coordinates && this.#isIdle(request.keyValue.hash) && !this.#mayHaveToWait(request, set);
+    if (isFree) this.#beginPlain(request, set);
     else this.#runInOrder(request);
+  }
+
+  /** For a plain operation on an idle key that this node coordinates. Hot. */
+  #mayHaveToWait(request: Request, set: ReplicaSet): boolean {
+    const { opcode, keyValue } = request;
+    if (opcode === Opcode.set) return this.#awaitsRoom(request);
+    return opcode !== Opcode.delete && !isLocalRead(request, set) && this.#options.writes.mayBeUnderWay(keyValue, set);
+  }
+
+  /** Hot. */
+  #awaitsRoom({ opcode, keyValue }: Request): boolean {
+    const { evictor } = this.#options;
+    return evictor !== undefined && opcode === Opcode.set && evictor.isAwaitedBy(keyValue, keyValue.valueLength);
   }
 
   #runInOrder(request: Request): void {
@@ -106,14 +125,15 @@ export class KeyRouter {
 
   /** An operation at consistency `serial`. */
   runSerially(operation: SerialOperation, { target, isForwarded, epoch }: Request): void {
-    const { router, coordinator } = this.#options;
+    const { self, router, coordinator } = this.#options;
     const { task, opcode, key, hash, deadlineMs } = operation;
     const isWrite = isSerialWrite(operation);
     const begin = (): boolean => {
       const member = router.proposerOf(hash, opcode, isForwarded);
-      const mayBegin = this.#mayBegin(target.session, hash, isWrite, true, member, isForwarded);
-      if (mayBegin) router.submit(operation, isForwarded, epoch);
-      return mayBegin;
+      if (!this.#mayBegin(target.session, hash, isWrite, true, member, isForwarded)) return false;
+      if (member === self && this.#awaitsRoomSerially(operation)) return false;
+      router.submit(operation, isForwarded, epoch);
+      return true;
     };
     // Adds to a counter commute, and a resolve asks about another operation.
     if (task.kind === 'add' || task.kind === 'resolve') router.submit(operation, isForwarded, epoch);
@@ -121,6 +141,15 @@ export class KeyRouter {
       const fail = (error: ReplyError): void => coordinator.fail(operation, error);
       this.#wait(hash, { target, deadlineMs, bytes: key.length + heldBytesOf(task), begin, fail });
     }
+  }
+
+  #awaitsRoomSerially({ key, hash, task, isRepeated }: SerialOperation): boolean {
+    const { evictor } = this.#options;
+    const bytes = evictor === undefined || isRepeated ? 0 : writtenBytes(task);
+    return (
+      bytes !== 0 &&
+      evictor?.isAwaitedBy({ hash, view: viewOf(key), keyStart: 0, keyLength: key.length }, bytes) === true
+    );
   }
 
   /**
@@ -150,14 +179,16 @@ export class KeyRouter {
       const set = sets.ofHash(hash);
       const member = set.coordinates ? self : forwarder.choose(sets.preferenceOfHash(hash));
       if (this.#mayBegin(session, hash, isWrite, false, member, isForwarded)) {
+        if (set.coordinates && this.#awaitsRoom(request)) return false;
         this.#beginPlain(request, set);
         return true;
       }
       // On a key that is known to be serial, it can follow the earlier serial operations on their route.
       if (!set.coordinates || !this.#isSerial(keyValue)) return false;
     }
-    if (!this.#mayBegin(session, hash, isWrite, true, router.proposerOf(hash, opcode, false), isForwarded))
-      return false;
+    const proposer = router.proposerOf(hash, opcode, false);
+    if (!this.#mayBegin(session, hash, isWrite, true, proposer, isForwarded)) return false;
+    if (proposer === self && this.#awaitsRoom(request)) return false;
     // The client gave it no id, so its coordinator does.
     if (isWrite) router.submitWrite(request, undefined);
     else router.submitRead(request, keyValue.copyKey(), hash);
@@ -174,13 +205,8 @@ export class KeyRouter {
     const { opcode } = request;
     if (!set.coordinates) this.#forward(request);
     else if (opcode === Opcode.set || opcode === Opcode.delete) this.#write(request, set);
-    else {
-      // With a single owner and no pending change, a local read is a quorum read.
-      const isAlone = set.majority === 1 && set.nextMajority === 0;
-      const isLocal = opcode !== Opcode.quorumGet && (isAlone || request.consistency === Consistency.one);
-      if (isLocal) this.#options.localReads.read(request);
-      else this.#options.reads.read(request);
-    }
+    else if (isLocalRead(request, set)) this.#options.localReads.read(request);
+    else this.#options.reads.read(request);
   }
 
   #write(request: Request, set: ReplicaSet): void {
@@ -223,8 +249,9 @@ export class KeyRouter {
 
   /**
    * Whether an operation may begin at `member` while its session has unanswered operations on the key. Two reads may
-   * overlap. So may two operations on the same route (both plain or both serial, at the same node), except a plain read
-   * and a later write, since the read could see the write.
+   * overlap. A write may follow a write on the same route (both plain or both serial, at the same node), and so may a
+   * serial read. A plain read may not, since other owners may answer it before they have the write. No write may follow
+   * a read, since a read that is repeated would see it.
    *
    * `isForwarded`: the session belongs to another node, which has already ordered the operations of each client. Hot.
    */
@@ -239,10 +266,11 @@ export class KeyRouter {
     const { self, writes, reads, coordinator, forwarder } = this.#options;
     const isHere = member === self;
     if (forwarder.isUnderWay(session, hash, isWrite, isSerial, member)) return false;
-    if (!(isHere && isSerial) && coordinator.isUnderWay(session, hash, isWrite)) return false;
+    if (!(isHere && isSerial) && coordinator.isUnderWay(session, hash, isWrite, true)) return false;
     if (isForwarded) return true;
-    if (isWrite && reads.isUnderWay(session, hash)) return false;
-    return (isHere && !isSerial) || !writes.isUnderWay(session, hash);
+    if (isWrite && (reads.isUnderWay(session, hash) || coordinator.isUnderWay(session, hash, true, false)))
+      return false;
+    return (isHere && !isSerial && isWrite) || !writes.isUnderWay(session, hash);
   }
 
   /** Queues an operation behind the others of its session on this hash, or with `isFirst` in front of them. */
@@ -281,7 +309,7 @@ export class KeyRouter {
       line.waiting = line.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
       for (const { bytes, fail } of due) {
         this.#waitingBytes -= bytes + FIXED_BYTES;
-        fail(EARLIER_UNANSWERED);
+        fail(this.#options.evictor?.isAwaited === true ? EVICTION_TOO_SLOW : EARLIER_UNANSWERED);
       }
     }
   }
@@ -291,6 +319,11 @@ export class KeyRouter {
     while (line !== undefined && !(line.hash === hash && line.session === session)) line = line.following;
     return line;
   }
+}
+
+/** Whether this node's replica alone answers a read. With one owner and no pending change it is the quorum. Hot. */
+function isLocalRead({ opcode, consistency }: Request, { majority, nextMajority }: ReplicaSet): boolean {
+  return opcode !== Opcode.quorumGet && ((majority === 1 && nextMajority === 0) || consistency === Consistency.one);
 }
 
 /** Writes the body of a get, set, delete, contains or quorumGet as clients send it. */

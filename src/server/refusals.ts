@@ -99,3 +99,8 @@ export const EARLIER_UNANSWERED: ReplyError = refusal(
   'timeout',
   'an earlier operation of this connection on the key was not answered before the deadline of this one; try again',
 );
+
+export const EVICTION_TOO_SLOW: ReplyError = refusal(
+  'timeout',
+  'eviction did not make room before the deadline; try again, write less at once, or raise storage.max_memory',
+);

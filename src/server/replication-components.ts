@@ -124,19 +124,18 @@ export class ReplicationComponents {
     const shared = { ...options, sets, streams, hashSeed, traces, forwarder, onReturned };
 
     const acceptor = new SerialAcceptor(store, replies, hashSeed, turn);
-    const coordinator = new SerialCoordinator({
-      ...shared,
-      acceptor,
-      reroute: (operation) => router.submit(operation, false),
-    });
-    const router: SerialRouter = new SerialRouter({ ...shared, coordinator });
+    const coordinator = new SerialCoordinator({ ...shared, acceptor });
+    const router = new SerialRouter({ ...shared, coordinator });
     this.serial = { acceptor, coordinator, router };
     this.#settler = new SerialSettler({ ...shared, coordinator, router });
 
     this.writes = new KeyWrites({ ...shared, onSerial: (request, id) => router.submitWrite(request, id) });
     this.reads = new KeyReads({ ...shared, onSerial: (asker, key, hash) => this.keys.onSerial(asker, key, hash) });
     const { writes, reads } = this;
-    this.keys = new KeyRouter({ ...shared, writes, reads, localReads: new LocalReads(options), coordinator, router });
+    const evictor = eviction && new Evictor({ ...shared, limits: eviction });
+    this.#evictor = evictor;
+    const localReads = new LocalReads(options);
+    this.keys = new KeyRouter({ ...shared, writes, reads, localReads, coordinator, router, evictor });
     this.counters = {
       adds: new CounterAdds(shared),
       reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitSum(...read) }),
@@ -149,7 +148,6 @@ export class ReplicationComponents {
     };
     this.scanPages = new ScanPages(store.scanWindow, timers, turn);
     this.scans = new Scans({ ...shared, pages: this.scanPages });
-    if (eviction !== undefined) this.#evictor = new Evictor({ ...shared, limits: eviction });
     this.#sweep();
     this.#saveCursors();
   }
@@ -176,6 +174,7 @@ export class ReplicationComponents {
     if (!isMember) {
       this.writes.giveUp(NODE_REMOVED);
       this.counters.adds.giveUp(NODE_REMOVED);
+      this.serial.coordinator.giveUp(NODE_REMOVED);
     }
     for (const [number, stream] of this.streams.entries()) {
       if (stream === undefined || members.has(number)) continue;
@@ -275,7 +274,7 @@ export class ReplicationComponents {
     this.counters.reads.onLost(member);
     this.scans.onLost(member);
     this.serial.coordinator.onLost(member);
-    // A suspect member may still answer, so forwarded requests wait for it while its link is up.
+    // A suspect member may still answer. The forwarder notices by itself if it does not.
     if (this.#options.links[member]?.isUp !== true) this.forwarder.onLost(member);
   }
 

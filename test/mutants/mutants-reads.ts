@@ -85,15 +85,15 @@ export const READ_MUTANTS: readonly Mutant[] = [
     why: 'A write begins while an earlier read of its connection is not answered yet.',
     workload: 'pipelines',
     file: 'dist/src/server/key-router.js',
-    find: 'if (isWrite && reads.isUnderWay(session, hash)) return false;',
-    replace: '',
+    find: 'isWrite && (reads.isUnderWay(session, hash) ||',
+    replace: 'isWrite && (',
   },
   {
     name: 'serial-write-passed-by-a-read',
     why: 'A plain read does not wait for the round that an earlier operation of its connection goes through.',
     workload: 'pipelines',
     file: 'dist/src/server/key-router.js',
-    find: 'if (!(isHere && isSerial) && coordinator.isUnderWay(session, hash, isWrite)) return false;',
+    find: 'if (!(isHere && isSerial) && coordinator.isUnderWay(session, hash, isWrite, true)) return false;',
     replace: '',
   },
 ];

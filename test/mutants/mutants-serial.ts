@@ -5,7 +5,6 @@ const RULES = 'dist/src/model/acceptor-rules.js';
 const APPLY = 'dist/src/serial/apply.js';
 const KEY = 'dist/src/serial/round-driver.js';
 const STATES = 'dist/src/serial/quorum-states.js';
-const ROUTER = 'dist/src/serial/router.js';
 const COORDINATOR = 'dist/src/serial/coordinator.js';
 
 /** Planted in the rounds of serial keys, and where plain operations meet them. */
@@ -103,8 +102,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'An operation whose id the key has forgotten counts as one that it never saw.',
     workload: 'serial-forgetting',
     file: APPLY,
-    find: "return isForgotten(state, remembered, operation, id) ? { kind: 'forgotten' } : undefined;",
-    replace: 'return undefined;',
+    find: 'known === undefined && isForgotten(state, remembered, operation, id)',
+    replace: 'false',
   },
   {
     name: 'late-first-copy-applied-again',
@@ -121,14 +120,6 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     file: COORDINATOR,
     find: "isSerialWrite(operation) && (isSent || isRepeated) ? 'unknown' : error.outcome",
     replace: 'error.outcome',
-  },
-  {
-    name: 'refusal-after-a-proposal-is-definite',
-    why: 'What was proposed before its owners changed, and is refused by the next ones, is answered as not applied.',
-    workload: 'serial-moves',
-    file: ROUTER,
-    find: 'isSerialWrite(operation) && (operation.isSent || operation.isRepeated)',
-    replace: 'false',
   },
   {
     name: 'failed-comparison-not-kept',
@@ -174,16 +165,17 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A joining owner counts what was streamed to it as accepted by itself, and below its promise.',
     workload: 'serial-moves',
     file: RULES,
-    find: 'return { ...copy, isVote: false, promised: isBelow ? state.promised : copy.accepted };',
-    replace: 'return { ...copy, isVote: true, promised: isBelow ? state.promised : copy.accepted };',
+    find: 'isVote: false, promised: isHigher',
+    replace: 'isVote: (isCopyNewer ? copy : state).accepted.counter !== 0, promised: isHigher',
   },
   {
     name: 'streamed-state-below-a-promise-dropped',
     why: 'A joining owner that has promised drops what is streamed to it and lies below.',
     workload: 'serial-moves',
     file: RULES,
-    find: 'if (compareBallots(copy.accepted, state.accepted) <= 0)',
-    replace: 'if (compareBallots(copy.accepted, state.promised) <= 0)',
+    find: 'const isHigher = compareBallots(copy.promised, state.promised) > 0;',
+    replace:
+      'const isHigher = compareBallots(copy.promised, state.promised) > 0; isCopyNewer &&= compareBallots(copy.accepted, state.promised) > 0 || copy.accepted.counter === 0;',
   },
   {
     name: 'promise-of-a-repeated-accept-forgotten',

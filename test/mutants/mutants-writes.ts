@@ -98,8 +98,8 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     why: 'A write is forwarded to another owner while an earlier one of its connection waits for the first.',
     workload: 'pipelines',
     file: 'dist/src/replies/forwarder.js',
-    find: 'if (earlier.member !== member || earlier.isSerial !== isSerial || (wasRead && !isSerial)) return true;',
-    replace: '',
+    find: 'const isSameRoute = earlier.member === member && earlier.isSerial === isSerial;',
+    replace: 'const isSameRoute = true;',
   },
   {
     name: 'forwarder-lost-as-not-applied',

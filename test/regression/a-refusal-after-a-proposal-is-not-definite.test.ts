@@ -10,7 +10,7 @@ import { SimWorld } from '../simulator/world/sim-world.js';
 
 /**
  * Seeds 253085380, 253085492, 253085531 and 253085557 of the load `serial-moves`: a node proposed an operation, owned its
- * key no more in the next epoch, and passed it on. That was refused, as not applied, while the first proposal was decided.
+ * key no more in the next epoch, and reached no owner. It answered not applied, while its proposal was decided.
  */
 test('a serial write that was proposed before its owners changed is not refused as not applied', (t) => {
   const world = new SimWorld(1);
@@ -58,7 +58,7 @@ test('a serial write that was proposed before its owners changed is not refused 
   const { topology } = cluster.node('n2');
   if (topology === undefined) throw new Error('n2 has no topology');
   cluster.node('n1').epochs?.learn(encodeTopology(topology));
-  t.true(world.runUntil(() => reply !== undefined, world.nowMs + 5000));
+  t.true(world.runUntil(() => reply !== undefined, world.nowMs + 20_000));
   t.not(reply?.error, undefined);
   t.is(reply?.error?.outcome, 'unknown', `${reply?.error?.code} ${reply?.error?.message}`);
 });

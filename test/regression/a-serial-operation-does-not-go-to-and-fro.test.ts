@@ -27,11 +27,13 @@ test('a serial operation waits at a new owner that is still in the epoch before,
   change.awaitComplete(['n1', 'n2', 'n4']);
   const key = inheritedKey(cluster);
   const client = new SimSession(cluster).to('n3');
+  const reader = new SimSession(cluster, 'reader').to('n3');
   Object.assign(world.disk('n4').behaviour, { syncMsMin: STALL_MS, syncMsMax: STALL_MS });
   change.commit('n1', founders);
 
   const replies: BareReply[] = [];
-  client.get(key, LEVEL.serial, (reply) => replies.push(reply));
+  // On a connection of its own, or the write would wait for it.
+  reader.get(key, LEVEL.serial, (reply) => replies.push(reply));
   const request = { namespace: Namespace.key, key: Buffer.from(key), ttlMs: 0, isRepeated: false, expected: undefined };
   const write = { ...request, id: clientOperationId(1, 1, 1), value: Buffer.from('value') };
   client.counter = 1;

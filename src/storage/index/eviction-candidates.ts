@@ -23,6 +23,12 @@ export class EvictionCandidates {
     this.#directory = directory;
   }
 
+  /** The keys that may be evicted: those with a plain value. */
+  get keys(): number {
+    const { keys, serialKeys, serialTombstones } = this.#directory;
+    return keys - (serialKeys - serialTombstones);
+  }
+
   /** Bytes that only eviction can free: live records and the index. */
   get heldBytes(): number {
     return this.#directory.segments.liveBytes + this.#directory.index.bytes;
