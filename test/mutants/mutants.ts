@@ -6,6 +6,7 @@ import { GOSSIP_MUTANTS } from './mutants-gossip.js';
 import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
 import { READ_MUTANTS } from './mutants-reads.js';
+import { REDIS_MUTANTS } from './mutants-redis.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
 import { SERVER_MUTANTS } from './mutants-servers.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
@@ -51,6 +52,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...WISH_MUTANTS,
   ...SERVER_MUTANTS,
   ...WATCH_MUTANTS,
+  ...REDIS_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

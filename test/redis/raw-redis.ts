@@ -60,12 +60,12 @@ export class RawRedis {
   }
 }
 
-function encoded(words: Words): string {
+export function encoded(words: Words): string {
   return `*${words.length}${LINE_END}${words.map((word) => `$${word.length}${LINE_END}${word}${LINE_END}`).join('')}`;
 }
 
 /** Behind the reply that begins at `start`; -1 where it has not come whole. */
-function endOfReply(text: string, start: number): number {
+export function endOfReply(text: string, start: number): number {
   const line = text.indexOf(LINE_END, start);
   if (line === -1) return -1;
   const type = text[start];

@@ -18,6 +18,8 @@ export interface Operation<Input, Output> {
   readonly begun: number;
   /** Infinity when there was no answer. */
   readonly answered: number;
+  /** Indexes of operations that overlap this one and must take effect before it, such as earlier ones of a pipeline. */
+  readonly after?: readonly number[];
 }
 
 /** The behaviour of one object when operations run one at a time. */
@@ -43,6 +45,16 @@ export function checkLinearizable<State, Input, Output>(
   return search.run();
 }
 
+/** The index of the operation whose answer the longest order does not reach, in a history that is not linearizable. */
+export function firstUnexplained<State, Input, Output>(
+  model: SequentialModel<State, Input, Output>,
+  history: readonly Operation<Input, Output>[],
+): number {
+  const search = new Search(model, history);
+  search.run();
+  return search.unexplained;
+}
+
 /** A call or an answer, in a doubly linked list. The search unlinks both when it places their operation. */
 interface Entry {
   readonly operation: number;
@@ -61,6 +73,8 @@ class Search<State, Input, Output> {
   readonly #seen: Set<string> = new Set();
   /** Number of answered operations that are not placed yet. */
   #missing: number;
+  #missingMin: number = Number.POSITIVE_INFINITY;
+  unexplained = -1;
 
   constructor(model: SequentialModel<State, Input, Output>, history: readonly Operation<Input, Output>[]) {
     this.#model = model;
@@ -85,6 +99,8 @@ class Search<State, Input, Output> {
       } else if (entry?.isCall === true) entry = entry.next;
       else {
         // An answer, or the end of the list: no earlier call can be placed, so backtrack.
+        if (this.#missing < this.#missingMin)
+          [this.#missingMin, this.unexplained] = [this.#missing, entry?.operation ?? -1];
         const last = undo.pop();
         if (last === undefined) return 'not linearizable';
         state = last.state;
@@ -97,7 +113,8 @@ class Search<State, Input, Output> {
 
   /** The state after placing an operation next. Undefined if its answer does not fit, or the state was visited. */
   #tryPlace(entry: Entry, state: State): { readonly state: State } | undefined {
-    const { input, output } = this.#history[entry.operation];
+    const { input, output, after } = this.#history[entry.operation];
+    if (after?.some((earlier) => !this.#isPlaced(earlier)) === true) return undefined;
     const next = this.#model.apply(state, input, output);
     if (next === undefined) return undefined;
     this.#mark(entry.operation);
@@ -106,6 +123,10 @@ class Search<State, Input, Output> {
     if (this.#seen.has(name)) return undefined;
     this.#seen.add(name);
     return { state: next };
+  }
+
+  #isPlaced(operation: number): boolean {
+    return (this.#placed[operation >>> 5] & (1 << (operation & 31))) !== 0;
   }
 
   #mark(operation: number): void {

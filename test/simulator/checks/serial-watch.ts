@@ -31,6 +31,8 @@ import type { BrokenPromises } from './broken-promise.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import type { Journal } from './journal.js';
 import { ownersOf } from './owner-versions.js';
+import { ProposalWatch } from './proposal-watch.js';
+import { isRedisKey } from './redis-history.js';
 
 /** The highest ballots that one acceptor has reported for one key. */
 interface Told {
@@ -75,12 +77,20 @@ export class SerialWatch {
   /** By counter: the value of its register after each add, over all proposed states. */
   readonly #sums: Map<string, Set<bigint>> = new Map();
 
+  readonly #proposals: ProposalWatch;
+
   /** `journal`, if given, gets a line for each answer of an acceptor. */
   constructor(world: SimWorld, cluster: SimCluster, broken: BrokenPromises, journal?: Journal) {
     this.#world = world;
     this.#cluster = cluster;
     this.#broken = broken;
     this.#journal = journal;
+    this.#proposals = new ProposalWatch(world, cluster, broken);
+  }
+
+  /** Call when a node has entered an epoch. */
+  onEpoch(): void {
+    this.#proposals.onEpoch();
   }
 
   /** Hooks into the acceptor of a process that has become a member. */
@@ -105,6 +115,7 @@ export class SerialWatch {
       const { accepted, stamp } = proposal;
       // Copied, because the proposal's buffer may be reused before the answer comes.
       const proposed = ownSerialState(proposal);
+      this.#proposals.onProposed(text, namespace, hash, key, accepted);
       const ballot = `${text} ${accepted.counter}/${accepted.node}/${accepted.generation}`;
       const value = encodeSerialState(proposal);
       if (namespace === Namespace.counter && !this.#values.has(ballot)) this.#onRegister(text, proposal);
@@ -224,7 +235,8 @@ export class SerialWatch {
     const bits = set.members.reduce((sum, each, at) => (votes.has(each) ? sum | (1 << at) : sum), 0);
     if (!isEnough(set, bits, quorumOf(set, Consistency.quorum))) return;
     const text = Buffer.from(value).toString();
-    if (content !== SerialContent.value || text === '' || key.startsWith(COUNTER)) return;
+    // The values of counters and of Redis keys are not unique.
+    if (content !== SerialContent.value || text === '' || key.startsWith(COUNTER) || isRedisKey(key)) return;
     const known = this.#decided.get(text) ?? stamp;
     this.#decided.set(text, known);
     if (orderOf(known, stamp) !== 0) {

@@ -21,6 +21,7 @@ export type FaultKind =
   | 'pause'
   | 'cut'
   | 'one-way-cut'
+  | 'cut-off'
   | 'reset'
   | 'clog'
   | 'detour'
@@ -48,6 +49,7 @@ export const FAULTS: Readonly<Record<FaultKind, readonly SimFault[]>> = {
   pause: ['pause'],
   cut: ['bytes-held-by-cut'],
   'one-way-cut': ['bytes-held-by-cut'],
+  'cut-off': ['bytes-held-by-cut'],
   reset: ['connection-reset', 'bytes-lost'],
   clog: ['bytes-clogged'],
   detour: ['bytes-delayed'],
@@ -63,9 +65,9 @@ export const FAULTS: Readonly<Record<FaultKind, readonly SimFault[]>> = {
 };
 /**
  * Kinds that are never drawn here. Flipped bits excuse too many failures, so a load must ask for them, as for detours
- * that outlast a replica comparison. `OlderNodes` draws mixed versions before the nodes start.
+ * that outlast a replica comparison, and for a node that is cut off from all others. `OlderNodes` draws mixed versions before the nodes start.
  */
-const APART: readonly FaultKind[] = ['bit-rot', 'detour', 'mixed-versions'];
+const APART: readonly FaultKind[] = ['bit-rot', 'detour', 'cut-off', 'mixed-versions'];
 const DRAWN = (Object.keys(FAULTS) as FaultKind[]).filter((kind) => !APART.includes(kind));
 
 const CLOCK_KINDS: readonly FaultKind[] = ['clock-jump', 'clock-drift'];
@@ -81,6 +83,9 @@ const LENGTHS_MS = [50, 300, 1000, 2500];
 /** Long enough for replica comparison (`AUDIT_CYCLE_MS`) to overtake delayed messages, too short to end a session. */
 const DETOUR_MS_MIN = 1500;
 const DETOUR_MS_MAX = 4000;
+/** Mostly too short for links to be reset, so that what was held back arrives late. */
+const CUT_OFF_MS_MIN = 1000;
+const CUT_OFF_MS_MAX = 5000;
 const CLOCK_JUMPS_MS = [-86_400_000, -7_200_000, -300_000, 300_000, 7_200_000, 86_400_000];
 /** How long a clock is wrong. */
 const CLOCK_WRONG_MS_MIN = 500;
@@ -116,6 +121,7 @@ export class FaultPlan {
   /** The one clock that is wrong now, and when the next one may be. */
   #wrongClock: { readonly name: string; readonly byMs: number } | undefined;
   #clocksRestMs = 0;
+  #cutOffRestMs = 0;
 
   constructor(world: SimWorld, cluster: SimCluster, options: FaultPlanOptions, journal: Journal) {
     this.#world = world;
@@ -236,6 +242,9 @@ export class FaultPlan {
         world.cut(victim, other, { oneWay: kind === 'one-way-cut' });
         this.#later(lengthMs, () => world.heal(victim, other));
         break;
+      case 'cut-off':
+        this.#cutOff(victim);
+        break;
       case 'reset':
         world.reset(victim, other);
         break;
@@ -275,6 +284,20 @@ export class FaultPlan {
       case 'mixed-versions':
         this.#upgradeOne(lengthMs / 10);
         break;
+    }
+  }
+
+  /** Cuts all links of one node at a time, both ways or only those on which it sends. Its clients still reach it. */
+  #cutOff(victim: string): void {
+    const world = this.#world;
+    if (world.nowMs < this.#cutOffRestMs) return;
+    const others = this.#cluster.names.filter((name) => name !== victim);
+    const lengthMs = this.#random.between(CUT_OFF_MS_MIN, CUT_OFF_MS_MAX);
+    const oneWay = this.#random.chance(0.3);
+    this.#cutOffRestMs = world.nowMs + lengthMs + CUT_OFF_MS_MIN;
+    for (const other of others) {
+      world.cut(victim, other, { oneWay });
+      this.#later(lengthMs, () => world.heal(victim, other));
     }
   }
 

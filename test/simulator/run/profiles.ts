@@ -65,6 +65,7 @@ const mixed: ProfileMaker = (random) => {
     bareClients: 1 + random.below(4),
     realClients: 1 + random.below(3),
     serialClients: 0,
+    redisClients: 0,
     serialTtlShare: 0,
     serialKeyOperations: 50,
     serialOperationsMax: SERIAL_OPERATIONS_MAX,
@@ -141,6 +142,15 @@ const serialMoves: ProfileMaker = (random) => ({
   moveMs: random.pick([50, 400]),
   faultMs: random.pick([300, 800, 2000]),
   faults: { always: [], others: true },
+});
+
+/** Clients of the Redis endpoint, beside one bare client. */
+const redis: ProfileMaker = (random) => ({
+  ...serial(random),
+  serialClients: 0,
+  redisClients: 3 + random.below(4),
+  operations: 1800,
+  faultMs: random.pick([300, 800]),
 });
 
 /**
@@ -411,6 +421,21 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     serialStrayShare: 0.1,
     operations: 2500,
   }),
+  /** Pipelines, transactions, scripts and locks that expire, through the Redis endpoint. */
+  redis,
+  /** The same while partitions move, or new epochs come. */
+  'redis-moves': (random) => ({
+    ...serialMoves(random),
+    serialClients: 0,
+    redisClients: 3 + random.below(4),
+    epochMs: random.pick([0, 0, 800]),
+  }),
+  /** The same while single nodes are cut off, or hear of things late. */
+  'redis-cuts': (random) => ({
+    ...redis(random),
+    loadMs: 15_000,
+    faults: { always: random.pick([['cut-off'], ['cut-off', 'detour']]), others: random.chance(0.5) },
+  }),
   /** Several nodes at once propose new epochs. Ownership stays. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),
   /** Partitions move: nodes join, leave, are removed or replaced; weights and copies change; changes are aborted. */
@@ -467,6 +492,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   client: ['client', 'watch'],
   expiry: ['expiry', 'clocks'],
   serial: ['serial', 'serial-expiry', 'serial-forgetting'],
+  default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis-moves', 'redis-cuts'],
 };
 
 export function profileNameOf(name: string | undefined, random: SimRandom): string {
@@ -504,6 +530,9 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   'serial-forgetting': ['serial_operations_total'],
   'serial-detours': ['serial_operations_total', 'audit_repaired_total'],
   'serial-moves': ['serial_operations_total', 'transfer_partitions_total'],
+  redis: ['serial_operations_total', 'redis_transactions', 'redis_locks_expired'],
+  'redis-moves': ['serial_operations_total', 'transfer_partitions_total'],
+  'redis-cuts': ['redis_locks_expired'],
   watch: ['watch_reads_total', 'watch_gaps_total'],
   'watch-cuts': ['watch_reads_total'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],

@@ -74,6 +74,7 @@ class Run {
     const options = {
       bareClients: 1,
       realClients: 1,
+      redisClients: 0,
       serialClients: 3,
       serialTtlShare: 0,
       serialKeyOperations: 60,

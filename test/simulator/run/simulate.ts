@@ -3,6 +3,7 @@ import { testUuid } from '../../support/test-keys.js';
 import { CounterLoad } from '../actors/counter-load.js';
 import { Mover } from '../actors/mover.js';
 import { proposeSettings } from '../actors/operator.js';
+import { readRedisKeys } from '../actors/redis-actor.js';
 import { WatchActor } from '../actors/watch-actor.js';
 import { BrokenPromises, errorText } from '../checks/broken-promise.js';
 import { checkExpiry } from '../checks/check-expiry.js';
@@ -18,6 +19,7 @@ import { Journal } from '../checks/journal.js';
 import { OwedWatch } from '../checks/owed-watch.js';
 import { PurgeWatch } from '../checks/purge-watch.js';
 import { RecoveryWatch } from '../checks/recovery-watch.js';
+import { isRedisKey } from '../checks/redis-history.js';
 import { checkSerial } from '../checks/serial-history.js';
 import { SerialWatch } from '../checks/serial-watch.js';
 import { watchStore } from '../checks/store-watch.js';
@@ -222,6 +224,7 @@ class Run {
       entriesMax,
       eviction,
       serialOperationsMax,
+      redis: profile.redisClients > 0,
       watchLimits: profile.watch?.limits,
       features: older.features,
       dropMs: profile.sparesAreProcesses === true ? () => drops.pick([0, 100, 600]) : undefined,
@@ -243,6 +246,7 @@ class Run {
         const { level, event, fields } = line;
         older.onLine(name, line);
         if (event === 'epoch') epochs.onEpoch(this.#cluster, name);
+        if (event === 'epoch') this.#serialWatch?.onEpoch();
         if (event === 'epoch' || event === 'cluster-ready') this.#owed.onEpoch(name);
         if (event === 'cluster-ready') {
           this.#serialWatch?.listen(name, this.#cluster.node(name));
@@ -280,7 +284,7 @@ class Run {
         onWiped,
       });
     }
-    const clients = profile.bareClients + profile.realClients + profile.serialClients;
+    const clients = profile.bareClients + profile.realClients + profile.serialClients + profile.redisClients;
     const workloadOptions = {
       ...profile,
       keys: this.#keys,
@@ -310,11 +314,13 @@ class Run {
   }
 
   activity(): Record<string, number> {
-    return { ...this.#activity.total(this.#cluster), backups: this.load.backups };
+    return { ...this.#activity.total(this.#cluster), ...this.load.redis.activity, backups: this.load.backups };
   }
 
   async execute(): Promise<void> {
     const world = this.#world;
+    // A Redis command passes more promises than `play` waits for by default.
+    if (this.load.context.options.redisClients > 0) world.chains++;
     const endMs = world.nowMs + this.#loadMs;
     this.load.run(endMs + CALM_MS);
     this.#counters.run(endMs + CALM_MS);
@@ -347,6 +353,7 @@ class Run {
     }
     this.#cluster.awaitReady();
     await this.#judgeWatchers();
+    await this.#judgeRedis();
     this.#judge();
   }
 
@@ -359,6 +366,14 @@ class Run {
     }
     for (const difference of differences()) this.#broken.add(difference);
     for (const watcher of this.#watchers) watcher.stop();
+  }
+
+  /** Reads every key of the Redis clients once more, and checks their histories. */
+  async #judgeRedis(): Promise<void> {
+    const { redis, context } = this.load;
+    if (redis.keys.length === 0) return;
+    await readRedisKeys(context);
+    redis.check(this.faults.clockErrors(this.#world.nowMs), this.#broken);
   }
 
   /** Reports the nodes that ended unexpectedly. */
@@ -414,13 +429,14 @@ class Run {
     readSerial(cluster, this.load.serial, broken);
     world.run(world.nowMs + 500);
     // The final reads may have made a key serial or decided a value. Replica comparison spreads that.
-    this.#converge(() => serialIsConverged(cluster, this.load.serial.keys));
-    checkSerialStates(cluster, this.load.serial.keys, broken);
+    const decided = [...this.load.serial.keys, ...this.load.redis.sharedKeys];
+    this.#converge(() => serialIsConverged(cluster, decided));
+    checkSerialStates(cluster, decided, broken);
     checkConverged(cluster, this.#keys, broken);
     const evicts = this.#evicts;
     const clocks = this.faults.clockErrors(world.nowMs);
     const serialKeys = new Set(this.load.serial.keys);
-    const isSerial = (key: string): boolean => serialKeys.has(key);
+    const isSerial = (key: string): boolean => serialKeys.has(key) || isRedisKey(key);
     checkLogs(cluster, history, isSerial, evicts, broken);
     checkStamps(history, final, evicts, broken);
     checkSerial(this.load.serial, cluster, clocks, broken);

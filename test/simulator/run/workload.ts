@@ -2,6 +2,7 @@ import { BackupActor } from '../actors/backup-actor.js';
 import { BareActor } from '../actors/bare-actor.js';
 import { LEVEL } from '../actors/bare-client.js';
 import { ClientActor } from '../actors/client-actor.js';
+import { RedisActor } from '../actors/redis-actor.js';
 import { SerialActor } from '../actors/serial-actor.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import { CustodyWatch } from '../checks/custody-watch.js';
@@ -19,6 +20,7 @@ import {
 import type { Journal } from '../checks/journal.js';
 import { ownersOf } from '../checks/owner-versions.js';
 import { PipelineOrder } from '../checks/pipeline-order.js';
+import { RedisHistory } from '../checks/redis-history.js';
 import { writtenBy } from '../checks/register-model.js';
 import { type SerialEvent, SerialHistory } from '../checks/serial-history.js';
 import type { SerialWatch } from '../checks/serial-watch.js';
@@ -34,6 +36,8 @@ export interface ClientMix {
   readonly realClients: number;
   /** Clients of serial keys. */
   readonly serialClients: number;
+  /** Clients of the Redis endpoint. */
+  readonly redisClients: number;
   /** Share of values with a time to live, among the writes of the serial clients. */
   readonly serialTtlShare: number;
   /** Operations on one serial key before a new key replaces it. The checker's work grows fast with this number. */
@@ -109,6 +113,7 @@ export function busyShare(silenceMs: number): number {
 export class Workload {
   readonly history: History = new History();
   readonly serial: SerialHistory;
+  readonly redis: RedisHistory;
   /** Checks the answers that serial clients get. */
   serialWatch: SerialWatch | undefined;
   /** The keys that serial clients use now, the keys known to be serial, and the last value seen of each. */
@@ -138,6 +143,7 @@ export class Workload {
     journal: Journal,
   ) {
     this.serial = new SerialHistory(world);
+    this.redis = new RedisHistory(world);
     this.context = { world, cluster, options, history: this.history, broken, journal, workload: this };
     this.custody = new CustodyWatch(world, cluster, epochs, options, broken);
     this.#random = world.random.fork('workload');
@@ -151,6 +157,9 @@ export class Workload {
     }
     for (let index = 0; index < options.serialClients; index++) {
       this.#actors.push(new SerialActor(this.context, `serial-${index}`));
+    }
+    for (let index = 0; index < options.redisClients; index++) {
+      this.#actors.push(new RedisActor(this.context, `redis-${index}`));
     }
     if (options.backupMs > 0) this.#backups = new BackupActor(this.context, options.backupMs);
   }

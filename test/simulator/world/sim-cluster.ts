@@ -7,6 +7,7 @@ import { StorageError } from '../../../src/storage/log/storage-error.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
 import { slowDrops } from '../faults/slow-drops.js';
 import { simKeyAgreement } from './sim-crypto.js';
+import { simRedis } from './sim-redis.js';
 import type { RecordedLine } from './sim-telemetry.js';
 import type { SimCrashOptions, SimPorts, SimWorld } from './sim-world.js';
 
@@ -31,6 +32,8 @@ export interface SimClusterOptions {
   readonly compression?: boolean;
   readonly serialOperationsMax?: number;
   readonly watchLimits?: WatchLimits | undefined;
+  /** Every node has a Redis endpoint. It uses promises, so the world must be driven by `play` or `settle`. */
+  readonly redis?: boolean;
   /** CPU time of one handshake; default: 0. */
   readonly handshakeMs?: number;
   /** By node: protocol versions to offer instead of the current ones. */
@@ -131,7 +134,7 @@ export class SimCluster {
   start(names: readonly string[] = this.names, host?: string, advertised?: string): void {
     for (const name of names) {
       this.#options.onStarting?.(name);
-      const ports = this.world.createPorts(name);
+      const ports = this.world.createPorts(name, this.#options.redis);
       this.#ports.set(name, ports);
       const { onLine } = this.#options;
       if (onLine !== undefined) ports.telemetry.onLine = (line): void => onLine(name, line);
@@ -142,6 +145,7 @@ export class SimCluster {
         ...ports,
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
+        redis: this.#options.redis === true ? simRedis(ports, host ?? name) : undefined,
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
         part: this.#options.partOf?.(name),
         keyAgreement: simKeyAgreement(() => {

@@ -1,0 +1,105 @@
+import type { Mutant } from './mutants.js';
+
+const ROUTER = 'dist/src/server/key-router.js';
+const APPLY = 'dist/src/serial/apply.js';
+
+/** Planted where the clients of the Redis endpoint would notice: in the order of pipelines, locks and transactions. */
+export const REDIS_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'promises-stay-behind',
+    why: 'A partition moves without the promises of its owners.',
+    workload: 'redis-moves',
+    file: 'dist/src/storage/index/serial-intake.js',
+    find: 'if (isJoining) {',
+    replace:
+      'if (isJoining && (copy.accepted.counter !== 0 || own.promised.counter !== 0)) { copy = { ...copy, promised: copy.accepted };',
+  },
+  {
+    name: 'late-answer-is-a-fast-clock',
+    why: "A member's clock counts as read when it was asked, however late its answer comes.",
+    workload: 'redis-cuts',
+    file: 'dist/src/cluster/links/peer-link.js',
+    find: 'askedMs: asked.atMs, heardMs,',
+    replace: 'askedMs: asked.atMs, heardMs: asked.atMs,',
+  },
+  {
+    name: 'read-passes-a-plain-write',
+    why: 'A quorum read begins while an earlier write of its connection is on its way to the other owners.',
+    workload: 'redis-moves',
+    file: ROUTER,
+    find: '(isHere && !isSerial && isWrite) ||',
+    replace: '(isHere && !isSerial) ||',
+  },
+  {
+    name: 'read-passes-a-forwarded-write',
+    why: 'A quorum read is forwarded behind an earlier write of its connection, without waiting for it.',
+    workload: 'redis-moves',
+    file: 'dist/src/replies/forwarder.js',
+    find: '!(isSameRoute && (isWrite || isSerial))',
+    replace: '!isSameRoute',
+  },
+  {
+    name: 'refused-write-judged-again',
+    why: 'A round that is repeated judges a refused write anew, after the later writes of its first proposal.',
+    workload: 'redis-moves',
+    file: APPLY,
+    find: 'if (earlier !== undefined) return earlier.result;',
+    replace: '',
+  },
+  {
+    name: 'retry-comes-after-a-later-write',
+    why: 'A write that is sent again to another owner is applied after a later one of its connection.',
+    workload: 'redis',
+    file: APPLY,
+    find: 'if (remembered.hasLater(id))',
+    replace: 'if (false)',
+  },
+  {
+    name: 'write-follows-a-forwarded-read',
+    why: 'A serial write is forwarded behind a read of its connection, which may be repeated after it.',
+    workload: 'redis',
+    file: 'dist/src/replies/forwarder.js',
+    find: 'isRead(earlier.opcode) ? isWrite :',
+    replace: 'isRead(earlier.opcode) ? isWrite && !(isSameRoute && isSerial) :',
+  },
+  {
+    name: 'script-sees-the-key-before-the-last-one',
+    why: 'A script uses a read that began before the previous script of its connection had written.',
+    workload: 'redis',
+    file: 'dist/src/redis/endpoint/node-database.js',
+    find: 'isFirst ? content : undefined',
+    replace: 'isFirst ? content : await this.get(key)',
+  },
+  {
+    name: 'watch-takes-absences-as-equal',
+    why: 'EXEC runs although its watched key was set and deleted.',
+    workload: 'redis',
+    file: 'dist/src/redis/commands/key-view.js',
+    find: 'if ((then.value === undefined) !== (now.value === undefined)) return false;',
+    replace: 'if (then.value === undefined || now.value === undefined) return then.value === now.value;',
+  },
+  {
+    name: 'exec-replaces-any-absence',
+    why: 'EXEC stores its result although the watched key was set and deleted while it ran.',
+    workload: 'redis',
+    file: 'dist/src/redis/commands/key-steps.js',
+    find: 'content.value === undefined && !isWatched',
+    replace: 'content.value === undefined',
+  },
+  {
+    name: 'readonly-weakens-deletions',
+    why: 'After READONLY, DEL asks one replica whether the key exists.',
+    workload: 'redis-cuts',
+    file: 'dist/src/redis/commands/execute.js',
+    find: 'if (!(await database.has(key)))',
+    replace: 'if (!(await database.has(key, true)))',
+  },
+  {
+    name: 'readonly-weakens-scripts',
+    why: 'After READONLY, a script runs on what one replica holds.',
+    workload: 'redis-cuts',
+    file: 'dist/src/redis/endpoint/node-database.js',
+    find: 'read: this.get(key) }',
+    replace: 'read: this.get(key, this.#selection.isReadOnly) }',
+  },
+];
