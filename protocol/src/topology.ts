@@ -160,3 +160,11 @@ export function withCopiesNoted(before: WireTopology, after: WireTopology): read
   if (!isLess) return others;
   return [...others, { name: COPIES_BEFORE, value: String(most) }].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
+
+/** The setting that holds the cluster's format. Older nodes pass it on unchanged, and no operator can set it. */
+export const FORMAT_SETTING = 'format';
+
+/** The cluster's format, which says what its nodes may send to each other and write to their logs. From 1. */
+export function formatOf({ settings }: Pick<WireTopology, 'settings'>): number {
+  return Number(settings.find(({ name }) => name === FORMAT_SETTING)?.value ?? 1);
+}

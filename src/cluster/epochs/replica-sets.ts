@@ -1,5 +1,6 @@
 import type { WireTopology } from '@memdb/protocol';
-import { partitionOfHash } from '@memdb/protocol';
+import { formatOf, partitionOfHash } from '@memdb/protocol';
+import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import { rowOf } from './epoch-roles.js';
 
 /**
@@ -28,6 +29,8 @@ export interface ReplicaSet {
  */
 export class ReplicaSets {
   epoch = 0;
+  /** The cluster's format in this epoch. */
+  format: number = FORMAT_FIRST;
   partitions = 0;
   replicas = 0;
   sets: readonly ReplicaSet[] = [];
@@ -44,6 +47,7 @@ export class ReplicaSets {
   update(topology: WireTopology): void {
     const { partitions, replicas, owners, pending } = topology;
     this.epoch = topology.epoch;
+    this.format = formatOf(topology);
     this.partitions = partitions;
     this.replicas = replicas;
     this.#owners = owners;
