@@ -7,8 +7,8 @@ import {
   TTL_BYTES,
   VALUE_BYTES_HARD_MAX,
 } from './limits.js';
-import { RequestOption } from './opcodes.js';
 import { appendWireBytes, finishFrame, type OutgoingBuffer, type WireBytes } from './outgoing-buffer.js';
+import { expiryOption } from './request-expiry.js';
 
 /**
  * Writes a getMany. Throws MemDbError `batch-too-large` or `key-too-large` and leaves `out` unchanged. The caller
@@ -20,7 +20,7 @@ export function writeGetManyRequest(
   consistency: number,
   keys: readonly WireBytes[],
 ): void {
-  const at = begin(out, consistency, keys.length, 0);
+  const at = begin(out, consistency, keys.length, 0, 0);
   for (const key of keys) {
     const item = out.reserve(2);
     // Append before reading `out.view`, which is replaced when the buffer grows.
@@ -31,7 +31,7 @@ export function writeGetManyRequest(
 }
 
 /**
- * Writes a setMany; with `ttlMs` above 0 all its values expire, as in `writeSetRequest`. Throws as
+ * Writes a setMany; with `ttlMs` or `expiresAtMs` all its values expire, as in `writeSetRequest`. Throws as
  * `writeGetManyRequest` does, and `value-too-large`.
  */
 export function writeSetManyRequest(
@@ -40,8 +40,9 @@ export function writeSetManyRequest(
   consistency: number,
   entries: readonly (readonly [key: WireBytes, value: WireBytes])[],
   ttlMs: number = 0,
+  expiresAtMs: number = 0,
 ): void {
-  const at = begin(out, consistency, entries.length, ttlMs);
+  const at = begin(out, consistency, entries.length, ttlMs, expiresAtMs);
   for (const [key, value] of entries) {
     const item = out.reserve(8);
     const keyBytes = appendChecked(out, at, key, KEY_BYTES_HARD_MAX, 'key-too-large');
@@ -52,15 +53,15 @@ export function writeSetManyRequest(
   finishFrame(out, at, header);
 }
 
-function begin(out: OutgoingBuffer, consistency: number, count: number, ttlMs: number): number {
+function begin(out: OutgoingBuffer, consistency: number, count: number, ttlMs: number, expiresAtMs: number): number {
   if (count > BATCH_ITEMS_MAX) {
     throw new MemDbError('batch-too-large', `The batch has ${count} items; one takes at most ${BATCH_ITEMS_MAX}.`);
   }
-  const expires = ttlMs !== 0;
+  const options = expiryOption(ttlMs, expiresAtMs);
+  const expires = options !== 0;
   const at = out.reserve(FRAME_HEADER_BYTES + 4 + (expires ? TTL_BYTES : 0));
-  const options = expires ? RequestOption.ttl : 0;
   out.view.setUint32(at + FRAME_HEADER_BYTES, consistency | (options << 8) | (count << 16), true);
-  if (expires) writeCounter(out.view, at + FRAME_HEADER_BYTES + 4, ttlMs);
+  if (expires) writeCounter(out.view, at + FRAME_HEADER_BYTES + 4, expiresAtMs || ttlMs);
   return at;
 }
 

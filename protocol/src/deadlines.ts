@@ -5,13 +5,25 @@ import { TTL_MS_MAX } from './limits.js';
 /** The latest deadline in Unix milliseconds: the end of ECMAScript's calendar, in the year 275760. */
 export const DEADLINE_MS_MAX = 8.64e15;
 
+/** When a value expires, as options of the client's `set` and `cas`. */
+export type Lifetime = { readonly ttlMs: number } | { readonly expiresAt: Date };
+
 /**
- * The expiry of a value that is to live for `ttlMs`, as `expiry` of the client's `change` takes it. A plain write
- * carries at most `TTL_MS_MAX`, so a longer life becomes a deadline, which needs a `change`. As over the Redis
- * protocol, a life beyond the calendar ends with it.
+ * The lifetime of a value that is to live for `ttlMs`. A time to live is measured by the nodes' clocks, but is at most
+ * `TTL_MS_MAX`, so a longer one becomes a deadline. As in Redis commands, a life beyond the calendar ends with it.
  */
-export function expiryAfter(ttlMs: number, nowMs: number): { readonly ttlMs: number } | { readonly at: Date } {
-  return ttlMs <= TTL_MS_MAX ? { ttlMs } : { at: new Date(Math.min(DEADLINE_MS_MAX, Math.ceil(nowMs + ttlMs))) };
+export function lifetimeFor(ttlMs: number, nowMs: number): Lifetime {
+  if (ttlMs <= TTL_MS_MAX) return { ttlMs };
+  return { expiresAt: new Date(Math.min(DEADLINE_MS_MAX, Math.ceil(nowMs + ttlMs))) };
+}
+
+/**
+ * The lifetime of a value that expires at `deadlineMs`. If that was counted from this process's clock, and not given as
+ * a point in time (`isAbsolute`), it is the time that is left, so that an error of the clock cancels out.
+ */
+export function lifetimeUntil(deadlineMs: number, isAbsolute: boolean, nowMs: number): Lifetime {
+  const ttlMs = Math.max(1, Math.ceil(deadlineMs - nowMs));
+  return isAbsolute || ttlMs > TTL_MS_MAX ? { expiresAt: new Date(Math.ceil(deadlineMs)) } : { ttlMs };
 }
 
 const MONTHS = 'january february march april may june july august september october november december'.split(' ');

@@ -62,6 +62,7 @@ export {
 } from './quorum-get-reply.js';
 export * from './released.js';
 export * from './reply.js';
+export * from './request-expiry.js';
 export * from './scan.js';
 export * from './serial-add.js';
 export * from './serial-messages.js';

@@ -34,6 +34,8 @@ export type ChangeExpiry =
       readonly ms: number;
       /** Keep the value's deadline if it has one. */
       readonly unlessSet: boolean;
+      /** `ms` was given as a point in time, and not counted from a clock. For gateways; it is not sent. */
+      readonly isAbsolute?: boolean;
     };
 
 /** One change of one key, which a round applies as a whole (PROTOCOL.md, "change"). */

@@ -9,14 +9,16 @@ import {
 } from './limits.js';
 import { Opcode, RequestOption } from './opcodes.js';
 import { appendWireBytes, finishFrame, type OutgoingBuffer, type WireBytes } from './outgoing-buffer.js';
+import { expiryOption } from './request-expiry.js';
 
 /**
  * Requests about one key share a layout (PROTOCOL.md, "Requests about one key"); offsets are from the frame's start:
  *
  *    28 u8  consistency (quorumGet: replies)
- *    29 u8  options: 1 (set) a ttlMs follows the key; 64 (get, quorumGet) the reply includes the value's deadline
+ *    29 u8  options: 1 (set) a ttlMs follows the key, 128 (set) a deadline does; 64 (get, quorumGet) the reply
+ *           includes the value's deadline
  *    30 u16 key bytes
- *    32     key, then for set u64 ttlMs with option 1, and the value
+ *    32     key, then for set a u64 with option 1 or 128, and the value
  *
  * Everything here is hot: `bench -- node` and `bench -- client` watch it.
  */
@@ -50,8 +52,9 @@ export function writeKeyRequest(
 }
 
 /**
- * Writes a set. With `ttlMs` above 0 the value expires that long after a node receives it. Throws MemDbError
- * `key-too-large` or `value-too-large` for sizes that no node accepts, and leaves `out` unchanged.
+ * Writes a set. With `ttlMs` above 0 the value expires that long after a node receives it, or else with `expiresAtMs`
+ * above 0 at that Unix time. Throws MemDbError `key-too-large` or `value-too-large` for sizes that no node accepts, and
+ * leaves `out` unchanged.
  */
 export function writeSetRequest(
   out: OutgoingBuffer,
@@ -60,12 +63,14 @@ export function writeSetRequest(
   key: EncodedKey,
   value: WireBytes,
   ttlMs: number = 0,
+  expiresAtMs: number = 0,
 ): void {
   checkKeyBytes(key.length, KEY_BYTES_HARD_MAX);
-  const at = beginKeyRequest(out, consistency, ttlMs === 0 ? 0 : RequestOption.ttl, key);
-  if (ttlMs !== 0) {
-    const ttlAt = out.reserve(TTL_BYTES);
-    writeCounter(out.view, ttlAt, ttlMs);
+  const option = expiryOption(ttlMs, expiresAtMs);
+  const at = beginKeyRequest(out, consistency, option, key);
+  if (option !== 0) {
+    const expiryAt = out.reserve(TTL_BYTES);
+    writeCounter(out.view, expiryAt, expiresAtMs || ttlMs);
   }
   appendValue(out, at, value);
   finishFrame(out, at, header);
@@ -130,7 +135,8 @@ export function keyRequestKeyLength(view: DataView, frame: number): number {
 /** Where the value of the checked set at `frame` begins; it ends with the frame. */
 export function setRequestValueStart(view: DataView, frame: number): number {
   const keyEnd = frame + KEY_OFFSET + view.getUint16(frame + 30, true);
-  return view.getUint8(frame + 29) === RequestOption.ttl ? keyEnd + TTL_BYTES : keyEnd;
+  const options = view.getUint8(frame + 29);
+  return options === RequestOption.ttl || options === RequestOption.expiresAt ? keyEnd + TTL_BYTES : keyEnd;
 }
 /** The time to live (ms) of the checked set at `frame`; 0 for none. Its range is not checked. */
 export function setRequestTtlMs(view: DataView, frame: number): number {

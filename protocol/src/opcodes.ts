@@ -103,6 +103,8 @@ export const RequestOption = {
   counter: 32,
   /** get and quorumGet, with feature `deadline`: the reply says when the value expires. */
   deadline: 64,
+  /** With feature `expiresAt`: a deadline in Unix milliseconds follows, in the place of a time to live. */
+  expiresAt: 128,
 } as const;
 
 /**
@@ -124,6 +126,8 @@ export const Feature = {
   diskless: 16384,
   /** A transferPage may ask for promises alone. */
   promises: 32768,
+  /** Option `expiresAt` of writes. */
+  expiresAt: 65536,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
 const FIRST_RELEASE = 511;
@@ -136,7 +140,8 @@ export const FEATURES_KNOWN: number =
   Feature.watch |
   Feature.servers |
   Feature.diskless |
-  Feature.promises;
+  Feature.promises |
+  Feature.expiresAt;
 
 /** The feature that an operation requires; 0 if the first release has the operation. Hot. */
 export function featureOf(opcode: number): number {

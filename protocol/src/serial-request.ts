@@ -5,13 +5,14 @@ import { writeCounter } from './frame.js';
 import { KEY_REQUEST_FIXED_BYTES, TTL_BYTES } from './limits.js';
 import { Consistency, RequestOption } from './opcodes.js';
 import { OPERATION_ID_BYTES, type OperationId, readSoundOperationId, writeOperationId } from './operation-ids.js';
+import { expiryOption } from './request-expiry.js';
 import { Namespace } from './serial-messages.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 
 /**
  * Bodies of serial operations (PROTOCOL.md, "Serial operations"). They begin like other requests about one key. After
- * the key: u64 ttlMs (option 1) · operation id (option 2) · for cas, u32 length and the expected value (option 8) ·
- * the value, if any.
+ * the key: u64 ttlMs (option 1) or deadline (option 128) · operation id (option 2) · for cas, u32 length and the
+ * expected value (option 8) · the value, if any.
  */
 export interface SerialRequest {
   /** A `Namespace`. Only resolve may name a counter. */
@@ -19,6 +20,8 @@ export interface SerialRequest {
   readonly key: Uint8Array;
   /** 0: it does not expire. */
   readonly ttlMs: number;
+  /** Instead of `ttlMs`: when the value expires, in Unix milliseconds. */
+  readonly expiresAtMs?: number;
   /** Undefined for reads, and to let the coordinator choose one. */
   readonly id: OperationId | undefined;
   /** An earlier attempt of this request may have arrived. */
@@ -38,12 +41,14 @@ const OPTIONS_KNOWN: number =
   RequestOption.expected |
   RequestOption.deletes |
   RequestOption.counter |
-  RequestOption.deadline;
+  RequestOption.deadline |
+  RequestOption.expiresAt;
 
 export function encodeSerialRequest(request: SerialRequest, isCas: boolean): Uint8Array {
-  const { namespace, key, ttlMs, id, isRepeated, expected, value } = request;
+  const { namespace, key, ttlMs, expiresAtMs = 0, id, isRepeated, expected, value } = request;
+  const expiry = expiryOption(ttlMs, expiresAtMs);
   const options =
-    (ttlMs === 0 ? 0 : RequestOption.ttl) |
+    expiry |
     (id === undefined ? 0 : RequestOption.operation) |
     (isRepeated ? RequestOption.repeated : 0) |
     (isCas && expected !== undefined ? RequestOption.expected : 0) |
@@ -54,7 +59,7 @@ export function encodeSerialRequest(request: SerialRequest, isCas: boolean): Uin
   const head = KEY_REQUEST_FIXED_BYTES + key.length;
   const bytes = new Uint8Array(
     head +
-      (ttlMs === 0 ? 0 : TTL_BYTES) +
+      (expiry === 0 ? 0 : TTL_BYTES) +
       (id === undefined ? 0 : OPERATION_ID_BYTES) +
       expectedBytes +
       (value?.length ?? 0),
@@ -63,8 +68,8 @@ export function encodeSerialRequest(request: SerialRequest, isCas: boolean): Uin
   view.setUint32(0, Consistency.serial | (options << 8) | (key.length << 16), true);
   bytes.set(key, KEY_REQUEST_FIXED_BYTES);
   let at = head;
-  if (ttlMs !== 0) {
-    writeCounter(view, at, ttlMs);
+  if (expiry !== 0) {
+    writeCounter(view, at, expiresAtMs || ttlMs);
     at += TTL_BYTES;
   }
   if (id !== undefined) {
@@ -94,7 +99,11 @@ export function decodeSerialRequest(
   const options = body.u8('options');
   if ((options & ~OPTIONS_KNOWN) !== 0) body.fail(`options ${options}`);
   const key = body.brief(body.u16('key bytes'), 'key');
-  const ttlMs = (options & RequestOption.ttl) === 0 ? 0 : body.u64('time to live');
+  const hasTtl = (options & RequestOption.ttl) !== 0;
+  const hasDeadline = (options & RequestOption.expiresAt) !== 0;
+  if (hasDeadline && (hasTtl || !hasValue)) body.fail(`options ${options}`);
+  const ttlMs = hasTtl ? body.u64('time to live') : 0;
+  const expiresAtMs = hasDeadline ? body.u64('deadline') : 0;
   const hasId = (options & RequestOption.operation) !== 0;
   const id = hasId ? readSoundOperationId(body, view) : undefined;
   const expectedBytes = isCas ? body.u32('expected bytes') : 0;
@@ -107,6 +116,7 @@ export function decodeSerialRequest(
   const namespace = (options & RequestOption.counter) === 0 ? Namespace.key : Namespace.counter;
   const isRepeated = (options & RequestOption.repeated) !== 0;
   const tellsDeadline = (options & RequestOption.deadline) !== 0;
+  if (hasDeadline) return { namespace, key, ttlMs, expiresAtMs, id, isRepeated, expected, value };
   const request = { namespace, key, ttlMs, id, isRepeated, expected, value };
   return tellsDeadline ? { ...request, tellsDeadline } : request;
 }

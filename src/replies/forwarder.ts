@@ -1,4 +1,5 @@
 import {
+  carriesDeadline,
   copyBytes,
   ErrorCode,
   Feature,
@@ -10,6 +11,7 @@ import {
   markUnknown,
   Opcode,
   RequestOption,
+  replaceDeadlineByTtl,
   STAMP_BYTES,
   TraceAbout,
 } from '@memdb/protocol';
@@ -113,6 +115,11 @@ export class Forwarder {
 
   get pending(): number {
     return this.#slots.length - this.#free.length;
+  }
+
+  /** Whether every node that is connected takes a write with a deadline. Others get the time that is left. */
+  get carriesDeadlines(): boolean {
+    return this.#options.links.every((link) => link?.isUp !== true || (link.features & Feature.expiresAt) !== 0);
   }
 
   /** Sends a request with this body, on a key with this hash, to the first of `owners` that can be reached. */
@@ -311,6 +318,9 @@ export class Forwarder {
     // An owner of an older release cannot tell the time of expiry, so it is not asked to.
     const mayTell = forwarded.opcode === Opcode.get || forwarded.opcode === Opcode.quorumGet;
     if (mayTell && (link.features & Feature.deadline) === 0) link.out.bytes[at + 1] &= ~RequestOption.deadline;
+    if ((link.features & Feature.expiresAt) === 0 && carriesDeadline(forwarded.opcode, link.out.view, at)) {
+      replaceDeadlineByTtl(forwarded.opcode, link.out.view, at, this.#options.turn.beginMs);
+    }
   }
 
   #fail(forwarded: Forwarded, error: ReplyError): void {

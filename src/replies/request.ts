@@ -28,6 +28,8 @@ export class Request {
   tellsDeadline = false;
   /** Time to live of a written value, 0 for none. The coordinator turns it into `keyValue.expiresAtMs`. */
   ttlMs = 0;
+  /** Instead of `ttlMs`: when the written value expires, in Unix milliseconds; 0 for never. */
+  expiresAtMs = 0;
   readonly keyValue: KeyValue = new KeyValue();
 
   /** A copy that owns its key and value, for an operation that has to wait. */

@@ -12,7 +12,6 @@ import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { SERIAL_EARLY_MAX, SERIAL_VALUES_BYTES_MAX } from '../model/limits.js';
-import type { Turn } from '../ports/turn.js';
 import type { Forwarder } from '../replies/forwarder.js';
 import type { Request } from '../replies/request.js';
 import { TOO_MANY_EARLY } from '../replies/serial-errors.js';
@@ -25,7 +24,6 @@ export interface SerialRouterOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly lamport: LamportClock;
-  readonly turn: Turn;
   readonly forwarder: Forwarder;
   readonly coordinator: SerialCoordinator;
   /** By member number. */
@@ -171,7 +169,7 @@ export class SerialRouter {
 
   /** Encodes the operation for forwarding. Undefined if it needs an id, and the clock's lease has none left now. */
   #bodyOf(operation: SerialOperation): Uint8Array | undefined {
-    const { lamport, self, turn } = this.#options;
+    const { lamport, self } = this.#options;
     const { task, namespace, key, target } = operation;
     if (isSerialWrite(operation) && operation.id === undefined) {
       const counter = lamport.next(0);
@@ -193,11 +191,10 @@ export class SerialRouter {
       case 'write':
       case 'cas': {
         const { expiresAtMs } = task;
-        const ttlMs = expiresAtMs === 0 ? 0 : Math.max(1, Math.ceil(expiresAtMs - turn.beginMs));
         const isCas = task.kind === 'cas';
         const value = isCas ? task.next : task.value;
         const expected = isCas ? task.expected : undefined;
-        return encodeSerialRequest({ namespace, key, ttlMs, id, isRepeated, expected, value }, isCas);
+        return encodeSerialRequest({ namespace, key, ttlMs: 0, expiresAtMs, id, isRepeated, expected, value }, isCas);
       }
     }
   }

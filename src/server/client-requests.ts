@@ -25,13 +25,13 @@ import {
   ProtocolError,
   RequestOption,
   readCounter,
-  setRequestTtlMs,
   setRequestValueStart,
   TTL_BYTES,
   type WireTopology,
 } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
+import { isDeadline } from '../model/record.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
 import type { BackupRequests } from './backup-requests.js';
@@ -41,6 +41,7 @@ import type { Operations } from './operations.js';
 import {
   ADMINS_ONLY,
   BAD_OPERATION_ID,
+  badDeadline,
   badTtl,
   batchTooLarge,
   CLOCK_AHEAD,
@@ -119,6 +120,7 @@ export class ClientRequests {
     request.epoch = request.isForwarded ? frameEpoch(view, start) : 0;
     request.tellsDeadline = false;
     request.ttlMs = 0;
+    request.expiresAtMs = 0;
     return request;
   }
 
@@ -191,9 +193,9 @@ export class ClientRequests {
       request.tellsDeadline =
         options === RequestOption.deadline && (opcode === Opcode.get || opcode === Opcode.quorumGet);
       if (!request.tellsDeadline) {
-        if (options !== RequestOption.ttl || opcode !== Opcode.set) return NO_OPTIONS;
-        request.ttlMs = setRequestTtlMs(view, start);
-        if (!isSoundTtl(request.ttlMs)) return badTtl(request.ttlMs);
+        const refusal =
+          opcode === Opcode.set ? readExpiry(request, options, view, keyValue.valueStart, end) : NO_OPTIONS;
+        if (refusal !== undefined) return refusal;
         keyValue.valueStart = setRequestValueStart(view, start);
       }
     }
@@ -257,10 +259,8 @@ export class ClientRequests {
     if (count > BATCH_ITEMS_MAX) return batchTooLarge(count);
     const options = view.getUint8(body + 1);
     if (options !== 0) {
-      if (options !== RequestOption.ttl || opcode !== Opcode.setMany) return NO_OPTIONS;
-      if (at + TTL_BYTES > end) throw new ProtocolError('bad-request', at, 'time to live is cut');
-      request.ttlMs = readCounter(view, at);
-      if (!isSoundTtl(request.ttlMs)) return badTtl(request.ttlMs);
+      const refusal = opcode === Opcode.setMany ? readExpiry(request, options, view, at, end) : NO_OPTIONS;
+      if (refusal !== undefined) return refusal;
       at += TTL_BYTES;
     }
     request.consistency = view.getUint8(body);
@@ -279,6 +279,24 @@ export class ClientRequests {
     this.#options.replies.report(target, opcode, correlation, encodeTopology(topology));
     return undefined;
   }
+}
+
+/** Reads the time to live or the deadline of a plain write, or returns why it is refused. Hot. */
+function readExpiry(
+  request: Request,
+  options: number,
+  view: DataView,
+  at: number,
+  end: number,
+): ReplyError | undefined {
+  if (options !== RequestOption.ttl && options !== RequestOption.expiresAt) return NO_OPTIONS;
+  if (at + TTL_BYTES > end) throw new ProtocolError('bad-request', at, 'expiry is cut');
+  if (options === RequestOption.ttl) {
+    request.ttlMs = readCounter(view, at);
+    return isSoundTtl(request.ttlMs) ? undefined : badTtl(request.ttlMs);
+  }
+  request.expiresAtMs = readCounter(view, at);
+  return isDeadline(request.expiresAtMs) ? undefined : badDeadline(request.expiresAtMs);
 }
 
 function json(value: object): Uint8Array {

@@ -1,5 +1,6 @@
 import {
   Consistency,
+  expiryOption,
   KEY_REQUEST_FIXED_BYTES,
   Opcode,
   OutgoingBuffer,
@@ -327,15 +328,17 @@ function isLocalRead({ opcode, consistency }: Request, { majority, nextMajority 
 }
 
 /** Writes the body of a get, set, delete, contains or quorumGet as clients send it. */
-function writeKeyBody(out: OutgoingBuffer, { consistency, ttlMs, tellsDeadline, keyValue }: Request): void {
+function writeKeyBody(out: OutgoingBuffer, request: Request): void {
+  const { consistency, ttlMs, expiresAtMs, tellsDeadline, keyValue } = request;
   const { bytes, view, keyStart, keyLength, valueStart, valueLength } = keyValue;
-  const options = (ttlMs === 0 ? 0 : RequestOption.ttl) | (tellsDeadline ? RequestOption.deadline : 0);
+  const expiry = expiryOption(ttlMs, expiresAtMs);
+  const options = expiry | (tellsDeadline ? RequestOption.deadline : 0);
   const at = out.reserve(KEY_REQUEST_FIXED_BYTES);
   out.view.setUint32(at, consistency | (options << 8) | (keyLength << 16), true);
   out.appendRange(bytes, view, keyStart, keyLength);
-  if (ttlMs !== 0) {
-    const ttlStart = out.reserve(TTL_BYTES);
-    writeCounter(out.view, ttlStart, ttlMs);
+  if (expiry !== 0) {
+    const expiryStart = out.reserve(TTL_BYTES);
+    writeCounter(out.view, expiryStart, expiresAtMs || ttlMs);
   }
   out.appendRange(bytes, view, valueStart, valueLength);
 }

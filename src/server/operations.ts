@@ -12,7 +12,7 @@ import {
   type WatchRequest,
 } from '@memdb/protocol';
 import { levelOf } from '../model/operation-table.js';
-import { deadlineAfter, nameHash } from '../model/record.js';
+import { deadlineAfter, isDeadline, nameHash } from '../model/record.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
@@ -24,6 +24,7 @@ import type { Watches } from '../watch/watches.js';
 import { OperationMetrics } from './operation-metrics.js';
 import {
   BAD_CONSISTENCY,
+  badDeadline,
   badTtl,
   isSoundTtl,
   KEY_EMPTY,
@@ -88,6 +89,11 @@ export class Operations {
       : replication.serial.coordinator.unanswered + replication.forwarder.serialUnderWay;
   }
 
+  /** Whether a write can carry any deadline to every node that is connected. */
+  get carriesDeadlines(): boolean {
+    return this.#options.replication()?.forwarder.carriesDeadlines !== false;
+  }
+
   /** See `KeyWrites.takes`. */
   takes(count: number, bytes: number): boolean {
     return this.#options.replication()?.writes.takes(count, bytes) === true;
@@ -120,7 +126,7 @@ export class Operations {
     if (!isQuorumGet && !isConsistency(consistency)) return BAD_CONSISTENCY;
     const hash = keyHash(keyValue.bytes, keyValue.view, keyValue.keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
-    keyValue.expiresAtMs = ttlMs === 0 ? 0 : deadlineAfter(this.#options.turn.beginMs, ttlMs);
+    keyValue.expiresAtMs = ttlMs === 0 ? request.expiresAtMs : deadlineAfter(this.#options.turn.beginMs, ttlMs);
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
     if (request.tellsDeadline) request.target = new RequestTarget(request.target, true);
@@ -144,7 +150,8 @@ export class Operations {
     if (key.length === 0) return KEY_EMPTY;
     if (key.length > limits.keyBytesMax && stores) return keyTooLarge(key.length, limits);
     if (ttlMs !== 0 && !isSoundTtl(ttlMs)) return badTtl(ttlMs);
-    const expiresAtMs = ttlMs === 0 ? 0 : deadlineAfter(this.#options.turn.beginMs, ttlMs);
+    if (serial.expiresAtMs !== undefined && !isDeadline(serial.expiresAtMs)) return badDeadline(serial.expiresAtMs);
+    const expiresAtMs = ttlMs === 0 ? (serial.expiresAtMs ?? 0) : deadlineAfter(this.#options.turn.beginMs, ttlMs);
     const task = serialTask(opcode, serial, expiresAtMs, limits.valueBytesMax);
     const valueLength = longestValue(task);
     if (valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);

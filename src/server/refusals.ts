@@ -1,4 +1,4 @@
-import { BATCH_ITEMS_MAX, TTL_MS_MAX } from '@memdb/protocol';
+import { BATCH_ITEMS_MAX, DEADLINE_MS_MAX, TTL_MS_MAX } from '@memdb/protocol';
 import { type ReplyError, refusal } from '../replies/replies.js';
 
 /** Limits on the requests of clients; each can change while the node runs. */
@@ -89,6 +89,12 @@ export function isSoundTtl(ttlMs: number): boolean {
 }
 export function badTtl(ttlMs: number): ReplyError {
   return refusal('bad-request', `ttlMs is ${ttlMs}; it must be from 1 to ${TTL_MS_MAX} milliseconds (10 years)`);
+}
+export function badDeadline(expiresAtMs: number): ReplyError {
+  return refusal(
+    'bad-request',
+    `expiresAt is ${expiresAtMs}; it must be from 1 to ${DEADLINE_MS_MAX} Unix milliseconds`,
+  );
 }
 
 export const TOO_MANY_BEHIND: ReplyError = refusal(

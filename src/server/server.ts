@@ -1,5 +1,6 @@
 import type { ServerHandshakeOptions, ServerHandshakeResult } from '@memdb/protocol';
 import {
+  carriesDeadline,
   FEATURES_KNOWN,
   Feature,
   FRAME_HEADER_BYTES,
@@ -185,6 +186,8 @@ function isAgreed(features: number, view: DataView, start: number, end: number):
   const needed = featureOf(opcode);
   if (needed !== 0) return (features & needed) !== 0;
   const options = start + FRAME_HEADER_BYTES + 1;
-  if (end <= options || (opcode !== Opcode.get && opcode !== Opcode.quorumGet)) return true;
+  if (end <= options) return true;
+  if (carriesDeadline(opcode, view, options - 1)) return (features & Feature.expiresAt) !== 0;
+  if (opcode !== Opcode.get && opcode !== Opcode.quorumGet) return true;
   return (view.getUint8(options) & RequestOption.deadline) === 0 || (features & Feature.deadline) !== 0;
 }

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { connect } from '@memdb/client';
-import { DEADLINE_MS_MAX, TTL_MS_MAX } from '@memdb/protocol';
+import { DEADLINE_MS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
@@ -81,16 +81,6 @@ test('whatever clients have stored, its export imports to the same export, in ev
     t.deepEqual(linesOf(read.join('')), lines);
   }
 
-  const beganMs = Date.now();
   await run(to, ['import', '-'], exported);
-  const tookMs = Date.now() - beganMs;
-  const again = linesOf(await run(to, ['export']));
-  // Within ten years the time that is left is sent, so a deadline moves by the time in transit.
-  for (const [index, line] of again.entries()) {
-    const { expiresAt = '' } = lines[index] ?? {};
-    const laterMs = Date.parse(line.expiresAt ?? '') - Date.parse(expiresAt);
-    const isNear = Date.parse(expiresAt) - beganMs <= TTL_MS_MAX;
-    if (isNear && laterMs >= 0 && laterMs <= tookMs) line.expiresAt = expiresAt;
-  }
-  t.deepEqual(again, lines);
+  t.deepEqual(linesOf(await run(to, ['export'])), lines);
 });

@@ -89,6 +89,34 @@ test("a read-modify-write over HTTP leaves the deadline as it is, whatever the m
   t.is(await ask(['PEXPIRETIME', 'k']), deadline);
 });
 
+test("over HTTP a deadline is stored as it was given, and a time to live counts by the nodes' clocks", async (t) => {
+  const node = await RealNode.start();
+  t.teardown(() => node.stop());
+  const ask = await httpDoor(t, node, () => Date.now() - 3_600_000);
+  const deadlineAfter = async (line: string): Promise<number> => {
+    await ask(['SET', 'k', '1']);
+    t.notRegex(`${await ask(line.split(' '))}`, /^-/, line);
+    return Number(await ask(['PEXPIRETIME', 'k']));
+  };
+  const script = (calls: string): string => `EVAL ${calls.replaceAll('call(', 'redis.call(')} 1 k`;
+  const linesWith = (option: string, command: string, time: number): string[] => [
+    `SET k 1 ${option} ${time}`,
+    `SET k 1 XX ${option} ${time}`,
+    `GETEX k ${option} ${time}`,
+    `INCREX k BYFLOAT 0.5 ${option} ${time}`,
+    `${command} k ${time}`,
+    `${command} k ${time} NX`,
+    script(`call("set",KEYS[1],1,"${option}","${time}");call("incr",KEYS[1])`),
+    script(`call("${command}",KEYS[1],"${time}")`),
+  ];
+  const atMs = Date.now() + 60_000;
+  for (const line of linesWith('PXAT', 'PEXPIREAT', atMs)) t.is(await deadlineAfter(line), atMs, line);
+  for (const line of linesWith('PX', 'PEXPIRE', 60_000)) {
+    const leftMs = (await deadlineAfter(line)) - Date.now();
+    t.true(leftMs > 30_000 && leftMs < 61_000, `${line}: ${leftMs} ms`);
+  }
+});
+
 test('the table has every command that works on keys', (t) => {
   const named = TABLE.flatMap(([lines]) => lines.split(', ').map((line) => line.split(' ')[0].toLowerCase()));
   const onKeys = [...COMMANDS.values()].filter((one) => (one.kind === 'server' ? one.isAboutAllKeys : one.keys[0] > 0));

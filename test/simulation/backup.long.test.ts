@@ -412,12 +412,13 @@ test('a value that expires keeps its deadline, and one whose time has come is le
   await settle(db.change('far', { then: { set: 'x' }, expiry: { at } }));
   await settle(backup(db, disk));
   world.run(world.nowMs + 10_000);
-  t.is(await settle(db.get('long')), 'x');
+  const { value, expiresAt } = await settle(db.getVersion('long'));
+  t.is(value, 'x');
   await settle(db.delete('long'));
   const result = await settle(restore(db, disk, 'overwrite', INDEX_BYTES, () => clock.wallMs()));
   t.deepEqual([result.written, result.expired], [2, 1]);
   t.deepEqual((await settle(db.getVersion('far'))).expiresAt, at);
-  t.is(await settle(db.get('long')), 'x');
+  t.like(await settle(db.getVersion('long')), { value, expiresAt });
   world.run(world.nowMs + 40_000);
   t.is(await settle(db.get('long')), 'x');
   world.run(world.nowMs + 15_000);

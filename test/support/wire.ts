@@ -75,9 +75,10 @@ export function writeSetRequest(
   value: WireBytes,
   flags = 0,
   ttlMs = 0,
+  expiresAtMs = 0,
 ): void {
   const header: FrameHeader = { opcode: Opcode.set, flags, correlation, deadlineMs, counter, epoch };
-  writeSet(out, header, consistency, encoded(key), value, ttlMs);
+  writeSet(out, header, consistency, encoded(key), value, ttlMs, expiresAtMs);
 }
 
 export function writeGetManyRequest(

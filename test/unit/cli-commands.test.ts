@@ -184,10 +184,8 @@ test('set --ttl takes a time with its unit', async (t) => {
     t.is(refused.code, 2, ttl);
     t.regex(refused.errors, /from 1ms up with its unit/);
   }
-  const changes: unknown[] = [];
-  const far: FakeClient = { change: async (_key: string, change: unknown) => void changes.push(change) };
-  t.is((await run(['set', 'k', 'v', '--ttl', '3651d'], { client: far })).code, 0);
-  t.deepEqual(changes, [{ then: { set: 'v' }, expiry: { at: new Date(1_800_000_000_000 + 3651 * 86_400_000) } }]);
+  t.is((await run(['set', 'k', 'v', '--ttl', '3651d'], { client })).code, 0);
+  t.deepEqual(ttls.at(-1), { expiresAt: new Date(1_800_000_000_000 + 3651 * 86_400_000) });
 });
 
 test('set without a value, or with two, is a usage error', async (t) => {
@@ -807,6 +805,18 @@ test('a long import says on standard error how far it has come, unless JSON is a
   t.regex(errors, /^(memdb: \d+ so far\n){2,4}$/);
   t.regex(errors, /memdb: [1-9]/);
   t.is((await run(['import', '-', '--json'], options)).errors, '');
+});
+
+test("import sends a deadline as it is, and a ttl as a time to live, which the nodes' clocks measure", async (t) => {
+  const sent: unknown[] = [];
+  const set = async (_key: unknown, _value: unknown, { ttlMs, expiresAt }: Record<string, unknown>) =>
+    void sent.push(ttlMs ?? expiresAt);
+  const at = new Date(1_800_000_060_001);
+  const input = Buffer.from(
+    `{"key":"a","value":"","expiresAt":"${at.toISOString()}"}\n{"key":"b","value":"","ttl":"1m"}`,
+  );
+  t.is((await run(['import', '-'], { client: { set, setMany: async () => [] }, input })).code, 0);
+  t.deepEqual(sent, [at, 60_000]);
 });
 
 test('redis-url prints the URL of the development cluster, or says why clients of Redis cannot connect', async (t) => {

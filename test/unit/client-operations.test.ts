@@ -204,6 +204,21 @@ test('a time to live is a whole number of milliseconds up to ten years; anything
   t.is(fake.cluster.requests.length, 0);
 });
 
+test('a deadline is a Date after 1970, and no time to live stands beside it', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  const wrong = [new Date(0), new Date(Number.NaN), 1_800_000_000_000, '2027-01-31T12:00Z', null] as Date[];
+  for (const options of [...wrong.map((expiresAt) => ({ expiresAt })), { expiresAt: new Date(1), ttlMs: 1 }]) {
+    const [{ error }] = await fake.settle(db.setMany([['a', 'x']], options));
+    const single = [await fake.failure(db.set('a', 'x', options)), await fake.failure(db.cas('a', 'x', 'y', options))];
+    for (const refused of [...single, error]) {
+      t.like(refused, { code: 'bad-request', outcome: 'not-applied' });
+      t.regex(refused?.message ?? '', /expiresAt must be a Date after 1970|give one of them/);
+    }
+  }
+  t.is(fake.cluster.requests.length, 0);
+});
+
 test('what cannot be meant is refused with a sentence: wrong types, levels, times', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();

@@ -1,10 +1,10 @@
 import {
   bytesOfBase64,
   DEADLINE_MS_MAX,
-  expiryAfter,
   inexactNumber,
   isWellFormed,
   jsonParts,
+  lifetimeFor,
   parseDeadlineMs,
   parseDurationMs,
   storedText,
@@ -75,10 +75,10 @@ test('a length of time may have capitals, weeks and several units', (t) => {
   }
 });
 
-test('a life that a plain write cannot carry becomes a deadline', (t) => {
-  t.deepEqual(expiryAfter(TTL_MS_MAX, NOON_MS), { ttlMs: TTL_MS_MAX });
-  t.deepEqual(expiryAfter(TTL_MS_MAX + 1, NOON_MS), { at: new Date(NOON_MS + TTL_MS_MAX + 1) });
-  t.deepEqual(expiryAfter(2 ** 63, NOON_MS), { at: new Date(DEADLINE_MS_MAX) });
+test('a life that is too long for a time to live becomes a deadline', (t) => {
+  t.deepEqual(lifetimeFor(TTL_MS_MAX, NOON_MS), { ttlMs: TTL_MS_MAX });
+  t.deepEqual(lifetimeFor(TTL_MS_MAX + 1, NOON_MS), { expiresAt: new Date(NOON_MS + TTL_MS_MAX + 1) });
+  t.deepEqual(lifetimeFor(2 ** 63, NOON_MS), { expiresAt: new Date(DEADLINE_MS_MAX) });
 });
 
 test('text and bytes are converted exactly, or not at all', (t) => {

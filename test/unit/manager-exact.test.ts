@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import type { SetOptions } from '@memdb/client';
 import { JSON_COMMAND_ITEMS_MAX, JSON_VALUE_ITEMS_MAX } from '@memdb/clustermanager/parts/limits.js';
 import test from 'ava';
 import { DATA_TOKEN, managerApp, TOKEN } from '../support/manager-app.js';
@@ -16,7 +17,12 @@ function recorder() {
   const note = (key: Bytes, value: Bytes, expiry: unknown) =>
     writes.push([`${Buffer.from(key)}`, `${Buffer.from(value)}`, expiry]);
   const client = {
-    set: async (key: Bytes, value: Bytes, { ttlMs }: { ttlMs?: number }) => void note(key, value, ttlMs),
+    set: async (key: Bytes, value: Bytes, { ttlMs, expiresAt }: SetOptions) =>
+      void note(key, value, expiresAt ?? ttlMs),
+    compareAndSet: async (key: Bytes, { next }: { next: Bytes }, { expiresAt }: SetOptions) => {
+      note(key, next, expiresAt);
+      return { applied: true, stamp };
+    },
     change: async (
       key: Bytes,
       { then, expiry }: Record<string, { set?: Bytes; add?: bigint; at?: Date; ttlMs?: number }>,
@@ -149,6 +155,27 @@ test('each route reads ordinary spellings of a time, and takes an expiry beyond 
   await ask(`POST ${RPC}/Change`, JSON.stringify({ key: 'aw==', set: '', expiresAt: far.toUTCString() }));
   await ask(`POST ${RPC}/Set`, '{"key":"aw==","ttl":"1.0001s"}');
   t.deepEqual(expiries(), [far, far, far, 1001]);
+});
+
+test('each route that stores a value takes a deadline as it is, but not beside a ttl or without its zone', async (t) => {
+  const { writes, ask } = manager();
+  const store = (expiry: Record<string, string>): Promise<string[]> =>
+    Promise.all([
+      ask(`PUT /v1/kv/k?${new URLSearchParams(expiry)}`, 'v'),
+      ask(`PUT /v1/kv/k?${new URLSearchParams(expiry)}`, 'v', { 'If-Match': '*' }),
+      ask('POST /set', JSON.stringify({ key: 'k', value: 'v', ...expiry })),
+      ask('POST /v1/batch', JSON.stringify({ operations: [{ do: 'set', key: 'k', value: 'v', ...expiry }] })),
+      ask(`POST ${RPC}/Set`, JSON.stringify({ key: 'aw==', ...expiry })),
+      ask(`POST ${RPC}/SetMany`, JSON.stringify({ entries: [{ key: 'aw==', ...expiry }] })),
+    ]);
+  const expiresAt = '2027-01-31 13:00:00.001+01';
+  for (const answer of await store({ expiresAt, ttl: '1s' })) t.regex(answer, /not both/);
+  for (const answer of await store({ expiresAt: '2027-01-31 13:00' })) t.regex(answer, /with its zone/);
+  await store({ expiresAt });
+  t.deepEqual(
+    writes.map(([, , expiry]) => expiry),
+    Array(6).fill(new Date('2027-01-31T12:00:00.001Z')),
+  );
 });
 
 test('a GET with If-Match is answered only with that version', async (t) => {

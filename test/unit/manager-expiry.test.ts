@@ -23,7 +23,7 @@ test('an edited value expires when the one before would have, if that is asked f
   t.is((await put({ keepExpiry: true })).status, 200);
   t.is((await put({})).status, 200);
   t.is((await put({ ttlMs: 5 })).status, 200);
-  t.deepEqual(stored, [{ ttlMs: 90_000 }, {}, { ttlMs: 5 }]);
+  t.deepEqual(stored, [{ expiresAt: new Date(1_800_000_090_000) }, {}, { ttlMs: 5 }]);
   t.is((await put({ keepExpiry: true, ttlMs: 5 })).status, 400);
   app.nowMs = 90_000;
   const late = await put({ keepExpiry: true });
@@ -38,7 +38,7 @@ test('a value that is set because it was unchanged may keep its time, too', asyn
   const compare = async (more: object): Promise<number> =>
     (await managerApp(client).call('POST', '/keys/k/cas', { ...change, ...more })).status;
   t.deepEqual([await compare({ keepExpiry: true }), await compare({ ttlMs: 5 }), await compare({})], [200, 200, 200]);
-  t.deepEqual(stored, [{ ttlMs: 90_000 }, { ttlMs: 5 }, {}]);
+  t.deepEqual(stored, [{ expiresAt: new Date(1_800_000_090_000) }, { ttlMs: 5 }, {}]);
   t.is(await compare({ keepExpiry: true, ttlMs: 5 }), 400);
 });
 

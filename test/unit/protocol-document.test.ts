@@ -455,6 +455,8 @@ const writers: Readonly<Record<string, () => Uint8Array>> = {
   set: () => written((out) => writeSetRequest(out, 8, 0, 12, 3, Consistency.all, 'k', Uint8Array.of(0, 255))),
   'set-expiring': () =>
     written((out) => writeSetRequest(out, 8, 0, 12, 3, Consistency.quorum, 'k', 'v', 0, 2 ** 32 + 10_000)),
+  'set-deadline': () =>
+    written((out) => writeSetRequest(out, 8, 0, 12, 3, Consistency.quorum, 'k', 'v', 0, 0, Date.UTC(2100, 0))),
   'set-reply': () => written((out) => writeStampReply(out, Opcode.set, 0, 8, 13, 3, 13, 1)),
   'error-reply': () =>
     written((out) => writeErrorReply(out, Opcode.set, 8, 13, 3, new MemDbError('unavailable', '1 of 3.', { node: 2 }))),

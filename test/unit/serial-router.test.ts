@@ -25,7 +25,6 @@ test('long values wait for the next epoch only as far as there is room for them'
     sets,
     links: [],
     reachable: () => true,
-    turn: { wallMs: 0 },
     coordinator: {
       fail: (_: SerialOperation, error: ReplyError) => refused.push(error),
       expire: (operation: SerialOperation) => expired.push(operation),

@@ -22,7 +22,7 @@ import { KeyScan, SCAN_START } from './calls/key-scan.js';
 import { KeyWatch } from './calls/key-watch.js';
 import { NodeSnapshot } from './calls/node-snapshot.js';
 import type { Settlement } from './calls/serial-operation.js';
-import { checkTtlMs, secretOf, seedsOf, settingsOf } from './calls/settings.js';
+import { expiryOf, secretOf, seedsOf, settingsOf } from './calls/settings.js';
 import { type ClientEvents, Connections } from './cluster/connections.js';
 import { Events } from './cluster/events.js';
 import type { TopologyDescription } from './cluster/topology.js';
@@ -203,12 +203,13 @@ export class Client {
    *
    * @example await db.set('user:1', 'Ada', { consistency: 'all' });
    * @example await db.set('session:9', token, { ttlMs: 30 * 60_000 });
+   * @example await db.set('offer', '10 %', { expiresAt: new Date('2027-01-31T12:00Z') });
    */
   set(key: Key, value: Value, options?: SetOptions): Promise<void> {
     if (this.#calls.isSerial(options)) {
       return this.#calls.onSerialKey(Opcode.set, key, { next: value }, options, readNothing);
     }
-    return this.#calls.onKey(Opcode.set, Form.nothing, key, value, options, options?.ttlMs);
+    return this.#calls.onKey(Opcode.set, Form.nothing, key, value, options);
   }
 
   /** Deletes `key`. Deleting an absent key is not an error. */
@@ -270,7 +271,7 @@ export class Client {
    * `change` and is measured by the nodes' clocks.
    */
   async relayChange(key: Key, change: KeyChange, options?: CasOptions): Promise<ChangeReply> {
-    return this.#calls.serial(wireChangeAsk(key, change, checkTtlMs(options?.ttlMs)), options, decodeChangeReply);
+    return this.#calls.serial(wireChangeAsk(key, change, expiryOf(options)), options, decodeChangeReply);
   }
 
   /**
@@ -333,7 +334,7 @@ export class Client {
 
   /**
    * Stores many values. Returns a result for each, in the order of `entries`; it never rejects, so check each `error`.
-   * The writes are not atomic, and different keys are written in no particular order. `ttlMs` applies to all of them.
+   * The writes are not atomic, and different keys are written in no particular order. An expiry applies to all of them.
    *
    * @example const failed = (await db.setMany([['a', '1'], ['b', '2']])).filter(({ error }) => error);
    */
@@ -344,7 +345,7 @@ export class Client {
       keys.push(key);
       values.push(value);
     }
-    return this.#calls.many('set', keys, values, options, options?.ttlMs);
+    return this.#calls.many('set', keys, values, options);
   }
 
   /**

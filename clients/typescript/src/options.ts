@@ -109,11 +109,15 @@ export interface SetOptions extends WriteOptions {
    * nodes. Without it the value never expires, even if it replaces one that would have.
    */
   readonly ttlMs?: number;
+  /** When the value expires, instead of `ttlMs`: any time after 1970. If that has passed, it is absent at once. */
+  readonly expiresAt?: Date | undefined;
 }
 
 export interface CasOptions extends OperationOptions {
   /** Milliseconds until the new value expires, as for `set`. */
   readonly ttlMs?: number;
+  /** When the new value expires, as for `set`. */
+  readonly expiresAt?: Date | undefined;
 }
 
 export interface QuorumGetOptions extends OperationOptions {

@@ -7,6 +7,8 @@
 export interface Clock {
   /** Milliseconds, fractional, from an arbitrary origin; never goes back. */
   monotonicMs(): number;
+  /** Unix milliseconds; without it, nodes of an older release refuse a write with `expiresAt`. */
+  wallMs?(): number;
 }
 
 /** An opaque handle of a running timer. */

@@ -1,24 +1,20 @@
-import type { Client, Key, ReadOptions, Value } from '@memdb/client';
-import { expiryAfter } from '@memdb/protocol';
+import type { Change } from '@memdb/client';
+import { type Lifetime, lifetimeFor } from '@memdb/protocol';
 import type { World } from '../platform/world.js';
 
-/** The expiry of a `change` that stores a value; `ttlMs` is undefined for one that stays. */
-export function expiryOf(ttlMs: number | undefined, world: World): 'never' | ReturnType<typeof expiryAfter> {
-  return ttlMs === undefined ? 'never' : expiryAfter(ttlMs, world.wallMs());
+/** What a request says about the expiry of a value: a time to live, a deadline, or neither. */
+export interface AskedExpiry {
+  readonly ttlMs?: number | undefined;
+  readonly expiresAt?: Date | undefined;
 }
 
-/** Stores a value. As over the Redis protocol, a life too long for a plain write makes the write serial. */
-export async function store(
-  db: Client,
-  world: World,
-  { key, value, ttlMs }: { readonly key: Key; readonly value: Value; readonly ttlMs: number | undefined },
-  options: ReadOptions = {},
-): Promise<void> {
-  const expiry = expiryOf(ttlMs, world);
-  if (expiry === 'never') await db.set(key, value, options);
-  else if ('ttlMs' in expiry) await db.set(key, value, { ...options, ...expiry });
-  else {
-    const { consistency: _, ...limits } = options;
-    await db.change(key, { then: { set: value }, expiry }, limits);
-  }
+/** The expiry as options of a `set` or `cas`; undefined for a value that stays. */
+export function lifetimeOf({ ttlMs, expiresAt }: AskedExpiry, world: World): Lifetime | undefined {
+  return ttlMs === undefined ? expiresAt && { expiresAt } : lifetimeFor(ttlMs, world.wallMs());
+}
+
+/** The same as `expiry` of a `change`. */
+export function changeExpiryOf(lifetime: Lifetime | undefined): NonNullable<Change['expiry']> {
+  if (lifetime === undefined) return 'never';
+  return 'ttlMs' in lifetime ? lifetime : { at: lifetime.expiresAt };
 }

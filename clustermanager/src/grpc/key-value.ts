@@ -3,12 +3,12 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
 import type { Change, ConsistencyLevel, OperationOptions, Stamp } from '@memdb/client';
-import { expiryAfter } from '@memdb/protocol';
+import { lifetimeFor } from '@memdb/protocol';
 import { answerAdd } from '../api/data/add.js';
 import { type DataContext, openData } from '../api/data/data-context.js';
 import { listKeys } from '../api/data/key-list.js';
 import { checkedStamp } from '../api/data/versions.js';
-import { store } from '../api/expiry.js';
+import { changeExpiryOf, lifetimeOf } from '../api/expiry.js';
 import { badRequest, dataProblemOf, type Problem } from '../api/problem.js';
 import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import { callerKey } from './caller.js';
@@ -42,10 +42,11 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       ...(expiresAt === undefined ? {} : { expiresAt: timestampFromDate(expiresAt) }),
     };
   };
-  const set = async ({ key, value, ttl, consistency }: SetRequest, call: HandlerContext): Promise<void> => {
-    const entry = { key, value, ttlMs: ttl && ttlMsOf(ttl) };
-    const options = { consistency: levelOf(consistency), ...limitOf(call) };
-    await store(await openData(context), context.world, entry, options);
+  const set = async ({ key, value, ttl, expiresAt, consistency }: SetRequest, call: HandlerContext): Promise<void> => {
+    if (ttl !== undefined && expiresAt !== undefined) throw badRequest('Give ttl or expires_at, not both.');
+    const asked = { ttlMs: ttl && ttlMsOf(ttl), expiresAt: expiresAt && deadlineOf(expiresAt) };
+    const options = { consistency: levelOf(consistency), ...limitOf(call), ...lifetimeOf(asked, context.world) };
+    await (await openData(context)).set(key, value, options);
   };
   return {
     get: ({ key, consistency }, call) => get(key, consistency, call),
@@ -165,7 +166,7 @@ function effectOf(effect: ChangeRequest['effect']): Pick<Change, 'then'> {
 function expiryOf(expiry: ChangeRequest['expiry'], nowMs: number): Pick<Change, 'expiry'> {
   switch (expiry.case) {
     case 'ttl':
-      return { expiry: expiryAfter(ttlMsOf(expiry.value), nowMs) };
+      return { expiry: changeExpiryOf(lifetimeFor(ttlMsOf(expiry.value), nowMs)) };
     case 'expiresAt':
       return { expiry: { at: deadlineOf(expiry.value) } };
     case 'keepExpiry':

@@ -1,4 +1,4 @@
-import { expiryAfter } from '@memdb/protocol';
+import { lifetimeFor } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
 import { parseDurationMs } from '../../config/units.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
@@ -103,10 +103,8 @@ export function registerSet(program: Command, context: CliContext): void {
       const bytes = typeof value === 'string' ? Buffer.byteLength(value) : value.length;
       context.mayWrite = true;
       await withClient(context, options, async (client) => {
-        const expiry = options.ttl === undefined ? undefined : expiryAfter(options.ttl, context.io.nowMs());
-        const { consistency, ...timeout } = callOptions(options);
-        if (expiry !== undefined && 'at' in expiry) await client.change(key, { then: { set: value }, expiry }, timeout);
-        else await client.set(key, value, { ...callOptions(options), ...expiry });
+        const lifetime = options.ttl === undefined ? undefined : lifetimeFor(options.ttl, context.io.nowMs());
+        await client.set(key, value, { ...callOptions(options), ...lifetime });
         context.report.result({ key, stored: true, bytes, ttlMs: options.ttl }, 'stored\n');
       });
     },

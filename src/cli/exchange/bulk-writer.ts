@@ -1,5 +1,5 @@
 import type { Client, MemDbError } from '@memdb/client';
-import { expiryAfter } from '@memdb/protocol';
+import { lifetimeUntil } from '@memdb/protocol';
 import { latin1 } from '../context/value-text.js';
 import { ATTEMPTS } from './attempt.js';
 
@@ -10,6 +10,8 @@ interface Item {
   readonly value: Uint8Array;
   /** Unix milliseconds; undefined for a value that does not expire. */
   readonly expiresAtMs: number | undefined;
+  /** See `Entry`. */
+  readonly isRelative: boolean;
   /** Where the item comes from, for the message about a refusal. */
   readonly place: string;
 }
@@ -54,12 +56,19 @@ export class BulkWriter {
   }
 
   /** Copies key and value. Waits while too many batches are in flight; rejects once a write has failed for good. */
-  async add(key: Uint8Array, value: Uint8Array, expiresAtMs: number | undefined, place = ''): Promise<void> {
+  async add(
+    key: Uint8Array,
+    value: Uint8Array,
+    expiresAtMs: number | undefined,
+    place = '',
+    isRelative = false,
+  ): Promise<void> {
     this.#batch.push({
       key: Uint8Array.from(key),
       name: latin1(key),
       value: Uint8Array.from(value),
       expiresAtMs,
+      isRelative,
       place,
     });
     this.#batchBytes += key.length + value.length;
@@ -169,15 +178,8 @@ export class BulkWriter {
     return errors.flatMap((error, at) => (error === undefined ? [] : { item: sent[at], error }));
   }
 
-  /**
-   * A plain write carries the time that is left, so its deadline moves by the time in transit. A change carries the
-   * deadline itself, but makes the key serial, which is never evicted. So it is used only where a plain write fails.
-   */
-  #setExpiring({ key, value, expiresAtMs = 0 }: Item): Promise<unknown> {
-    const { client, timeoutMs } = this.#options;
-    const nowMs = Math.floor(this.#options.nowMs());
-    const expiry = expiryAfter(Math.max(1, Math.ceil(expiresAtMs - nowMs)), nowMs);
-    if ('ttlMs' in expiry) return client.set(key, value, { timeoutMs, ...expiry });
-    return client.change(key, { then: { set: value }, expiry }, { timeoutMs });
+  #setExpiring({ key, value, expiresAtMs = 0, isRelative }: Item): Promise<void> {
+    const { client, timeoutMs, nowMs } = this.#options;
+    return client.set(key, value, { timeoutMs, ...lifetimeUntil(expiresAtMs, !isRelative, nowMs()) });
   }
 }

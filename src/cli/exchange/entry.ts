@@ -8,6 +8,8 @@ export type Entry =
       readonly value: Uint8Array;
       /** Unix milliseconds; undefined for a value that does not expire. */
       readonly expiresAtMs: number | undefined;
+      /** The source gave a time to live, so `expiresAtMs` was counted from the clock of this process. */
+      readonly isRelative?: true;
     }
   | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint };
 
@@ -64,7 +66,9 @@ export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Ent
   const value = bytesOf(fields, 'value');
   if (value === undefined) return 'valueBase64 is not base64';
   const expiresAtMs = expiryOf(fields, nowMs);
-  return typeof expiresAtMs === 'string' ? expiresAtMs : { kind: 'key', key: name, value, expiresAtMs };
+  if (typeof expiresAtMs === 'string') return expiresAtMs;
+  const isRelative = expiresAtMs !== undefined && !fields.get('expiresat')?.trim();
+  return { kind: 'key', key: name, value, expiresAtMs, ...(isRelative && { isRelative }) };
 }
 
 function bytesOf(fields: ReadonlyMap<string, string>, name: string): Uint8Array | undefined {

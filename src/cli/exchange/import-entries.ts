@@ -30,9 +30,9 @@ export async function importEntries(options: ImportOptions): Promise<ImportResul
     if ('reason' in line) onRefused(place, line.reason);
     else if (line.entry.kind === 'counter') await counters.add(line.entry.name, line.entry.value, place);
     else {
-      const { key, value, expiresAtMs } = line.entry;
+      const { key, value, expiresAtMs, isRelative } = line.entry;
       if (expiresAtMs !== undefined && expiresAtMs <= nowMs()) expired++;
-      else await keys.add(key, value, expiresAtMs, place);
+      else await keys.add(key, value, expiresAtMs, place, isRelative);
     }
     onProgress(keys.written + keys.kept + counters.written + counters.kept);
   }

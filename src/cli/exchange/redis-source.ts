@@ -180,7 +180,15 @@ async function* readValues(
     if (value instanceof Error) onOtherType(await redis.type(key));
     else if (value !== null && leftMs !== -2) {
       const expiresAtMs = leftMs < 0 ? undefined : (deadlines.get(key) ?? readAtMs + leftMs);
-      yield { place: placeOf(key), entry: { kind: 'key', key, value: value as Buffer, expiresAtMs } };
+      const isRelative = leftMs >= 0 && !deadlines.has(key);
+      const entry = {
+        kind: 'key',
+        key,
+        value: value as Buffer,
+        expiresAtMs,
+        ...(isRelative && { isRelative }),
+      } as const;
+      yield { place: placeOf(key), entry };
     }
   }
 }

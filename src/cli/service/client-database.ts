@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import type { ChangeReply, KeyChange, ScanPlace, ScanReply } from '@memdb/protocol';
+import { type ChangeReply, type KeyChange, lifetimeUntil, type ScanPlace, type ScanReply } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { ClusterDatabase } from '../../redis/commands/cluster-database.js';
 import { prefixOfDatabase } from '../../redis/commands/database-prefix.js';
@@ -34,37 +34,32 @@ export class ClientDatabase extends ClusterDatabase {
     return this.#client.contains(key);
   }
 
+  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isAbsolute = false): Promise<void> {
+    const lifetime = expiresAtMs === 0 ? {} : lifetimeUntil(expiresAtMs, isAbsolute, this.#options.nowMs());
+    return this.#client.set(key, value, lifetime);
+  }
+
   delete(key: Uint8Array): Promise<void> {
     return this.#client.delete(key);
   }
 
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
     const { expiry } = change;
-    return this.#client.relayChange(key, change, this.#lifetime(expiry.kind === 'at' ? expiry.ms : 0));
+    const lifetime =
+      expiry.kind === 'at' && lifetimeUntil(expiry.ms, expiry.isAbsolute === true, this.#options.nowMs());
+    // The change carries a deadline itself, also to a node of an older release.
+    return this.#client.relayChange(key, change, lifetime && 'ttlMs' in lifetime ? lifetime : {});
   }
 
   async step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
     return this.#steps.run(key, await this.get(key), step);
   }
 
-  protected get nowMs(): number {
-    return this.#options.nowMs();
-  }
-
   protected get prefix(): Uint8Array | undefined {
     return this.#options.hasAll ? undefined : prefixOfDatabase(0n);
   }
 
-  protected setPlainly(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
-    return this.#client.set(key, value, this.#lifetime(expiresAtMs));
-  }
-
   protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
     return this.#client.keysPage(place, { prefix });
-  }
-
-  /** A deadline is sent as remaining time where it can be, so that the clocks of the nodes decide when it comes. */
-  #lifetime(deadlineMs: number): { readonly ttlMs?: number } {
-    return deadlineMs === 0 || this.isFar(deadlineMs) ? {} : { ttlMs: this.ttlUntil(deadlineMs) };
   }
 }

@@ -5,7 +5,6 @@ import {
   PARTITIONS_MAX,
   type ScanPlace,
   type ScanReply,
-  TTL_MS_MAX,
 } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { Database, KeyPage } from './database.js';
@@ -21,25 +20,15 @@ const POSITIONS: number = 2 ** 32;
 export abstract class ClusterDatabase implements Database {
   abstract get(key: Uint8Array, mayBeStale?: boolean): Promise<KeyContent>;
   abstract has(key: Uint8Array, mayBeStale?: boolean): Promise<boolean>;
+  abstract set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isAbsolute?: boolean): Promise<void>;
   abstract delete(key: Uint8Array): Promise<void>;
   abstract change(key: Uint8Array, change: KeyChange): Promise<ChangeReply>;
   abstract step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result>;
 
-  /** Unix milliseconds. */
-  protected abstract get nowMs(): number;
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   protected abstract get prefix(): Uint8Array | undefined;
-  /** A plain write, whose deadline is not far. */
-  protected abstract setPlainly(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void>;
   /** A page of the stored keys, with their database prefixes. */
   protected abstract storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply>;
-
-  async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
-    if (!this.isFar(expiresAtMs)) return this.setPlainly(key, value, expiresAtMs);
-    // Programs write 2147483647 seconds for "never". Only a serial change can carry such a deadline.
-    const expiry = { kind: 'at', ms: expiresAtMs, unlessSet: false } as const;
-    await this.change(key, { condition: { kind: 'none' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' });
-  }
 
   async scan(cursor: number, prefix: Uint8Array): Promise<KeyPage> {
     const first = { partition: Math.floor(cursor / POSITIONS), position: cursor % POSITIONS, after: NO_BYTES };
@@ -64,16 +53,6 @@ export abstract class ClusterDatabase implements Database {
       yield this.#ownKeys(page.keys);
       next = page.next;
     }
-  }
-
-  /** The time to live that ends at a deadline; 0 for the deadline 0, which never comes. */
-  protected ttlUntil(deadlineMs: number): number {
-    return deadlineMs === 0 ? 0 : Math.max(1, Math.ceil(deadlineMs - this.nowMs));
-  }
-
-  /** Whether a deadline is too far away for a request to carry it as a time to live. */
-  protected isFar(deadlineMs: number): boolean {
-    return this.ttlUntil(deadlineMs) >= TTL_MS_MAX;
   }
 
   /** A key as it is stored. */

@@ -13,8 +13,8 @@ export interface Database {
   /** A quorum read. With `mayBeStale`, which nothing that goes on to write may pass, one replica may answer. */
   get(key: Uint8Array, mayBeStale?: boolean): Promise<KeyContent>;
   has(key: Uint8Array, mayBeStale?: boolean): Promise<boolean>;
-  /** `expiresAtMs` is 0 for a value that never expires. */
-  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void>;
+  /** The arguments are those of `NextContent`. */
+  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isAbsolute?: boolean): Promise<void>;
   delete(key: Uint8Array): Promise<void>;
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply>;
   /** Runs a read-modify-write atomically: other clients see the key as it was before the step, or after it. */

@@ -31,5 +31,5 @@ export async function execute(
 /** Sets or deletes a key unconditionally. */
 export async function write(database: Database, key: Uint8Array, next: NextContent): Promise<void> {
   if (next.value === undefined) await database.delete(key);
-  else await database.set(key, next.value, next.expiresAtMs);
+  else await database.set(key, next.value, next.expiresAtMs, next.isAbsolute);
 }

@@ -58,7 +58,8 @@ export class ExpiryOption {
     if (this.#option === undefined) return undefined;
     const form = FORMS.get(this.#option);
     if (form === undefined) return { kind: this.#option === 'KEEPTTL' ? 'keep' : 'never' };
-    return { kind: 'at', ms: lifetimeOf(this.#argument, form, nowMs, this.#command), unlessSet: false };
+    const ms = lifetimeOf(this.#argument, form, nowMs, this.#command);
+    return { kind: 'at', ms, unlessSet: false, isAbsolute: form.isAbsolute };
   }
 }
 
@@ -96,9 +97,10 @@ export function planExpire(given: Arguments, form: DeadlineForm, nowMs: number, 
   const conditions = conditionsOf(given);
   const atMs = deadlineOf(given[1], form, nowMs, command);
   const isOver = atMs <= nowMs;
+  const { isAbsolute } = form;
   if (conditions.size === 0) {
     const effect = { kind: isOver ? 'remove' : 'keep' } as const;
-    const expiry: ChangeExpiry = isOver ? { kind: 'keep' } : { kind: 'at', ms: atMs, unlessSet: false };
+    const expiry: ChangeExpiry = isOver ? { kind: 'keep' } : { kind: 'at', ms: atMs, unlessSet: false, isAbsolute };
     return planChange({ condition: { kind: 'present' }, effect, expiry }, oneIfApplied);
   }
   return {
@@ -113,7 +115,7 @@ export function planExpire(given: Arguments, form: DeadlineForm, nowMs: number, 
         (conditions.has('GT') && atMs <= heldMs) ||
         (conditions.has('LT') && atMs >= heldMs);
       if (isRefused) return { reply: 0 };
-      return { reply: 1, next: isOver ? DELETED : { value, expiresAtMs: atMs } };
+      return { reply: 1, next: isOver ? DELETED : { value, expiresAtMs: atMs, isAbsolute } };
     },
   };
 }

@@ -72,11 +72,11 @@ export class KeySteps {
   async #replace(
     key: Uint8Array,
     content: KeyContent,
-    { value, expiresAtMs }: NextContent,
+    { value, expiresAtMs, isAbsolute = false }: NextContent,
     isWatched: boolean,
   ): Promise<boolean> {
     const expiry: ChangeExpiry =
-      expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false };
+      expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false, isAbsolute };
     const change: KeyChange = {
       condition:
         content.value === undefined && !isWatched ? { kind: 'absent' } : { kind: 'stamp', stamp: content.stamp },

@@ -65,7 +65,7 @@ export class KeyView {
         if (changed.kind === 'no-number') throw new RedisError(NOT_AN_INTEGER);
         if (changed.kind === 'too-long') throw new RedisError(STRING_TOO_LONG);
         const applied = changed.kind === 'applied';
-        if (applied) this.#put(changed);
+        if (applied) this.#put({ ...changed, isAbsolute: change.expiry.kind === 'at' && change.expiry.isAbsolute });
         const told = change.tells === 'after' ? this.#content : content;
         const { value, expiresAtMs = 0 } = change.tells === 'nothing' ? {} : (told ?? {});
         return reply({ applied, stamp: content.stamp, expiresAtMs, value });
@@ -82,8 +82,10 @@ export class KeyView {
     return reply;
   }
 
-  #put({ value, expiresAtMs }: NextContent): void {
-    this.#next = { value, expiresAtMs };
+  #put({ value, expiresAtMs, isAbsolute }: NextContent): void {
+    const keepsAbsolute = this.#next?.isAbsolute === true && this.#next.expiresAtMs === expiresAtMs;
+    this.#next =
+      isAbsolute === true || keepsAbsolute ? { value, expiresAtMs, isAbsolute: true } : { value, expiresAtMs };
     this.#content = { value, expiresAtMs, stamp: this.#content?.stamp ?? { counter: 0, node: 0 } };
   }
 }

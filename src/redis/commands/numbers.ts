@@ -146,7 +146,8 @@ function planBoundedFraction(asked: BoundedAdd, nowMs: number): Plan {
       if (isRefused) return { reply };
       const heldMs = expiry.kind === 'never' ? 0 : expiresAtMs;
       const atMs = expiry.kind === 'at' && !(expiry.unlessSet && heldMs !== 0) ? expiry.ms : heldMs;
-      return { reply, next: { value: Buffer.from(decimalText(after)), expiresAtMs: atMs } };
+      const isAbsolute = expiry.kind === 'at' && expiry.isAbsolute;
+      return { reply, next: { value: Buffer.from(decimalText(after)), expiresAtMs: atMs, isAbsolute } };
     },
   };
 }

@@ -6,6 +6,8 @@ import type { Reply } from './reply.js';
 export interface NextContent {
   readonly value: Uint8Array | undefined;
   readonly expiresAtMs: number;
+  /** The deadline was given as a point in time, and not counted from the clock of this process. */
+  readonly isAbsolute?: boolean | undefined;
 }
 
 export const DELETED: NextContent = { value: undefined, expiresAtMs: 0 };

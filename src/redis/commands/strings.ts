@@ -19,9 +19,9 @@ export function planGet(): Plan {
 }
 
 /** Writing a value that has already expired deletes the key. */
-function nextOf(value: Uint8Array, expiresAtMs: number, nowMs: number): NextContent {
+function nextOf(value: Uint8Array, expiresAtMs: number, nowMs: number, isAbsolute = false): NextContent {
   const isOver = expiresAtMs !== 0 && expiresAtMs <= nowMs;
-  return isOver ? DELETED : { value, expiresAtMs };
+  return isOver ? DELETED : { value, expiresAtMs, isAbsolute };
 }
 
 /** SET with all its options. It is a plain write unless it has a condition, GET or KEEPTTL. */
@@ -30,7 +30,7 @@ export function planSet(given: Arguments, nowMs: number): Plan {
   const { condition, expiry, tellsBefore } = setOptions(given, nowMs);
   const atMs = expiry.kind === 'at' ? expiry.ms : 0;
   if (condition === undefined && !tellsBefore && expiry.kind !== 'keep') {
-    return { kind: 'write', next: nextOf(value, atMs, nowMs), reply: OK };
+    return { kind: 'write', next: nextOf(value, atMs, nowMs, expiry.kind === 'at' && expiry.isAbsolute), reply: OK };
   }
   const isOver = atMs !== 0 && atMs <= nowMs;
   return {

@@ -22,6 +22,7 @@ import {
   STAMP_BYTES,
   stampCounter,
   stampNode,
+  TTL_MS_MAX,
   viewOf,
   type WatchReply,
   type WatchRequest,
@@ -126,6 +127,16 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
     return this.#onKey(Opcode.contains, readLevel(mayBeStale), key, NO_BYTES, 0);
   }
 
+  async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
+    const { operations, turn } = this.#options;
+    if (expiresAtMs - turn.beginMs < TTL_MS_MAX || operations.carriesDeadlines) {
+      return this.#onKey(Opcode.set, Consistency.quorum, key, value, expiresAtMs);
+    }
+    // Programs write 2147483647 seconds for "never". Only a change carries such a deadline to an older release.
+    const expiry = { kind: 'at', ms: expiresAtMs, unlessSet: false } as const;
+    await this.change(key, { condition: { kind: 'none' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' });
+  }
+
   delete(key: Uint8Array): Promise<void> {
     return this.#onKey(Opcode.delete, Consistency.quorum, key, NO_BYTES, 0);
   }
@@ -168,16 +179,8 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
     });
   }
 
-  protected get nowMs(): number {
-    return this.#options.turn.beginMs;
-  }
-
   protected get prefix(): Uint8Array | undefined {
     return this.#selection.prefix;
-  }
-
-  protected setPlainly(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
-    return this.#onKey(Opcode.set, Consistency.quorum, key, value, expiresAtMs);
   }
 
   protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
@@ -199,7 +202,7 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
     return this.#callWhenRoom(opcode, isWrite ? prefix.length + key.length + value.length : undefined, (request) => {
       const bytes = joined(prefix, key, value);
       request.consistency = level;
-      request.ttlMs = this.ttlUntil(expiresAtMs);
+      request.expiresAtMs = expiresAtMs;
       request.tellsDeadline = opcode === Opcode.get;
       const { keyValue } = request;
       keyValue.bytes = bytes;
@@ -238,7 +241,7 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
       request.isForwarded = false;
       request.epoch = 0;
       request.tellsDeadline = false;
-      request.ttlMs = 0;
+      request.expiresAtMs = 0;
       run(request);
     });
   }

@@ -9,7 +9,8 @@ const MIXED_SHARE = 0.05;
 const OLDER_SHARE = 0.5;
 /** The features of the first release. */
 const FIRST_RELEASE: number =
-  FEATURES_KNOWN & ~(Feature.deadline | Feature.counterScan | Feature.watch | Feature.servers | Feature.promises);
+  FEATURES_KNOWN &
+  ~(Feature.deadline | Feature.counterScan | Feature.watch | Feature.servers | Feature.promises | Feature.expiresAt);
 
 /**
  * Nodes that offer only the features of the first release until a restart upgrades them. They hang up on a peer that

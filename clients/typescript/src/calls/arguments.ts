@@ -82,6 +82,7 @@ const NAMES: Readonly<Record<Name | 'ports', true>> = {
   timeoutMs: true,
   signal: true,
   ttlMs: true,
+  expiresAt: true,
   replies: true,
   prefix: true,
   from: true,

@@ -2,7 +2,7 @@ import { type MemDbError, Opcode } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
-import type { CasOptions, Key, OperationOptions, ReadOptions, Settings, Value } from '../options.js';
+import type { CasOptions, Key, OperationOptions, ReadOptions, SetOptions, Settings, Value } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
 import { abortedBeforeError, closedError, tooManyWatchesError } from '../request/failures.js';
@@ -19,7 +19,7 @@ import {
   type SerialAsk,
   type Settlement,
 } from './serial-operation.js';
-import { checkTimeoutMs, checkTtlMs, levelOf } from './settings.js';
+import { checkExpiresAt, checkTimeoutMs, checkTtlMs, expiryOf, levelOf } from './settings.js';
 
 export interface CallsContext {
   readonly dispatcher: Dispatcher;
@@ -73,17 +73,10 @@ export class Calls {
   }
 
   /** A plain operation on one key. */
-  onKey<Result>(
-    opcode: Opcode,
-    form: Form,
-    key: Key,
-    value: Value,
-    options: ReadOptions | undefined,
-    ttlMs?: number,
-  ): Promise<Result> {
+  onKey<Result>(opcode: Opcode, form: Form, key: Key, value: Value, options: ReadOptions | undefined): Promise<Result> {
     let operation: Operation;
     try {
-      operation = this.#prepare(options, ttlMs);
+      operation = this.#prepare(options, opcode === Opcode.set);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -168,7 +161,7 @@ export class Calls {
     const ask = keyAsk(opcode, key, {
       expected: expected === undefined ? undefined : checkedBytes(expected),
       value: next === undefined ? undefined : checkedBytes(next),
-      ttlMs: checkTtlMs(options?.ttlMs),
+      ...expiryOf(opcode === Opcode.delete ? undefined : options),
     });
     return this.serial(ask, options, read);
   }
@@ -194,7 +187,6 @@ export class Calls {
     keys: readonly Key[],
     values: readonly Value[],
     options: ReadOptions | undefined,
-    ttlMs?: number,
   ): Promise<ManyResult<Result>[]> {
     if (keys.length === 0) return [];
     const { operations } = this.#dispatcher;
@@ -203,7 +195,7 @@ export class Calls {
       const batch = new Batch(kind, keys, values, (results) => resolve(results as ManyResult<Result>[]));
       let operation: Operation;
       try {
-        operation = this.#prepare(options, ttlMs);
+        operation = this.#prepare(options, kind === 'set');
       } catch (error) {
         for (let index = 0; index < keys.length; index++) operations.failKey(batch, index, error as MemDbError);
         return;
@@ -223,14 +215,17 @@ export class Calls {
   }
 
   /** Takes an operation from the pool and applies the options. Throws MemDbError before it takes one. */
-  #prepare(options: ReadOptions | undefined, ttlMs?: number): Operation {
+  #prepare(options: SetOptions | undefined, stores = false): Operation {
     if (this.#isClosed) throw closedError();
     const timeoutMs = this.#timeoutOf(options);
     const level = options?.consistency === undefined ? this.level : levelOf(options.consistency);
     if (options?.signal?.aborted === true) throw abortedBeforeError(options.signal);
-    const ttl = ttlMs === undefined ? 0 : checkTtlMs(ttlMs);
+    const mayExpire = stores && options !== undefined;
+    const ttlMs = mayExpire ? checkTtlMs(options.ttlMs) : 0;
+    const expiresAtMs = mayExpire ? checkExpiresAt(options) : 0;
     const operation = this.#dispatcher.operations.pool.take();
-    operation.ttlMs = ttl;
+    operation.ttlMs = ttlMs;
+    operation.expiresAtMs = expiresAtMs;
     operation.level = level;
     operation.timeoutMs = timeoutMs;
     operation.signal = options?.signal;

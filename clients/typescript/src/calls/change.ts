@@ -6,6 +6,7 @@ import {
   encodeKeyChange,
   type KeyChange,
   Opcode,
+  type SerialRequest,
   type WireStamp,
 } from '@memdb/protocol';
 import type { Key, Value } from '../options.js';
@@ -82,12 +83,16 @@ export function changeAsk(name: Key, change: Change): SerialAsk {
     expiry: expiryOf(expiry),
     tells: effect.kind === 'add' ? 'after' : 'before',
   };
-  return wireChangeAsk(name, wire, ttlMs);
+  return wireChangeAsk(name, wire, { ttlMs });
 }
 
-/** The operation for a change in protocol terms. A `ttlMs` above 0 replaces its deadline. */
-export function wireChangeAsk(name: Key, change: KeyChange, ttlMs: number): SerialAsk {
-  return keyAsk(Opcode.change, name, { expected: undefined, value: encodeKeyChange(change), ttlMs });
+/** The operation for a change in protocol terms. An `expiry` above 0 replaces its deadline. */
+export function wireChangeAsk(
+  name: Key,
+  change: KeyChange,
+  expiry: Pick<SerialRequest, 'ttlMs' | 'expiresAtMs'>,
+): SerialAsk {
+  return keyAsk(Opcode.change, name, { expected: undefined, value: encodeKeyChange(change), ...expiry });
 }
 
 /** Reads the reply to a change. */

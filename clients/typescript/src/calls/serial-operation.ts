@@ -38,7 +38,7 @@ export interface SerialAsk extends SerialName {
 export function keyAsk(
   opcode: Opcode,
   name: Key,
-  { expected, value, ttlMs }: Pick<SerialRequest, 'expected' | 'value' | 'ttlMs'>,
+  { expected, value, ttlMs, expiresAtMs = 0 }: Pick<SerialRequest, 'expected' | 'value' | 'ttlMs' | 'expiresAtMs'>,
 ): SerialAsk {
   const problem = problemOf(name);
   if (problem !== undefined) throw problem;
@@ -46,7 +46,7 @@ export function keyAsk(
   if (!isSoundKeyLength(key.length)) throw keyError(key.length);
   const namespace = Namespace.key;
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
-    encodeSerialRequest({ namespace, key, ttlMs, id, isRepeated, expected, value }, opcode === Opcode.cas);
+    encodeSerialRequest({ namespace, key, ttlMs, expiresAtMs, id, isRepeated, expected, value }, opcode === Opcode.cas);
   return { opcode, namespace, key, encode };
 }
 

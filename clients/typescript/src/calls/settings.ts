@@ -1,7 +1,7 @@
 import { Consistency, parseSecret, parseSeed, SECRET_BYTES, TTL_MS_MAX } from '@memdb/protocol';
 import { IN_FLIGHT_MAX } from '../connection/pending-replies.js';
 import { parseToken } from '../connection/session.js';
-import type { ClientOptions, ConnectOptions, ConsistencyLevel, Settings } from '../options.js';
+import type { CasOptions, ClientOptions, ConnectOptions, ConsistencyLevel, Settings } from '../options.js';
 import type { Address } from '../ports.js';
 import { badArgument } from '../request/failures.js';
 import { checkOptionNames } from './arguments.js';
@@ -102,6 +102,19 @@ export function checkTimeoutMs(timeoutMs: number): number {
 /** Checks a time to live, and returns 0 for none. Throws MemDbError `bad-request`. */
 export function checkTtlMs(ttlMs: number | undefined): number {
   return within('ttlMs', ttlMs, 0, 1, TTL_MS_MAX);
+}
+
+/** Checks option `expiresAt`, and returns it in Unix milliseconds, or 0 for none. Throws MemDbError `bad-request`. */
+export function checkExpiresAt({ ttlMs, expiresAt }: CasOptions): number {
+  if (expiresAt === undefined) return 0;
+  if (ttlMs !== undefined) throw badArgument('a value expires after ttlMs or at expiresAt: give one of them.');
+  if (expiresAt instanceof Date && expiresAt.getTime() >= 1) return expiresAt.getTime();
+  throw badArgument(`expiresAt must be a Date after 1970, such as new Date('2027-01-31T12:00Z'), not ${expiresAt}.`);
+}
+
+/** Both expiry options, checked, as a serial request takes them. */
+export function expiryOf(options: CasOptions | undefined): { readonly ttlMs: number; readonly expiresAtMs: number } {
+  return { ttlMs: checkTtlMs(options?.ttlMs), expiresAtMs: options ? checkExpiresAt(options) : 0 };
 }
 
 function within(name: string, value: number | undefined, otherwise: number, least: number, most: number): number {

@@ -2,6 +2,7 @@ import {
   areNamesakes,
   ClientHandshake,
   type ClientHandshakeResult,
+  carriesDeadline,
   decodeErrorBody,
   Feature,
   Flag,
@@ -23,6 +24,7 @@ import {
   ProtocolError,
   RequestOption,
   type Role,
+  replaceDeadlineByTtl,
   VALUE_BYTES_HARD_MAX,
   writeFrame,
   writeGetManyRequest,
@@ -222,12 +224,21 @@ export class Link implements ConnectionHandler, Carrier {
     const start = out.end;
     if (operation.prepared !== undefined) {
       writeFrame(out, header, operation.prepared.body);
+      this.#fitDeadline(operation, start);
       this.#onWritten(operation, out.end - start);
       return;
     }
     switch (operation.opcode) {
       case Opcode.set:
-        writeSetRequest(out, header, operation.level, this.#scratch, operation.value, operation.ttlMs);
+        writeSetRequest(
+          out,
+          header,
+          operation.level,
+          this.#scratch,
+          operation.value,
+          operation.ttlMs,
+          operation.expiresAtMs,
+        );
         break;
       case Opcode.getMany:
       case Opcode.setMany:
@@ -236,7 +247,17 @@ export class Link implements ConnectionHandler, Carrier {
       default:
         writeKeyRequest(out, header, operation.level, this.#scratch, this.#optionsOf(operation));
     }
+    if (operation.expiresAtMs !== 0) this.#fitDeadline(operation, start);
     this.#onWritten(operation, out.end - start);
+  }
+
+  /** A node of an older release takes no deadline, so the frame at `start` gets the time that is left. */
+  #fitDeadline(operation: Operation, start: number): void {
+    const { view } = this.#out;
+    const body = start + FRAME_HEADER_BYTES;
+    if (this.hasFeature(Feature.expiresAt) || !carriesDeadline(operation.opcode, view, body)) return;
+    // Counted from 1970, it is more than the node accepts.
+    replaceDeadlineByTtl(operation.opcode, view, body, this.#context.ports.clock.wallMs?.() ?? 0);
   }
 
   /** The `RequestOption` bits of a single-key request. Older nodes do not know option `deadline`. Hot. */
@@ -423,13 +444,13 @@ export class Link implements ConnectionHandler, Carrier {
 
   #writeBatch(operation: Operation, part: BatchPart): void {
     const { keys, values } = part.batch;
-    const { level, ttlMs } = operation;
+    const { level, ttlMs, expiresAtMs } = operation;
     if (operation.opcode === Opcode.getMany) {
       const chosen = part.indexes.map((index) => keys[index] as Key);
       writeGetManyRequest(this.#out, this.#header, level, chosen);
     } else {
       const chosen = part.indexes.map((index): [Key, Value] => [keys[index] as Key, values[index] as Value]);
-      writeSetManyRequest(this.#out, this.#header, level, chosen, ttlMs);
+      writeSetManyRequest(this.#out, this.#header, level, chosen, ttlMs, expiresAtMs);
     }
   }
 

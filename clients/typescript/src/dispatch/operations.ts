@@ -81,6 +81,7 @@ export class Operations {
     fork.level = operation.level;
     fork.isWrite = operation.isWrite;
     fork.ttlMs = operation.ttlMs;
+    fork.expiresAtMs = operation.expiresAtMs;
     fork.timeoutMs = operation.timeoutMs;
     fork.deadlineAt = operation.deadlineAt;
     fork.attempts = operation.attempts;

@@ -7,7 +7,7 @@ import { createTransport } from './node-transport.js';
 /** The real clock, timers, random source and sockets of a Node.js process. */
 export function createNodePorts(tls: TlsOptions | undefined): ClientPorts {
   return {
-    clock: { monotonicMs: () => performance.now() },
+    clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     timers: createTimers(),
     random: createRandom(),
     transport: createTransport(tls),

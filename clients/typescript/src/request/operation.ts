@@ -54,6 +54,8 @@ export class Operation {
   value: Value = '';
   /** Milliseconds until the value of a set or setMany expires; 0: never. */
   ttlMs = 0;
+  /** Instead of `ttlMs`: when it expires, in Unix milliseconds. */
+  expiresAtMs = 0;
   part: BatchPart | undefined = undefined;
   /** Undefined for a plain operation on keys. */
   prepared: PreparedRequest | undefined = undefined;
@@ -94,6 +96,7 @@ export class Operation {
     this.key = '';
     this.value = '';
     this.ttlMs = 0;
+    this.expiresAtMs = 0;
     this.part = undefined;
     this.prepared = undefined;
     this.resolve = ignore;

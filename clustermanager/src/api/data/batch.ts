@@ -2,12 +2,12 @@ import { isUtf8 } from 'node:buffer';
 import type { z } from '@hono/zod-openapi';
 import type { ReadOptions } from '@memdb/client';
 import type { Api } from '../environment.js';
-import { store } from '../expiry.js';
+import { lifetimeOf } from '../expiry.js';
 import { dataProblemOf } from '../problem.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, openData } from './data-context.js';
-import { type BatchOperation, batchResultsSchema, batchSchema, ttlMsOf } from './data-schemas.js';
+import { askedExpiry, type BatchOperation, batchResultsSchema, batchSchema } from './data-schemas.js';
 import { ReplyRoom } from './reply-room.js';
 import { deleteKey, noSuchKey } from './values.js';
 import { etagOf } from './versions.js';
@@ -63,9 +63,10 @@ async function run(
       return { status: 200, ...inJson(bytes), etag: etagOf(stamp) };
     }
     case 'set': {
-      const { value, valueBase64 = '', ttl } = operation;
+      const { value, valueBase64 = '' } = operation;
       const bytes = value ?? new Uint8Array(Buffer.from(valueBase64, 'base64'));
-      await store(await openData(context), context.world, { key, value: bytes, ttlMs: ttlMsOf(ttl) }, options);
+      const lifetime = lifetimeOf(askedExpiry(operation), context.world);
+      await (await openData(context)).set(key, bytes, { ...options, ...lifetime });
       return { status: 204 };
     }
     case 'delete':

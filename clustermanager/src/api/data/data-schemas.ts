@@ -1,6 +1,8 @@
 import { z } from '@hono/zod-openapi';
-import { parseDurationMs } from '@memdb/protocol';
+import { parseDeadlineMs, parseDurationMs } from '@memdb/protocol';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
+import type { AskedExpiry } from '../expiry.js';
+import { badRequest } from '../problem.js';
 import { exact } from '../route-parts.js';
 import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../schemas.js';
 
@@ -9,12 +11,30 @@ import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../schemas.js';
 /** A time to live. The unit is required, so that seconds cannot be mistaken for milliseconds. */
 const ttlSchema = z
   .string()
-  .refine((ttl) => (ttlMsOf(ttl) ?? 0) >= 1, 'it is a time from 1ms on with its unit, such as 500ms, 30s, 5m, 2h or 7d')
+  .refine(
+    (ttl) => (parseDurationMs(ttl) ?? 0) >= 1,
+    'it is a time from 1ms on with its unit, such as 500ms, 30s, 5m, 2h or 7d',
+  )
   .describe('time after which the value is over, such as 500ms, 30s, 1h30m or 7 days; it stays when absent');
 
-/** The milliseconds of a `ttl` such as "30s". */
-export function ttlMsOf(ttl: string | undefined): number | undefined {
-  return ttl === undefined ? undefined : parseDurationMs(ttl);
+const expiry = {
+  ttl: ttlSchema.optional(),
+  expiresAt: z.string().optional().describe('instead of ttl: when the value expires, such as 2027-01-31T12:00:00Z'),
+};
+
+/** Reads the `ttl` or `expiresAt` of a write. Throws ApiError. */
+export function askedExpiry({
+  ttl,
+  expiresAt,
+}: {
+  ttl?: string | undefined;
+  expiresAt?: string | undefined;
+}): AskedExpiry {
+  if (expiresAt === undefined) return { ttlMs: ttl === undefined ? undefined : parseDurationMs(ttl) };
+  if (ttl !== undefined) throw badRequest('Give ttl or expiresAt, not both.');
+  const ms = parseDeadlineMs(expiresAt);
+  if (typeof ms === 'string') throw badRequest(`expiresAt ${ms}.`);
+  return { expiresAt: new Date(ms) };
 }
 
 const consistency = z
@@ -23,7 +43,7 @@ const consistency = z
   .describe('replicas that answer first, or serial: linearizable; quorum when absent');
 
 export const readQuery = exact({ ...keyQuery.shape, consistency });
-export const writeQuery = exact({ ...keyQuery.shape, consistency, ttl: ttlSchema.optional() });
+export const writeQuery = exact({ ...keyQuery.shape, consistency, ...expiry });
 
 export const readHeaders = z.object({
   'if-match': z.string().optional().describe('ETags: 412 unless one is that of the value'),
@@ -63,7 +83,7 @@ export const valueSchema = z
 
 const textKey = z.string().min(1);
 
-export const pairSchema = exact({ key: textKey, value: valueSchema, ttl: ttlSchema.optional() });
+export const pairSchema = exact({ key: textKey, value: valueSchema, ...expiry });
 
 export const createSchema = z.record(z.string().min(1), valueSchema).openapi({ example: { 'user:1': 'Ada' } });
 
@@ -85,7 +105,7 @@ const batchOperationSchema = z
       ...batchKey,
       value: z.string().optional(),
       valueBase64: base64Schema.optional(),
-      ttl: ttlSchema.optional(),
+      ...expiry,
     }),
     exact({ do: z.literal('delete'), ...batchKey }),
   ])

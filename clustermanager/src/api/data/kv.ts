@@ -1,13 +1,13 @@
 import type { z } from '@hono/zod-openapi';
 import type { Api } from '../environment.js';
-import { expiryOf, store } from '../expiry.js';
+import { changeExpiryOf, lifetimeOf } from '../expiry.js';
 import { keyOf } from '../key-parameter.js';
 import { badRequest } from '../problem.js';
 import { checked, emptyResponse, failures, rawBody, rawResponse, route } from '../route-parts.js';
 import { keyParameter } from '../schemas.js';
 import { endedEarly, limitValue } from './bodies.js';
 import { type DataContext, type DataRequest, openData } from './data-context.js';
-import { readHeaders, readQuery, ttlMsOf, writeHeaders, writeQuery } from './data-schemas.js';
+import { askedExpiry, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
 import { answerValue, deleteKey, done } from './values.js';
 import { conditionFailed, conditionOf, etagOf } from './versions.js';
 
@@ -57,17 +57,18 @@ export function registerKv(api: Api, context: DataContext): void {
   });
 
   api.put(path, limitValue(context), async (request) => {
-    const { key, ttl, consistency } = asked(writeQuery, request);
+    const query = asked(writeQuery, request);
+    const { key, consistency } = query;
+    const lifetime = lifetimeOf(askedExpiry(query), context.world);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
     const value = new Uint8Array(await request.req.arrayBuffer().catch(endedEarly));
-    const ttlMs = ttlMsOf(ttl);
     const db = await openData(context);
     if (condition === undefined) {
-      await store(db, context.world, { key, value, ttlMs }, { consistency: consistency ?? 'quorum' });
+      await db.set(key, value, { consistency: consistency ?? 'quorum', ...lifetime });
       return done();
     }
     checkSerial(consistency);
-    const expiry = expiryOf(ttlMs, context.world);
+    const expiry = changeExpiryOf(lifetime);
     const { applied, stamp } = await db.change(key, { if: condition, then: { set: value }, expiry });
     if (!applied) throw conditionFailed();
     return done({ ETag: etagOf(stamp) });

@@ -1,12 +1,12 @@
 import { jsonParts, storedText } from '@memdb/protocol';
 import type { Api } from '../environment.js';
-import { store } from '../expiry.js';
+import { lifetimeOf } from '../expiry.js';
 import { JSON_FORMS } from '../json-text.js';
 import { ApiError, badRequest } from '../problem.js';
 import { emptyResponse, failures, jsonBody, noQuery, rawResponse, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { type DataContext, openData } from './data-context.js';
-import { createSchema, namedKeySchema, pairSchema, ttlMsOf } from './data-schemas.js';
+import { askedExpiry, createSchema, namedKeySchema, pairSchema } from './data-schemas.js';
 import { answerValue, deleteKey, done } from './values.js';
 
 /** Unlike a 204, a 201 has to state that its body is empty. */
@@ -52,9 +52,10 @@ export function registerPlain(api: Api, context: DataContext): void {
   const limitPair = limitJson(context, JSON_FORMS.value);
 
   api.openapi(route({ ...set, middleware: limitPair }), async (request) => {
-    const { key, ttl } = request.req.valid('json');
+    const pair = request.req.valid('json');
+    const lifetime = lifetimeOf(askedExpiry(pair), context.world);
     const { source = '' } = jsonParts(await request.req.text()).find(({ name }) => name === 'value') ?? {};
-    await store(await openData(context), context.world, { key, value: storedText(source), ttlMs: ttlMsOf(ttl) });
+    await (await openData(context)).set(pair.key, storedText(source), { ...lifetime });
     return done() as never;
   });
 

@@ -1,12 +1,12 @@
 import type { z } from '@hono/zod-openapi';
-import type { Client } from '@memdb/client';
+import type { Lifetime } from '@memdb/protocol';
 import { explainKey } from '../../cluster/explain.js';
 import { showKey, showValue } from '../../cluster/shown-value.js';
 import { VALUE_BYTES_MAX } from '../../limits.js';
 import { auditKey, runAction } from '../action.js';
 import { type ApiContext, dataLink } from '../context.js';
 import type { Api } from '../environment.js';
-import { expiryOf, store } from '../expiry.js';
+import { lifetimeOf } from '../expiry.js';
 import { keyOf } from '../key-parameter.js';
 import { ApiError } from '../problem.js';
 import { jsonBody, noBody, responses, route } from '../route-parts.js';
@@ -72,7 +72,7 @@ export function registerKeys(api: Api, context: ApiContext): void {
     const value = valueBytes(request.req.valid('json'));
     const expiry = request.req.valid('json');
     const act = async (): Promise<object> => {
-      await store(dataLink(context).open, context.world, { key, value, ttlMs: await timeOf(context, key, expiry) });
+      await dataLink(context).open.set(key, value, { ...(await timeOf(context, key, expiry)) });
       return { ...showKey(key), stored: true };
     };
     return (await runAction(request, context, { name: 'set', fields: auditKey(key), act })) as never;
@@ -90,8 +90,8 @@ export function registerKeys(api: Api, context: ApiContext): void {
     const { expected, next, ...expiry } = request.req.valid('json');
     const wanted = { expected: givenBytes(expected), next: givenBytes(next) };
     const act = async (): Promise<object> => {
-      const ttlMs = await timeOf(context, key, expiry);
-      const { applied, actualBytes, stamp } = await compareAndSet(context, key, wanted, ttlMs);
+      const lifetime = await timeOf(context, key, expiry);
+      const { applied, actualBytes, stamp } = await dataLink(context).open.compareAndSet(key, wanted, { ...lifetime });
       const actual = actualBytes === undefined ? null : showValue(actualBytes);
       return { ...showKey(key), applied, actual, stamp: { ...stamp } };
     };
@@ -99,34 +99,16 @@ export function registerKeys(api: Api, context: ApiContext): void {
   });
 }
 
-/** A `cas` carries only a time to live, so one with a far deadline runs as the equivalent `change`. */
-async function compareAndSet(
-  context: ApiContext,
-  key: Uint8Array,
-  wanted: Readonly<Record<'expected' | 'next', Uint8Array | undefined>>,
-  ttlMs: number | undefined,
-): Promise<Pick<Awaited<ReturnType<Client['compareAndSet']>>, 'applied' | 'actualBytes' | 'stamp'>> {
-  const db = dataLink(context).open;
-  const { expected, next } = wanted;
-  const expiry = expiryOf(ttlMs, context.world);
-  if (expiry !== 'never' && 'ttlMs' in expiry) return await db.compareAndSet(key, wanted, expiry);
-  if (expiry === 'never' || next === undefined) return await db.compareAndSet(key, wanted, {});
-  const condition = expected === undefined ? 'absent' : { value: expected };
-  const { applied, beforeBytes, stamp } = await db.change(key, { if: condition, then: { set: next }, expiry });
-  return { applied, actualBytes: applied ? undefined : beforeBytes, stamp };
-}
-
-/** The TTL for a write: the given one, or with `keepExpiry` the time that the current value has left. */
+/** The lifetime for a write: the given one, or with `keepExpiry` the deadline of the current value. */
 async function timeOf(
   context: ApiContext,
   key: Uint8Array,
-  { ttlMs: given, keepExpiry }: GivenExpiry,
-): Promise<number | undefined> {
-  if (keepExpiry !== true) return given;
+  { ttlMs, keepExpiry }: GivenExpiry,
+): Promise<Lifetime | undefined> {
+  if (keepExpiry !== true) return lifetimeOf({ ttlMs }, context.world);
   const { expiresAt } = await dataLink(context).open.getVersion(key);
   if (expiresAt === undefined) return undefined;
-  const ttlMs = expiresAt.getTime() - context.world.wallMs();
-  if (ttlMs >= 1) return ttlMs;
+  if (expiresAt.getTime() > context.world.wallMs()) return { expiresAt };
   throw new ApiError(
     409,
     'expired',

@@ -3,6 +3,7 @@ package memdb.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
+import java.time.Instant;
 
 /** Argument checks and UTF-8 conversion. Each check throws a MemDbException that says what to change. */
 final class Arguments {
@@ -26,6 +27,15 @@ final class Arguments {
 
   static long ttlMs(Duration ttl) {
     return milliseconds("ttl", ttl, Wire.TTL_MS_MAX);
+  }
+
+  /** Unix milliseconds. A fraction is rounded up, so that no value expires early. */
+  static long deadlineMs(Instant deadline) {
+    if (given("deadline", deadline).isAfter(Instant.EPOCH)
+        && !deadline.isAfter(Instant.ofEpochMilli(Wire.DEADLINE_MS_MAX))) {
+      return deadline.plusNanos(999_999).toEpochMilli();
+    }
+    throw Failures.badArgument("expiresAt must be a time from 1970 to the year 275760, not " + deadline + ".");
   }
 
   /** A key that is written, or the name of a counter. */

@@ -27,7 +27,7 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
 
   final boolean isWrite;
   final Consistency consistency;
-  final long ttlMs;
+  final Expiry expiry;
   /** The operations that carry keys of this batch. */
   final Set<BatchOperation> operations = new LinkedHashSet<>();
   private final long timeoutMs;
@@ -43,7 +43,7 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
     this.convert = convert;
     consistency = choices.consistencyOr(engine.settings.consistency());
     timeoutMs = choices.timeoutMsOr(engine.settings.timeoutMs());
-    ttlMs = choices.ttlMs;
+    expiry = choices.expiry;
     results = new ArrayList<>(Collections.nCopies(items.size(), null));
     missing = items.size();
     for (int index = 0; index < items.size(); index++) items.get(index).index = index;

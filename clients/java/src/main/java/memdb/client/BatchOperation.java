@@ -10,7 +10,7 @@ import java.util.Map;
  * as many go together as one frame may carry.
  */
 final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
-  /** Bytes that a frame has for items. Consistency and count take 4 bytes, a time to live 8. */
+  /** Bytes that a frame has for items. Consistency and count take 4 bytes, an expiry 8. */
   private static final int ITEMS_BYTES_MAX = Wire.FRAME_BYTES_FLOOR - Wire.HEADER_BYTES - 4 - 8;
   /** Bytes of the length fields before an item of setMany. An item of getMany needs fewer. */
   private static final int ITEM_FIXED_BYTES = 8;
@@ -134,12 +134,12 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     if (isAlone) {
       Batch.Item item = items.get(0);
       return isWrite()
-          ? BatchRequests.setAlone(level, item.key, item.value, batch.ttlMs)
+          ? BatchRequests.setAlone(level, item.key, item.value, batch.expiry)
           : BatchRequests.getAlone(level, item.key);
     }
     List<byte[]> keys = items.stream().map(item -> item.key).toList();
     if (!isWrite()) return BatchRequests.getMany(level, keys);
-    return BatchRequests.setMany(level, keys, items.stream().map(item -> item.value).toList(), batch.ttlMs);
+    return BatchRequests.setMany(level, keys, items.stream().map(item -> item.value).toList(), batch.expiry);
   }
 
   /** A new operation for some keys, with this one's deadline and earlier attempts. */

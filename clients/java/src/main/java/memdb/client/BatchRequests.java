@@ -21,11 +21,10 @@ final class BatchRequests {
     return new Request<>(Wire.GET_MANY, Request.Kind.READ, body.finish(), null, frame -> answers(frame, keys.size()));
   }
 
-  static Request<List<Answer>> setMany(int level, List<byte[]> keys, List<byte[]> values, long ttlMs) {
-    int length = ttlMs == 0 ? 4 : 12;
+  static Request<List<Answer>> setMany(int level, List<byte[]> keys, List<byte[]> values, Expiry expiry) {
+    int length = 4 + expiry.bytes();
     for (int at = 0; at < keys.size(); at++) length += 8 + keys.get(at).length + values.get(at).length;
-    BodyWriter body = new BodyWriter(length).u8(level).u8(ttlMs == 0 ? 0 : Wire.OPTION_TTL).u16(keys.size());
-    if (ttlMs != 0) body.u64(ttlMs);
+    BodyWriter body = expiry.writeTo(new BodyWriter(length).u8(level).u8(expiry.option()).u16(keys.size()));
     for (int at = 0; at < keys.size(); at++) {
       body.u16(keys.get(at).length).u16(0).u32(values.get(at).length).bytes(keys.get(at)).bytes(values.get(at));
     }
@@ -38,8 +37,8 @@ final class BatchRequests {
   }
 
   /** One key of a batch as a plain set, which may carry the longest value that the node allows. */
-  static Request<List<Answer>> setAlone(int level, byte[] key, byte[] value, long ttlMs) {
-    return alone(KeyRequests.set(level, key, value, ttlMs), done -> NOTHING);
+  static Request<List<Answer>> setAlone(int level, byte[] key, byte[] value, Expiry expiry) {
+    return alone(KeyRequests.set(level, key, value, expiry), done -> NOTHING);
   }
 
   private static <T> Request<List<Answer>> alone(Request<T> plain, Function<T, Answer> answer) {

@@ -46,8 +46,8 @@ final class Calls {
     Consistency consistency = choices.consistencyOr(settings.consistency());
     Arguments.key(key);
     Arguments.value(value);
-    if (consistency == Consistency.SERIAL) return serial(SerialRequest.set(key, value, choices.ttlMs), choices);
-    return plain(KeyRequests.set(consistency.level, key, value, choices.ttlMs), choices);
+    if (consistency == Consistency.SERIAL) return serial(SerialRequest.set(key, value, choices.expiry), choices);
+    return plain(KeyRequests.set(consistency.level, key, value, choices.expiry), choices);
   }
 
   Call<Void> delete(byte[] key, Option[] options) {
@@ -147,7 +147,7 @@ final class Calls {
   private static SerialRequest<CasResult> casRequest(byte[] key, byte[] expected, byte[] next, Choices choices) {
     if (expected != null) Arguments.value(expected);
     if (next != null) Arguments.value(next);
-    return SerialRequest.cas(Arguments.key(key), expected, next, choices.ttlMs);
+    return SerialRequest.cas(Arguments.key(key), expected, next, choices.expiry);
   }
 
   private <T> Call<T> plain(Request<T> request, Choices choices) {

@@ -9,14 +9,15 @@ import java.util.stream.Collectors;
 final class Choices {
   static final Set<NamedOption.Name> TIMEOUT = taking();
   static final Set<NamedOption.Name> CONSISTENCY = taking(NamedOption.Name.CONSISTENCY);
-  static final Set<NamedOption.Name> CONSISTENCY_AND_TTL = taking(NamedOption.Name.CONSISTENCY, NamedOption.Name.TTL);
-  static final Set<NamedOption.Name> TTL = taking(NamedOption.Name.TTL);
+  static final Set<NamedOption.Name> CONSISTENCY_AND_TTL =
+      taking(NamedOption.Name.CONSISTENCY, NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
+  static final Set<NamedOption.Name> TTL = taking(NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
   static final Set<NamedOption.Name> REPLIES = taking(NamedOption.Name.REPLIES);
   static final Set<NamedOption.Name> FROM = taking(NamedOption.Name.FROM);
 
   private Consistency consistency;
   private long timeoutMs;
-  long ttlMs;
+  Expiry expiry = Expiry.NEVER;
   /** As on the wire: 0 asks for a majority. */
   int replies;
   String from;
@@ -30,7 +31,8 @@ final class Choices {
       switch (name) {
         case CONSISTENCY -> consistency = (Consistency) option;
         case TIMEOUT -> timeoutMs = named.number();
-        case TTL -> ttlMs = named.number();
+        case TTL -> choose(Expiry.after(named.number()));
+        case EXPIRES_AT -> choose(Expiry.at(named.number()));
         case REPLIES -> replies = (int) named.number();
         case FROM -> from = named.text();
       }
@@ -45,6 +47,13 @@ final class Choices {
     return timeoutMs == 0 ? otherwise : timeoutMs;
   }
 
+  private void choose(Expiry chosen) {
+    if (expiry != Expiry.NEVER && expiry.option() != chosen.option()) {
+      throw Failures.badArgument("A value expires after a ttl or at expiresAt: give one of them.");
+    }
+    expiry = chosen;
+  }
+
   private static Set<NamedOption.Name> taking(NamedOption.Name... names) {
     return EnumSet.of(NamedOption.Name.TIMEOUT, names);
   }
@@ -55,6 +64,6 @@ final class Choices {
   }
 
   private static String word(NamedOption.Name name) {
-    return name.name().toLowerCase(Locale.ROOT);
+    return name == NamedOption.Name.EXPIRES_AT ? "expiresAt" : name.name().toLowerCase(Locale.ROOT);
   }
 }

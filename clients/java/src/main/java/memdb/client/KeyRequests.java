@@ -32,8 +32,8 @@ final class KeyRequests {
     return read(Wire.QUORUM_GET, replies, Wire.OPTION_DEADLINE, key, KeyRequests::quorumResult);
   }
 
-  static Request<Void> set(int level, byte[] key, byte[] value, long ttlMs) {
-    byte[] body = headWithTtl(level, 0, key, ttlMs, value.length).bytes(value).finish();
+  static Request<Void> set(int level, byte[] key, byte[] value, Expiry expiry) {
+    byte[] body = headWithTtl(level, 0, key, expiry, value.length).bytes(value).finish();
     return new Request<>(Wire.SET, Request.Kind.WRITE, body, Request.Target.key(key), KeyRequests::confirmed);
   }
 
@@ -59,9 +59,8 @@ final class KeyRequests {
     return new BodyWriter(4 + key.length + moreBytes).u8(level).u8(options).u16(key.length).bytes(key);
   }
 
-  static BodyWriter headWithTtl(int level, int options, byte[] key, long ttlMs, int moreBytes) {
-    if (ttlMs == 0) return head(level, options, key, moreBytes);
-    return head(level, options | Wire.OPTION_TTL, key, 8 + moreBytes).u64(ttlMs);
+  static BodyWriter headWithTtl(int level, int options, byte[] key, Expiry expiry, int moreBytes) {
+    return expiry.writeTo(head(level, options | expiry.option(), key, expiry.bytes() + moreBytes));
   }
 
   /** The amount travels as a sign and an unsigned number, so Math.abs gives the right bits for Long.MIN_VALUE too. */

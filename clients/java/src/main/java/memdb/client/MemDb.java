@@ -104,8 +104,8 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
-   * Stores the value under the key. It takes a {@link Consistency} and {@link Option#ttl}. A failure of unknown outcome
-   * means that the value may have been stored, or may yet be.
+   * Stores the value under the key. It takes a {@link Consistency}, and {@link Option#ttl} or {@link Option#expiresAt}.
+   * A failure of unknown outcome means that the value may have been stored, or may yet be.
    */
   public void set(String key, String value, Option... options) {
     set(Arguments.bytes(key), Arguments.bytes(value), options);
@@ -133,7 +133,7 @@ public final class MemDb implements AutoCloseable {
 
   /**
    * Sets the key if it holds what is expected. The call is linearizable, and the key is a serial key from then on. It
-   * takes {@link Option#ttl}.
+   * takes {@link Option#ttl} or {@link Option#expiresAt}.
    *
    * @param expected the value that the key must have; null where it must have none
    * @param next the new value; null deletes the key

@@ -1,6 +1,7 @@
 package memdb.client;
 
 import java.time.Duration;
+import java.time.Instant;
 
 /**
  * An optional last argument of a call: a {@link Consistency}, or the result of a method here. A call refuses an option
@@ -22,6 +23,11 @@ public sealed interface Option permits Consistency, NamedOption {
   /** The time to live of the value that is set: from 1 ms to 3650 days. By default the value never expires. */
   static Option ttl(Duration ttl) {
     return new NamedOption(NamedOption.Name.TTL, Arguments.ttlMs(ttl), null);
+  }
+
+  /** When the value that is set expires, instead of a {@link #ttl}. If that has passed, it is absent at once. */
+  static Option expiresAt(Instant deadline) {
+    return new NamedOption(NamedOption.Name.EXPIRES_AT, Arguments.deadlineMs(deadline), null);
   }
 
   /** How many replicas must answer a {@code quorumGet}, from 1 to 7. The default is a majority. */

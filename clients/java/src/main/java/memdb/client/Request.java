@@ -1,5 +1,7 @@
 package memdb.client;
 
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.function.Function;
 
 /**
@@ -53,12 +55,26 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
     }
   }
 
-  /** The body for a node with these features. A node of an earlier release does not tell when a value expires. */
+  /**
+   * The body for a node with these features. A node of an earlier release does not tell when a value expires, and takes
+   * only a time to live.
+   */
   byte[] bodyFor(int features) {
+    boolean mayExpire = opcode == Wire.SET || opcode == Wire.SET_MANY || opcode == Wire.CAS;
+    if (mayExpire && (body[1] & Wire.OPTION_EXPIRES_AT) != 0 && (features & Wire.FEATURE_EXPIRES_AT) == 0) {
+      return withTimeLeft();
+    }
     boolean asksDeadline = (opcode == Wire.GET || opcode == Wire.QUORUM_GET) && (body[1] & Wire.OPTION_DEADLINE) != 0;
     if (!asksDeadline || (features & Wire.FEATURE_DEADLINE) != 0) return body;
     byte[] older = body.clone();
     older[1] &= ~Wire.OPTION_DEADLINE;
     return older;
+  }
+
+  private byte[] withTimeLeft() {
+    ByteBuffer older = ByteBuffer.wrap(body.clone()).order(ByteOrder.LITTLE_ENDIAN);
+    int at = 4 + (opcode == Wire.SET_MANY ? 0 : older.getChar(2));
+    older.put(1, (byte) (body[1] & ~Wire.OPTION_EXPIRES_AT | Wire.OPTION_TTL));
+    return older.putLong(at, Math.max(1, older.getLong(at) - System.currentTimeMillis())).array();
   }
 }

@@ -14,24 +14,25 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   /** {@code isApplied} is false if the operation's condition did not hold. */
   record Answer<T>(T result, boolean isApplied) {}
 
-  static SerialRequest<Void> set(byte[] key, byte[] value, long ttlMs) {
-    return onKey(Wire.SET, 0, key, ttlMs, NOTHING, value, KeyRequests::confirmed);
+  static SerialRequest<Void> set(byte[] key, byte[] value, Expiry expiry) {
+    return onKey(Wire.SET, 0, key, expiry, NOTHING, value, KeyRequests::confirmed);
   }
 
   static SerialRequest<Void> delete(byte[] key) {
-    return onKey(Wire.DELETE, 0, key, 0, NOTHING, NOTHING, KeyRequests::confirmed);
+    return onKey(Wire.DELETE, 0, key, Expiry.NEVER, NOTHING, NOTHING, KeyRequests::confirmed);
   }
 
   /** Null stands for a key without a value. */
-  static SerialRequest<CasResult> cas(byte[] key, byte[] expected, byte[] next, long ttlMs) {
+  static SerialRequest<CasResult> cas(byte[] key, byte[] expected, byte[] next, Expiry expiry) {
     int options = (expected == null ? 0 : Wire.OPTION_EXPECTED) | (next == null ? Wire.OPTION_DELETES : 0);
     byte[] compared = expected == null ? NOTHING : expected;
     byte[] comparison = new BodyWriter(4 + compared.length).u32(compared.length).bytes(compared).finish();
-    return onKey(Wire.CAS, options, key, ttlMs, comparison, next == null ? NOTHING : next, SerialRequest::casResult);
+    return onKey(Wire.CAS, options, key, expiry, comparison, next == null ? NOTHING : next, SerialRequest::casResult);
   }
 
   static SerialRequest<ChangeResult> change(byte[] key, Change change) {
-    return onKey(Wire.CHANGE, 0, key, change.ttlMs, NOTHING, change.encode(), frame -> changeResult(frame, change));
+    Expiry ttl = Expiry.after(change.ttlMs);
+    return onKey(Wire.CHANGE, 0, key, ttl, NOTHING, change.encode(), frame -> changeResult(frame, change));
   }
 
   static SerialRequest<Long> add(byte[] name, long amount, boolean subtracts) {
@@ -87,9 +88,9 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   }
 
   private static <T> SerialRequest<T> onKey(
-      int opcode, int options, byte[] key, long ttlMs, byte[] comparison, byte[] value, Function<Frame, T> reader) {
+      int opcode, int options, byte[] key, Expiry expiry, byte[] comparison, byte[] value, Function<Frame, T> reader) {
     int moreBytes = ID_BYTES + comparison.length + value.length;
-    byte[] body = KeyRequests.headWithTtl(SERIAL, options | Wire.OPTION_OPERATION, key, ttlMs, moreBytes)
+    byte[] body = KeyRequests.headWithTtl(SERIAL, options | Wire.OPTION_OPERATION, key, expiry, moreBytes)
         .zeros(ID_BYTES).bytes(comparison).bytes(value).finish();
     return new SerialRequest<>(opcode, Request.Target.key(key), body, body.length - moreBytes, reader);
   }

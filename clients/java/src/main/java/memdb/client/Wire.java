@@ -44,15 +44,17 @@ final class Wire {
   static final int OPTION_DELETES = 16;
   static final int OPTION_COUNTER = 32;
   static final int OPTION_DEADLINE = 64;
+  static final int OPTION_EXPIRES_AT = 128;
 
   static final int FEATURE_DEADLINE = 512;
   private static final int FEATURE_CHANGE = 1024;
   private static final int FEATURE_COUNTER_SCAN = 2048;
   private static final int FEATURE_WATCH = 4096;
   static final int FEATURE_DISKLESS = 16_384;
+  static final int FEATURE_EXPIRES_AT = 65_536;
   /** Nodes of the first release refuse a peer that lacks one of the nine lowest bits. */
-  static final int FEATURES =
-      511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN | FEATURE_WATCH | FEATURE_DISKLESS;
+  static final int FEATURES = 511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN
+      | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT;
 
   static final int ALL_REPLIES = 255;
   static final int REPLICAS_MAX = 7;
@@ -68,6 +70,8 @@ final class Wire {
   /** The longest reply: a quorumGet in which every replica holds a different version of the longest value. */
   static final int REPLY_BYTES_MAX = HEADER_BYTES + 20 + REPLICAS_MAX * (20 + VALUE_BYTES_MAX);
   static final long TTL_MS_MAX = 315_360_000_000L;
+  /** The latest deadline in Unix milliseconds, in the year 275760. */
+  static final long DEADLINE_MS_MAX = 8_640_000_000_000_000L;
   static final long COUNTER_MAX = (1L << 53) - 1;
 
   private Wire() {}

@@ -39,6 +39,9 @@ class ArgumentsTest extends WithFakeNodes {
     bad("addPlain takes the other consistencies", () -> db.counter("c").add(1, Consistency.ONE));
     bad("addPlain is never serial", () -> db.counter("c").addPlain(1, Consistency.SERIAL));
     bad("ttl must be from 1 ms to 3650 days", () -> Option.ttl(Duration.ZERO));
+    bad("expiresAt must be a time from 1970", () -> Option.expiresAt(Instant.EPOCH));
+    bad("expiresAt must be a time from 1970", () -> Option.expiresAt(Instant.MAX));
+    bad("give one of them", () -> db.set("k", "v", Option.ttl(Duration.ofDays(1)), Option.expiresAt(Instant.now())));
     bad("timeout must be from 1 ms to 24 days", () -> Option.timeout(Duration.ofSeconds(Long.MAX_VALUE)));
     bad("replies must be from 1 to 7", () -> Option.replies(8));
     bad("from is the token of an event", () -> db.watch("", Option.from("no token")));

@@ -92,6 +92,19 @@ class ClusterTest {
   }
 
   @Test
+  void deadlinesAreStoredToTheMillisecond() {
+    Instant deadline = Instant.ofEpochMilli(System.currentTimeMillis() + 3_600_000);
+    Option option = Option.expiresAt(deadline.minusNanos(1));
+    db.set("deadline/set", "v", option);
+    db.setMany(Map.of("deadline/many", "v"), option);
+    db.set("deadline/serial", "v", Consistency.SERIAL, option);
+    db.cas("deadline/cas", null, "v", option);
+    for (String name : List.of("set", "many", "serial", "cas")) {
+      assertEquals(Optional.of(deadline), db.getVersion("deadline/" + name).expiresAt(), name);
+    }
+  }
+
+  @Test
   void batchesAndScans() {
     Map<String, String> entries = new TreeMap<>();
     for (int at = 0; at < 5000; at++) entries.put("many/" + at, "value " + at);
@@ -146,7 +159,7 @@ class ClusterTest {
 
   @Test
   void resolveTellsWhatBecameOfAnOperation() {
-    SerialRequest<CasResult> cas = SerialRequest.cas(Arguments.bytes("resolve"), null, new byte[1], 0);
+    SerialRequest<CasResult> cas = SerialRequest.cas(Arguments.bytes("resolve"), null, new byte[1], Expiry.NEVER);
     Engine engine = MemDb.builder(URL).connectTimeout(Checks.PATIENCE).token(db.token()).build();
     engine.open();
     byte[] sent = engine.loop.get(engine.session::nextOperationId);

@@ -20,7 +20,9 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.regex.Pattern;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -31,6 +33,22 @@ class GoldenBytesTest {
   private static final byte[] K = bytes("k");
 
   private final ProtocolDocument document = new ProtocolDocument();
+
+  @Test
+  void aNodeOfAnEarlierReleaseGetsTheTimeThatIsLeft() {
+    List<Function<Expiry, Request<?>>> writes = List.of(
+        expiry -> KeyRequests.set(2, K, K, expiry),
+        expiry -> BatchRequests.setMany(2, List.of(K), List.of(K), expiry),
+        expiry -> SerialRequest.cas(K, K, K, expiry).copy(ID, true, 0));
+    for (Function<Expiry, Request<?>> write : writes) {
+      long beganMs = System.currentTimeMillis();
+      Request<?> request = write.apply(Expiry.at(beganMs + TWO_32));
+      byte[] older = request.bodyFor(Wire.FEATURES & ~Wire.FEATURE_EXPIRES_AT);
+      assertTrue(LongStream.rangeClosed(TWO_32 - (System.currentTimeMillis() - beganMs), TWO_32)
+          .anyMatch(leftMs -> Arrays.equals(older, write.apply(Expiry.after(leftMs)).body())));
+      assertArrayEquals(write.apply(Expiry.at(beganMs + TWO_32)).body(), request.bodyFor(Wire.FEATURES));
+    }
+  }
 
   @Test
   void everyExampleForClientsHolds() {
@@ -69,7 +87,7 @@ class GoldenBytesTest {
     int refused = damage("quorum-get-reply", KeyRequests.quorumGet(0, K))
         + damage("get-reply", KeyRequests.getVersion(2, K))
         + damage("get-many-reply", BatchRequests.getMany(1, List.of(K, K)))
-        + damage("set-many-reply", BatchRequests.setMany(1, List.of(K, K), List.of(K, K), 0))
+        + damage("set-many-reply", BatchRequests.setMany(1, List.of(K, K), List.of(K, K), Expiry.NEVER))
         + damage("scan-reply", ScanPlace.START.request(Wire.SCAN, K))
         + damage("watch-reply", WatchMessages.request(new WatchState(false, K, null).ask(1), 0))
         + damage("change-reply", SerialRequest.change(K, Change.add(1)).copy(ID, false, 0))
@@ -93,9 +111,10 @@ class GoldenBytesTest {
     assertEquals(Optional.empty(), read(get, "get-absent"));
     assertEquals(new Version(bytes("Ada"), new Stamp(TWO_32 + 3, 2), 0),
         read(KeyRequests.getVersion(2, K), "get-reply"));
-    Request<Void> set = KeyRequests.set(Consistency.ALL.level, K, new byte[] {0, -1}, 0);
+    Request<Void> set = KeyRequests.set(Consistency.ALL.level, K, new byte[] {0, -1}, Expiry.NEVER);
     assertFrame("set", set, 8, 0, 12);
-    assertFrame("set-expiring", KeyRequests.set(2, K, bytes("v"), TWO_32 + 10_000), 8, 0, 12);
+    assertFrame("set-expiring", KeyRequests.set(2, K, bytes("v"), Expiry.after(TWO_32 + 10_000)), 8, 0, 12);
+    assertFrame("set-deadline", KeyRequests.set(2, K, bytes("v"), Expiry.at(4_102_444_800_000L)), 8, 0, 12);
     assertNull(read(set, "set-reply"));
     MemDbException error =
         Checks.is(ErrorCode.UNAVAILABLE, Outcome.NOT_APPLIED, document.frame("error-reply").body().error());
@@ -118,9 +137,9 @@ class GoldenBytesTest {
     assertEquals(Arrays.asList("x", null),
         read(get, "get-many-reply").stream().map(one -> Arguments.text(one.value())).toList());
     Request<List<BatchRequests.Answer>> set =
-        BatchRequests.setMany(2, List.of(bytes("a"), bytes("b")), List.of(bytes("x"), bytes("")), 0);
+        BatchRequests.setMany(2, List.of(bytes("a"), bytes("b")), List.of(bytes("x"), bytes("")), Expiry.NEVER);
     assertFrame("set-many", set, 11, 0, 22);
-    Request<?> expiring = BatchRequests.setMany(2, List.of(bytes("a")), List.of(bytes("x")), 10_000);
+    Request<?> expiring = BatchRequests.setMany(2, List.of(bytes("a")), List.of(bytes("x")), Expiry.after(10_000));
     assertFrame("set-many-expiring", expiring, 11, 0, 22);
     List<BatchRequests.Answer> answers = read(set, "set-many-reply");
     assertNull(answers.get(0).error());
@@ -128,12 +147,13 @@ class GoldenBytesTest {
   }
 
   private void serialOperations() {
-    SerialRequest<CasResult> cas = SerialRequest.cas(K, bytes("free"), bytes("held"), 60_000);
+    SerialRequest<CasResult> cas = SerialRequest.cas(K, bytes("free"), bytes("held"), Expiry.after(60_000));
     assertArrayEquals(document.bytes("cas"), cas.copy(ID, true, 1).body());
     CasResult found = cas.reader().apply(document.body("cas-reply"));
     assertEquals(List.of(false, Optional.of("held"), new Stamp(90, 2)),
         List.of(found.applied(), found.actual(), found.stamp()));
-    assertArrayEquals(document.bytes("serial-set"), SerialRequest.set(K, bytes("v"), 0).copy(ID, false, 0).body());
+    assertArrayEquals(document.bytes("serial-set"),
+        SerialRequest.set(K, bytes("v"), Expiry.NEVER).copy(ID, false, 0).body());
     assertEquals(Resolution.APPLIED,
         SerialRequest.resolve(cas.operationId(ID)).reader().apply(document.body("resolve-reply")));
     SerialRequest<ChangeResult> change =
@@ -200,7 +220,7 @@ class GoldenBytesTest {
     Handshake own =
         new Handshake("k1", counting(0), identity, cluster, into -> System.arraycopy(random.remove(), 0, into, 0, 32));
     byte[] ofClient = new BodyWriter(120)
-        .u16(0x0101).u8(1).u8(2).u32(8191 + 16_384).bytes(Arrays.copyOfRange(hello, 8, 40)).zeros(12)
+        .u16(0x0101).u8(1).u8(2).u32(8191 + 16_384 + 65_536).bytes(Arrays.copyOfRange(hello, 8, 40)).zeros(12)
         .bytes(Arrays.copyOfRange(hello, 52, 118)).u16(0)
         .finish();
     assertArrayEquals(ofClient, own.hello);

@@ -1,0 +1,31 @@
+import { readCounter, writeCounter } from './frame.js';
+import { KEY_REQUEST_FIXED_BYTES } from './limits.js';
+import { Opcode, RequestOption } from './opcodes.js';
+
+/**
+ * A write says when its value expires in one u64: a time to live (option `ttl`), or a deadline in Unix milliseconds
+ * (option `expiresAt`).
+ */
+
+/** The option for a write that has at most one of the two; 0 stands for neither. Hot. */
+export function expiryOption(ttlMs: number, expiresAtMs: number): number {
+  return expiresAtMs !== 0 ? RequestOption.expiresAt : ttlMs !== 0 ? RequestOption.ttl : 0;
+}
+
+/** Whether the request whose body begins at `body` has option `expiresAt`. Hot. */
+export function carriesDeadline(opcode: number, view: DataView, body: number): boolean {
+  const mayExpire =
+    opcode === Opcode.set || opcode === Opcode.setMany || opcode === Opcode.cas || opcode === Opcode.change;
+  return mayExpire && (view.getUint8(body + 1) & RequestOption.expiresAt) !== 0;
+}
+
+/**
+ * Rewrites a request that `carriesDeadline` for a node without feature `expiresAt`: it gets the time that is left at
+ * `nowMs` (Unix milliseconds). That node refuses more than `TTL_MS_MAX`.
+ */
+export function replaceDeadlineByTtl(opcode: number, view: DataView, body: number, nowMs: number): void {
+  const keyBytes = opcode === Opcode.setMany ? 0 : view.getUint16(body + 2, true);
+  const at = body + KEY_REQUEST_FIXED_BYTES + keyBytes;
+  view.setUint8(body + 1, (view.getUint8(body + 1) & ~RequestOption.expiresAt) | RequestOption.ttl);
+  writeCounter(view, at, Math.max(1, readCounter(view, at) - Math.ceil(nowMs)));
+}
