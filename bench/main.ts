@@ -1,7 +1,7 @@
 /** `npm run bench`: starts peers and servers, measures them beside each other, prints what came out. */
 import { writeFileSync } from 'node:fs';
 import { Children } from './children.js';
-import type { Context } from './context.js';
+import { attempt, type Context } from './context.js';
 import { machineTicks } from './cpu-time.js';
 import { describeMachine } from './machine.js';
 import { type Options, type Part, parseOptions, USAGE } from './options.js';
@@ -26,8 +26,10 @@ import { sizeRows } from './rows/sizes.js';
 import { speedRows } from './rows/speed.js';
 import { versusRows } from './rows/versus.js';
 import { watchRows } from './rows/watch.js';
+import { workloadRows } from './rows/workloads.js';
 
 const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
+  workloads: workloadRows,
   speed: speedRows,
   processes: processRows,
   durable: durableRows,
@@ -57,18 +59,7 @@ async function measure(options: Options, children: Children): Promise<Results> {
   };
   const context: Context = { children, options, rows: [], notes: [], missing: [], progress };
   if (options.parts.includes('speed')) await measureCeiling(context);
-  for (const part of options.parts) {
-    try {
-      await MEASURE[part](context);
-    } catch (error) {
-      // The other parts stand by themselves: a run of minutes is not lost for one of them.
-      const message = error instanceof Error ? error.message : String(error);
-      context.notes.push(`failed: ${part}: ${message}`);
-      progress(`failed: ${part}: ${message}`);
-      process.exitCode = 1;
-      await children.killAll();
-    }
-  }
+  for (const part of options.parts) await attempt(context, part, () => MEASURE[part](context));
   const { rows, notes, missing } = context;
   const after = machineTicks();
   const stolen = Math.round((100 * (after.stolen - before.stolen)) / (after.all - before.all));

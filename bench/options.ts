@@ -2,8 +2,11 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { type Choices, parseChoices } from './choices.js';
+import { WORKLOAD_CHOICES } from './rows/workload-loads.js';
 
 export const PARTS = [
+  'workloads',
   'speed',
   'processes',
   'durable',
@@ -28,7 +31,9 @@ export type Part = (typeof PARTS)[number];
 
 const OF_ALL: readonly Part[] = PARTS.filter((part) => part !== 'versus');
 /** What is left out of `node`: latency beside the work of others or none, and what takes many minutes. */
-const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>(['latency', 'scan', 'join', 'watch', 'scale']);
+const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>(['latency', 'scan', 'join', 'watch', 'scale', 'workloads']);
+/** The parts whose rows can be chosen. */
+const OFFERED: { readonly [Name in Part]?: Choices } = { workloads: WORKLOAD_CHOICES };
 
 export interface Options {
   readonly parts: readonly Part[];
@@ -36,9 +41,13 @@ export interface Options {
   readonly rounds: number;
   /** Length of one round. */
   readonly seconds: number;
+  /** The rows that were asked for. */
+  readonly choices: Choices;
+  /** Load before the first round, if not as long as the part has it. */
+  readonly warmSeconds: number | undefined;
   /** The sizes of `scale`, in millions of keys. */
   readonly millions: readonly number[];
-  /** The built checkout that `versus` compares this one with. */
+  /** The built checkout that `versus` and `workloads` compare this one with. */
   readonly otherCheckout: string | undefined;
   /** Where the results go as JSON. */
   readonly jsonFile: string | undefined;
@@ -51,15 +60,19 @@ export interface Options {
 export const USAGE: string = `npm run bench -- WHAT [options]
 
   node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client, background work
-  all       the same, and latency under a set rate, without and with scans, while nodes join, beside watchers; many millions of keys
+  all       the same, and latency under a set rate, without and with scans, while nodes join, beside watchers; many millions of keys;
+            what people use Redis for
   ${OF_ALL.join(' | ')}
             one part of it
   versus    the main rows of node, beside another checkout of MemDB
 
   --rounds N       rounds of each side, in alternation (5)
   --seconds S      length of a round (1)
+  --loads LIST     only these loads of workloads (${WORKLOAD_CHOICES.loads})
+  --depths LIST    only these depths of workloads (${WORKLOAD_CHOICES.depths})
+  --warm S         load before the rounds of workloads (40)
   --millions LIST  the keys of a node in scale (10,50)
-  --other DIR      the other checkout of versus, built
+  --other DIR      the other checkout of versus or workloads, built
   --json FILE      the results, for programs
   --directory DIR  where servers keep their files (${tmpdir()}); must be a disk for the rows that sync
   --profile DIR    leave V8 CPU profiles of the MemDB servers there (the figures are then lower)
@@ -73,6 +86,9 @@ export function parseOptions(args: readonly string[]): Options {
     options: {
       rounds: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '1' },
+      loads: { type: 'string' },
+      depths: { type: 'string' },
+      warm: { type: 'string' },
       millions: { type: 'string', default: '10,50' },
       other: { type: 'string' },
       json: { type: 'string' },
@@ -85,8 +101,13 @@ export function parseOptions(args: readonly string[]): Options {
     parts,
     rounds: positive('--rounds', values.rounds, Number.isInteger),
     seconds: positive('--seconds', values.seconds, Number.isFinite),
+    choices: parseChoices(
+      values,
+      parts.map((part) => [part, OFFERED[part]]),
+    ),
+    warmSeconds: values.warm === undefined ? undefined : positive('--warm', values.warm, Number.isFinite),
     millions: values.millions.split(',').map((text) => positive('--millions', text, Number.isInteger)),
-    otherCheckout: parts.includes('versus') ? builtCheckout(values.other) : undefined,
+    otherCheckout: otherCheckout(values.other, parts),
     jsonFile: values.json,
     directory: values.directory,
     profileDirectory: values.profile,
@@ -105,8 +126,13 @@ function partsNamed(names: readonly string[]): readonly Part[] {
   return PARTS.filter((part) => chosen.includes(part));
 }
 
-function builtCheckout(directory: string | undefined): string {
-  if (directory === undefined) throw new Error('versus needs --other DIR, a built checkout of MemDB');
+function otherCheckout(directory: string | undefined, parts: readonly Part[]): string | undefined {
+  if (directory === undefined) {
+    if (parts.includes('versus')) throw new Error('versus needs --other DIR, a built checkout of MemDB');
+    return undefined;
+  }
+  if (!parts.includes('versus') && !parts.includes('workloads'))
+    throw new Error('only versus and workloads take --other');
   if (!existsSync(join(directory, 'clients/typescript/dist/index.js'))) {
     throw new Error(`${directory} is no built checkout of MemDB: run npm ci there`);
   }

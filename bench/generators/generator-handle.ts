@@ -1,11 +1,13 @@
 import { fileURLToPath } from 'node:url';
 import { type Child, type ChildOptions, type Children, logTail } from '../children.js';
 import type { Answer, Credentials, Job, RunResult } from './jobs.js';
+import { redisPassword } from './redis-opening.js';
 
 /** Jobs that say what they found. */
-type Measured = Job & { readonly kind: 'closed' | 'open' | 'scan' | 'watch' | 'chores' };
+type Measured = Job & { readonly kind: 'closed' | 'open' | 'load' | 'scan' | 'watch' | 'chores' };
 
 const GENERATOR_FILE = fileURLToPath(new URL('./generator-process.js', import.meta.url));
+const PIPELINE_FILE = fileURLToPath(new URL('./pipeline-process.js', import.meta.url));
 const ETCD_CAS_FILE = fileURLToPath(new URL('./etcd-cas-process.js', import.meta.url));
 const SCAN_FILE = fileURLToPath(new URL('./scan-process.js', import.meta.url));
 const WATCH_FILE = fileURLToPath(new URL('./watch-process.js', import.meta.url));
@@ -28,6 +30,16 @@ export function startGenerator(
     ...(token === undefined ? {} : { MEMDB_BENCH_TOKEN: token }),
   };
   return new GeneratorHandle(children, `generator-${wire}`, [GENERATOR_FILE, wire], { core, env });
+}
+
+/** A process that runs loads of Redis commands. Credentials are for MemDB. */
+export function startPipelines(
+  children: Children,
+  core: number | undefined,
+  credentials?: Credentials,
+): GeneratorHandle {
+  const env = credentials === undefined ? {} : { MEMDB_BENCH_PASSWORD: redisPassword(credentials) };
+  return new GeneratorHandle(children, 'pipelines', [PIPELINE_FILE], { core, env });
 }
 
 /** A process that calls a client library, which is named or is the entry file of a checkout's client; `url` says where the server is. */

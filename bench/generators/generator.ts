@@ -65,6 +65,7 @@ export class Generator {
         return await this.closedLoop(job.depth, job.seconds, job.serverPids);
       case 'open':
         return await this.openLoop(job.rate, job.seconds, job.serverPids);
+      case 'load':
       case 'chores':
       case 'skew':
       case 'scan':

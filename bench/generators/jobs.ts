@@ -1,4 +1,5 @@
 import type { Percentiles } from './histogram.js';
+import type { Load } from './load.js';
 import type { Operation } from './request-pool.js';
 
 /** Credentials of a MemDB client connection; undefined against the stub, which asks for none. */
@@ -15,8 +16,24 @@ export interface Placement {
   readonly ports: readonly number[];
 }
 
+/** Runs a load of Redis commands until `seconds` have passed or `actions` have begun, and completes those under way. */
+export interface LoadJob {
+  readonly kind: 'load';
+  readonly load: Load;
+  /** Callers on each connection, and so commands in each pipeline. */
+  readonly depth: number;
+  readonly seconds?: number;
+  readonly actions?: number;
+  /** The number of the first action; by default the numbers of the last job go on. */
+  readonly firstAction?: number | undefined;
+  /** Whether `WAITAOF` follows each pipeline that writes. */
+  readonly waitsForDisks?: boolean;
+  readonly serverPids: readonly number[];
+}
+
 /** What the harness asks of a generator process, one at a time. */
 export type Job =
+  | LoadJob
   | { readonly kind: 'connect'; readonly ports: readonly number[]; readonly connections: number }
   /** Stores key numbers `first` to `first + count` once each; with `among`, as many random ones below that. */
   | {
@@ -71,7 +88,7 @@ export interface RunResult {
   readonly mismatches: number;
   readonly serverCpuNs: number;
   readonly generatorCpuNs: number;
-  /** Open loop, and closed loop at depth 1. */
+  /** Open loop, closed loop at depth 1, and the pipelines of a load. */
   readonly latency: Percentiles | undefined;
 }
 

@@ -75,7 +75,7 @@ export function sequentialOrder(first: number, count: number): Uint32Array {
 }
 
 /** xorshift32 (Marsaglia, "Xorshift RNGs", 2003). The state is never 0. */
-function nextRandom(state: number): number {
+export function nextRandom(state: number): number {
   let next = state === 0 ? 1 : state;
   next ^= next << 13;
   next ^= next >>> 17;

@@ -2,13 +2,17 @@ import { createHmac } from 'node:crypto';
 import type { Credentials } from './jobs.js';
 import type { Opening } from './load-connection.js';
 
-/** Says the password that belongs to a client key (docs/redis.md). */
+/** The password that belongs to a client key (docs/redis.md). */
+export function redisPassword({ secret }: Credentials): string {
+  return createHmac('sha256', Buffer.from(secret, 'base64url')).update('memdb redis password').digest('base64url');
+}
+
+/** Says the password. */
 export class RedisOpening implements Opening {
   private readonly password: string;
 
-  constructor({ secret }: Credentials) {
-    const key = Buffer.from(secret, 'base64url');
-    this.password = createHmac('sha256', key).update('memdb redis password').digest('base64url');
+  constructor(credentials: Credentials) {
+    this.password = redisPassword(credentials);
   }
 
   start(): Uint8Array {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Child, type Children, childrenOf, freePort, freePorts, SERVER_CORE, untilReady } from '../children.js';
@@ -15,8 +15,6 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   // As under a service manager: whoever has it set in his shell has Node.js read a file of certificates at each start, for 50 ms.
   NODE_EXTRA_CA_CERTS: '',
 };
-/** One connection never has more unanswered requests than this; open loops let them pile up. */
-const INFLIGHT_MAX = 4096;
 
 export interface MemdbOptions {
   readonly durability: 'none' | 'sync';
@@ -28,8 +26,10 @@ export interface MemdbOptions {
   readonly processes?: number;
   /** Whether all run on one core; by default a single node does. */
   readonly isPinned?: boolean;
-  /** The built checkout whose server is started, if not this one. It may be too old for clients of Redis, so they get no port. */
+  /** The built checkout whose server is started, if not this one. */
   readonly checkout?: string | undefined;
+  /** Whether clients of Redis get a port. By default not in another checkout, which may be too old for them. */
+  readonly hasRedis?: boolean;
   readonly profileDirectory: string | undefined;
 }
 
@@ -44,6 +44,8 @@ export interface MemdbPeer extends Peer {
   readonly url: string;
   /** Starts the process of a node that was stopped, on its directory, or of one that is to join; does not wait. */
   launch(node: number): Child;
+  /** Stops the nodes and removes their files. */
+  discard(): Promise<void>;
 }
 
 /** Nodes with fresh directories and a keys file made for the run; resolves when each says that it is ready. */
@@ -54,7 +56,7 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   const keysFile = join(directory, 'keys.toml');
   const tables = [keyTable('client', client), keyTable('node', node), keyTable('admin', newKey())];
   writeFileSync(keysFile, tables.join(''), { mode: 0o600 });
-  const { processes = 1, isPinned = options.nodes === 1 } = options;
+  const { processes = 1, isPinned = options.nodes === 1, hasRedis = options.checkout === undefined } = options;
   const ports: number[] = [];
   const httpPorts: number[] = [];
   const redisPorts: number[] = [];
@@ -78,8 +80,7 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
       ...(processes === 1 ? {} : { 'node.processes': processes }),
       'auth.keys_file': keysFile,
       'storage.durability': options.durability,
-      'limits.max_inflight': INFLIGHT_MAX,
-      ...(options.checkout === undefined ? { 'redis.listen': `127.0.0.1:${redisPorts[index]}` } : {}),
+      ...(hasRedis ? { 'redis.listen': `127.0.0.1:${redisPorts[index]}` } : {}),
     };
     for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
     const core = isPinned ? SERVER_CORE : undefined;
@@ -90,6 +91,9 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   for (let index = 0; index < running.length; index++) {
     await untilReady(running[index], () => isReady(httpPorts[index]));
   }
+  const stop = async (): Promise<void> => {
+    await Promise.all(running.map((child) => children.stop(child)));
+  };
   return {
     ports,
     httpPorts,
@@ -99,8 +103,10 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     keysFile,
     url: `memdb://${client.keyId}:${client.secret}@${ports.map((port) => `127.0.0.1:${port}`).join(',')}/`,
     launch,
-    stop: async () => {
-      await Promise.all(running.map((child) => children.stop(child)));
+    stop,
+    discard: async () => {
+      await stop();
+      rmSync(directory, { recursive: true });
     },
   };
 }

@@ -1,4 +1,5 @@
-import { type Children, freePort, SERVER_CORE, untilReady, versionOf } from '../children.js';
+import { rmSync } from 'node:fs';
+import { type Child, type Children, freePort, SERVER_CORE, untilReady, versionOf } from '../children.js';
 import type { Peer } from './peer.js';
 import { redisAnswers, redisCommand } from './redis-command.js';
 
@@ -46,6 +47,35 @@ async function start(children: Children, persistence: RedisPersistence, program:
   return { ports: [port], pids: [child.pid], stop: () => children.stop(child) };
 }
 
+/**
+ * A primary with two replicas, all with `appendfsync always`; its port is the primary's. Not pinned: the three share all cores, as
+ * MemDB's three nodes do. Stopping it removes its files.
+ */
+export async function startReplicatedValkey(children: Children): Promise<Peer> {
+  const ports: number[] = [];
+  const directories: string[] = [];
+  const servers: Child[] = [];
+  for (let index = 0; index < 3; index++) {
+    ports.push(await freePort());
+    directories.push(children.makeDirectory('valkey-server'));
+    const role = index === 0 ? ['--repl-diskless-sync-delay', '0'] : ['--replicaof', '127.0.0.1', String(ports[0])];
+    const args = [...argumentsFor('always', directories[index], ports[index]), ...role];
+    servers.push(children.start('valkey-server', 'valkey-server', args));
+    await untilReady(servers[index], () => redisAnswers(ports[index]));
+  }
+  await untilReady(servers[0], () => bothReplicasSync(ports[0]));
+  const stop = async (): Promise<void> => {
+    await Promise.all(servers.map((server) => children.stop(server)));
+    for (const directory of directories) rmSync(directory, { recursive: true });
+  };
+  return { ports: [ports[0]], pids: servers.map(({ pid }) => pid), stop };
+}
+
+async function bothReplicasSync(port: number): Promise<boolean> {
+  const isWhole = (reply: string): boolean => /(^-.*|:\d+\r\n:\d+)\r\n/m.test(reply);
+  return (await redisCommand(port, 'SET ready 1\r\nWAITAOF 1 2 200\r\n', isWhole)).endsWith(':1\r\n:2\r\n');
+}
+
 /** Starts the process only; the restart row does its own waiting. */
 export function launchRedis(
   children: Children,
@@ -53,14 +83,17 @@ export function launchRedis(
   directory: string,
   port: number,
   program: Program = 'redis-server',
-): ReturnType<Children['start']> {
+): Child {
+  return children.start(program, program, argumentsFor(persistence, directory, port), { core: SERVER_CORE });
+}
+
+function argumentsFor(persistence: RedisPersistence, directory: string, port: number): string[] {
   const appendOnly =
     persistence === 'none'
       ? ['--appendonly', 'no']
       : // Never rewritten: what is measured is the log of the writes, on both sides.
         ['--appendonly', 'yes', '--appendfsync', persistence, '--auto-aof-rewrite-percentage', '0'];
-  const args = ['--bind', '127.0.0.1', '--port', String(port), '--save', '', '--dir', directory, ...appendOnly];
-  return children.start(program, program, args, { core: SERVER_CORE });
+  return ['--bind', '127.0.0.1', '--port', String(port), '--save', '', '--dir', directory, ...appendOnly];
 }
 
 /** `used_memory` of INFO: what Redis has allocated for its data, in bytes. */

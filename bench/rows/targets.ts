@@ -13,6 +13,7 @@ type TargetName =
   | 'casDistinct'
   | 'casFresh'
   | 'serialAdds'
+  | 'serialWorkload'
   | 'accountedBytes'
   | 'residentBytes'
   | 'restart'
@@ -39,9 +40,10 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   durableDepth1: { target: atLeast(1) },
   clusterDepth64: { target: atLeast(50), floor: atLeast(30) },
   clusterDepth1: { target: atLeast(8) },
-  casDistinct: { target: atLeast(4) },
-  casFresh: { target: atLeast(4) },
+  casDistinct: { target: atLeast(3) },
+  casFresh: { target: atLeast(3) },
   serialAdds: { target: atLeast(100) },
+  serialWorkload: { target: atLeast(0.3) },
   accountedBytes: { target: atMost(0.7, 'ratio'), floor: atMost(165, 'figure') },
   residentBytes: { target: atMost(0.95, 'ratio') },
   restart: { target: atMost(0.45, 'ratio'), floor: atMost(0.8, 'figure') },

@@ -1,0 +1,23 @@
+import { GENERATOR_CORE } from '../children.js';
+import type { Context } from '../context.js';
+import { startPipelines } from '../generators/generator-handle.js';
+import { type Command, FRESH, repeat } from '../generators/load.js';
+import type { MemdbPeer } from '../peers/memdb.js';
+import type { Side } from './rounds.js';
+
+/** A third of them for each of three nodes. */
+export const CLIENTS = 51;
+const FILL_DEPTH = 16;
+
+/** A generator of Redis commands whose connections are spread over all nodes. Beside a single node it has its own core. */
+export async function pipelinesTo({ children }: Context, memdb: MemdbPeer): Promise<Side> {
+  const generator = startPipelines(children, memdb.pids.length === 1 ? GENERATOR_CORE : undefined, memdb.credentials);
+  await generator.connect(memdb.redisPorts, CLIENTS);
+  return { generator, pids: memdb.pids };
+}
+
+/** Sends the command once for each of the first `count` keys. */
+export async function fillWith({ generator }: Side, count: number, command: Command): Promise<void> {
+  const load = repeat(FRESH, command);
+  await generator.measure({ kind: 'load', load, depth: FILL_DEPTH, firstAction: 0, actions: count, serverPids: [] });
+}
