@@ -1,4 +1,4 @@
-import { copiesLost, type WireTopology } from './topology.js';
+import { copiesLost, formatOf, type WireTopology } from './topology.js';
 
 /** How much of one limit a node uses: an entry of `limits` in the answer to `status`. */
 export interface LimitReport {
@@ -15,6 +15,14 @@ export interface LimitReport {
   readonly message: string;
 }
 
+/** The cluster formats of a node: `formats` in the answer to `status`. */
+export interface NodeFormats {
+  /** The highest that its version knows. */
+  readonly known: number;
+  /** The highest that it lets the cluster have; lower than `known` if `cluster.format` says so. */
+  readonly offered: number;
+}
+
 /** What a node that answers says about itself. */
 export interface NodeHealth {
   /** False while it starts or joins. */
@@ -23,6 +31,9 @@ export interface NodeHealth {
   readonly missing: readonly number[];
   /** Empty for a release that does not report them. */
   readonly limits: readonly LimitReport[];
+  readonly release?: string | undefined;
+  /** Undefined for version 0.1.0, which knows only format 1. */
+  readonly formats?: NodeFormats | undefined;
 }
 
 export interface ClusterHealth {
@@ -37,7 +48,7 @@ export interface ClusterHealth {
   readonly copiesLost: number;
   /** Sentences about limits that are reached, and about nodes that answer but cannot reach each other. */
   readonly problems: readonly string[];
-  /** Sentences about limits that are near. They do not change the level. */
+  /** Sentences about limits that are near, and about an unfinished upgrade. They do not change the level. */
   readonly warnings: readonly string[];
 }
 
@@ -69,7 +80,7 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
   const isAnyAway = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
   const isDegraded = isAnyAway || underReplicated + lost + problems.length > 0;
   const level = unavailable + unwritable > 0 ? 'critical' : isDegraded ? 'degraded' : 'ok';
-  const warnings = limitTexts(nodes, 'near');
+  const warnings = [...limitTexts(nodes, 'near'), ...upgradeTexts(topology, nodes)];
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
 }
 
@@ -109,6 +120,27 @@ function cutTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>
     const who = nodesText(others.map(([other]) => other));
     return [`${who} cannot reach node ${number} at ${address}, although it runs: check the network between them`];
   });
+}
+
+/** A sentence that names the nodes which hold the format back, if some node knows a higher one than the cluster has. */
+function upgradeTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
+  const format = formatOf(topology);
+  if (![...nodes.values()].some(({ formats }) => (formats?.known ?? 1) > format)) return [];
+  const reasonOf = (node: NodeHealth | undefined): string | undefined => {
+    if (node === undefined) return 'no answer';
+    const { known = 1, offered = 1 } = node.formats ?? {};
+    if (offered > format) return undefined;
+    return known > format ? `cluster.format = ${offered}` : `version ${node.release ?? 'unknown'}`;
+  };
+  const byReason = new Map<string, number[]>();
+  for (const { number } of topology.nodes) {
+    const reason = reasonOf(nodes.get(number));
+    if (reason !== undefined) byReason.set(reason, [...(byReason.get(reason) ?? []), number]);
+  }
+  const holders = [...byReason].map(([reason, numbers]) => `${nodesText(numbers)} (${reason})`).join(', ');
+  const cost = format === 1 ? ', in which upgraded nodes purge no deletions' : '';
+  const why = holders === '' ? 'it switches once a node reaches all others' : `the switch is held back by ${holders}`;
+  return [`the cluster still has format ${format}${cost}; ${why}`];
 }
 
 function nodesText(numbers: readonly number[]): string {

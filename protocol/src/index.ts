@@ -43,7 +43,18 @@ export * from './key-request.js';
 export * from './limits.js';
 export * from './log-names.js';
 export { nearest } from './nearest.js';
-export { Consistency, FEATURES_KNOWN, Feature, Flag, featureOf, Opcode, RequestOption, Role } from './opcodes.js';
+export {
+  Consistency,
+  FEATURES_KNOWN,
+  Feature,
+  Flag,
+  featureOf,
+  featuresOfFormat,
+  formatOfFeatures,
+  Opcode,
+  RequestOption,
+  Role,
+} from './opcodes.js';
 export * from './operation-ids.js';
 export {
   type ByteSink,

@@ -143,6 +143,21 @@ export const FEATURES_KNOWN: number =
   Feature.promises |
   Feature.expiresAt;
 
+/** Between nodes, the feature bits from this one on stand for the cluster formats 2 to 9. */
+const FORMAT_BIT = 24;
+
+/** The feature bits of a node that offers all cluster formats up to this one. */
+export function featuresOfFormat(format: number): number {
+  return (2 ** (format - 1) - 1) * 2 ** FORMAT_BIT;
+}
+
+/** The highest cluster format that these feature bits offer. */
+export function formatOfFeatures(features: number): number {
+  let format = 1;
+  for (let bits = features >>> FORMAT_BIT; (bits & 1) !== 0; bits >>>= 1) format++;
+  return format;
+}
+
 /** The feature that an operation requires; 0 if the first release has the operation. Hot. */
 export function featureOf(opcode: number): number {
   if (opcode === Opcode.change) return Feature.change;

@@ -30,6 +30,8 @@ export interface MemDbConfig {
     readonly founders: number;
     readonly replicationFactor: number;
     readonly partitions: number;
+    /** The highest format that this node lets its cluster have. */
+    readonly format: number | 'auto';
   };
   readonly auth: { readonly keysFile: string };
   readonly storage: {

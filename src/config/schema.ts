@@ -1,4 +1,5 @@
 import { KEY_BYTES_HARD_MAX, REPLICAS_MAX, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
+import { FORMAT_FIRST, FORMAT_HIGHEST } from '../model/cluster-format.js';
 import { PLACE_NAME, PLACE_NAME_RULE } from '../model/place-name.js';
 import type { Address } from './address.js';
 import type {
@@ -132,6 +133,12 @@ const clusterSettings = {
     kind.powerOfTwo(1, 4096),
     256,
     'how many ranges the keys are divided into; fixed at founding',
+  ),
+  format: cluster<number | 'auto'>(
+    'format',
+    kind.integerOrAuto(FORMAT_FIRST, FORMAT_HIGHEST),
+    'auto',
+    'the highest format that the cluster may switch to; 1 keeps a way back to version 0.1.0 during an upgrade',
   ),
 };
 

@@ -14,7 +14,7 @@ import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
 import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
-import type { NodeOptions } from './options.js';
+import { type NodeOptions, offeredFormat } from './options.js';
 import type { NodeComponents } from './recovery.js';
 import { StorageShare } from './share.js';
 
@@ -46,6 +46,8 @@ export interface ClusterOptions {
   readonly operations: Operations;
   /** Called when an epoch comes into force, before any of these components hears of it. */
   readonly onEpoch: (topology: WireTopology) => void;
+  /** See `MembershipOptions`. */
+  readonly onOtherStart: () => void;
 }
 
 /** Number of the member with that UUID; 0 for a stranger, and before founding. */
@@ -104,8 +106,10 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     },
     onLiveness: (number, reachable) => {
       replication.onLiveness(number, reachable);
-      if (!reachable) watches.logs.onLost(number);
+      if (reachable) changes.onReachable();
+      else watches.logs.onLost(number);
     },
+    onOtherStart: options.onOtherStart,
     onAdmitted: () => turn.wake(),
     onRefused: ports.onFatal,
   });
@@ -133,6 +137,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const epochs = new Epochs({
     ...common,
     generation: identity.generation,
+    format: offeredFormat(config),
+    onRefused: ports.onFatal,
     isPrepared: (next, onPrepared) => transfers.isPrepared(next, onPrepared),
     onLogging: (next, lsn) => replication.onLogging(next, lsn),
     onAccepted: () => changes.onAccepted(),
@@ -168,6 +174,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const changes = new Changes({
     ...common,
     epochs,
+    format: offeredFormat(config),
     addressOf: (node) => membership.addressOf(node),
     progress: () => transfers.progress(),
     leaves: part !== undefined && part.process > part.processes,

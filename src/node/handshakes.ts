@@ -1,10 +1,24 @@
-import type { ClientHandshakeOptions, ServerHandshakeOptions } from '@memdb/protocol';
-import { FEATURES_KNOWN, Feature, parseUuid, Role, roleName } from '@memdb/protocol';
+import type {
+  ClientHandshakeOptions,
+  ClientHandshakeResult,
+  ServerHandshakeOptions,
+  ServerHandshakeResult,
+} from '@memdb/protocol';
+import {
+  FEATURES_KNOWN,
+  Feature,
+  featuresOfFormat,
+  formatOfFeatures,
+  parseUuid,
+  Role,
+  roleName,
+} from '@memdb/protocol';
+import { formatRefusal } from '../cluster/epochs/formats.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { isSameSecret } from '../model/same-secret.js';
 import { formatAddress } from '../ports/address.js';
 import type { Identity } from './identity.js';
-import type { NodeKeys, NodeOptions } from './options.js';
+import { type NodeKeys, type NodeOptions, offeredFormat } from './options.js';
 import type { NodeState } from './status.js';
 
 /** How the node introduces itself to a peer that it dials. Throws when there is no key for that. */
@@ -45,9 +59,27 @@ export function acceptingHandshake(node: NodeState, identity: Identity, options:
     keys: (role, keyId) => secretOf(keys, role, keyId),
     isOfOtherRole: (role, keyId) => keys.secret(roleName(role), keyId) === undefined,
     nodeNumber: node.number,
-    refuses: (peer) => node.membership?.refusalOf({ ...peer, uuid: peer.identity }),
+    refuses: (peer) => peerRefusal(node, peer),
     ...common(node, identity, options),
   };
+}
+
+/**
+ * Why this node has no connection with an authenticated peer, in either direction: a later start of the peer is known,
+ * or the peer is a member and lacks the cluster's format. Undefined if the peer is welcome.
+ *
+ * A stranger that lacks the format is refused only when it asks to join. If it could not see the cluster, it might
+ * found another one.
+ */
+export function peerRefusal(
+  { membership, topology }: NodeState,
+  peer: ClientHandshakeResult | ServerHandshakeResult,
+): string | undefined {
+  const { identity: uuid, features } = peer;
+  const stale = membership?.refusalOf({ ...peer, uuid });
+  if (stale !== undefined || topology === undefined) return stale;
+  const refusal = formatRefusal(topology, formatOfFeatures(features), `node ${uuid}`);
+  return refusal !== undefined && topology.nodes.some((node) => node.uuid === uuid) ? refusal : undefined;
 }
 
 /**
@@ -59,9 +91,10 @@ function secretOf(keys: NodeKeys, role: Role, keyId: string): Uint8Array | undef
 }
 
 function common(node: NodeState, { uuid, generation, bootNonce }: Identity, options: NodeOptions) {
+  const features = (options.features ?? FEATURES_KNOWN) & ~(options.disk === undefined ? 0 : Feature.diskless);
   return {
     clusterId: node.topology?.clusterId ?? new Uint8Array(16),
-    features: (options.features ?? FEATURES_KNOWN) & ~(options.disk === undefined ? 0 : Feature.diskless),
+    features: features | featuresOfFormat(offeredFormat(options.config)),
     random: (bytes: Uint8Array) => options.random.fill(bytes),
     keyAgreement: options.keyAgreement,
     identity: parseUuid(uuid),

@@ -1,4 +1,4 @@
-import type { WireTopology } from '@memdb/protocol';
+import { formatOf, type WireTopology } from '@memdb/protocol';
 import type { Changes } from '../cluster/changes/changes.js';
 import type { Epochs } from '../cluster/epochs/epochs.js';
 import { Founding } from '../cluster/epochs/founding.js';
@@ -24,10 +24,10 @@ import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
 import { departureOf } from './departure.js';
-import { acceptingHandshake, dialingHandshake, redialWithCurrentKey } from './handshakes.js';
+import { acceptingHandshake, dialingHandshake, peerRefusal, redialWithCurrentKey } from './handshakes.js';
 import { type Keyspace, keyspaceOf } from './keyspace.js';
 import { ListenFailure } from './listen-failure.js';
-import type { NodeConfig, NodeOptions } from './options.js';
+import { type NodeConfig, type NodeOptions, offeredFormat } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
 import { makeRedisServer } from './redis.js';
 import { SelfChecks } from './self-checks.js';
@@ -386,11 +386,13 @@ export class Node {
       founders: cluster.founders,
       name: cluster.name,
       placing: { partitions: cluster.partitions, replicationFactor: cluster.replicationFactor },
+      format: offeredFormat(this.#config),
       store,
       timers,
       link: this.#linkContext(),
       onFounded,
       onRemoved: () => this.#depart(undefined),
+      onRefused: this.#options.onFatal,
     });
   }
 
@@ -408,6 +410,7 @@ export class Node {
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
     this.#number = self.number;
     this.#use(topology);
+    this.#closeRefusedPeers();
     components.store.configurePlacement(topology.partitions, topology.hashSeed);
     this.#cluster = joinCluster({
       ports: this.#options,
@@ -423,6 +426,7 @@ export class Node {
       operations,
       link: this.#linkContext(),
       onEpoch: (next) => this.#onEpoch(next),
+      onOtherStart: () => this.#closeRefusedPeers(),
     });
     this.#setTransferRate();
     telemetry.log('info', 'cluster-ready', {
@@ -436,12 +440,20 @@ export class Node {
   #onEpoch(topology: WireTopology): void {
     const last = this.#topology;
     this.#use(topology);
+    this.#closeRefusedPeers();
     this.#options.telemetry.log('info', 'epoch', {
       epoch: topology.epoch,
+      format: formatOf(topology),
       members: topology.nodes.length,
       pending: topology.pending !== undefined,
     });
     if (memberNumber(topology, this.uuid) === 0) this.#depart(last);
+  }
+
+  /** Called whenever `peerRefusal` may have changed for a peer that is connected. */
+  #closeRefusedPeers(): void {
+    for (const link of this.#openLinks) link.resetIfRefused();
+    this.#serving?.server.closeRefusedPeers();
   }
 
   #use(topology: WireTopology): void {
@@ -527,6 +539,7 @@ export class Node {
       lamport,
       epoch: () => this.#topology?.epoch ?? 0,
       handshake: () => dialingHandshake(this, identity, this.#options),
+      refusalOf: (peer) => peerRefusal(this, peer),
       openLinks: this.#openLinks,
     };
   }

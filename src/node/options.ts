@@ -2,6 +2,7 @@ import type { KeyAgreement, ServerPart } from '@memdb/protocol';
 import type { ClusterSettings } from '../config/cluster-settings.js';
 import type { Compression, MemDbConfig } from '../config/config.js';
 import type { KeyRole } from '../config/key-ring.js';
+import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import type { WatchLimits } from '../model/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { Disk } from '../ports/disk.js';
@@ -17,7 +18,8 @@ import type { Departure } from './departure.js';
 /** The part of `MemDbConfig` that a node needs. */
 export interface NodeConfig {
   readonly node: Omit<MemDbConfig['node'], 'dataDir' | 'processes'>;
-  readonly cluster: MemDbConfig['cluster'];
+  /** `format` is "auto" by default. */
+  readonly cluster: Omit<MemDbConfig['cluster'], 'format'> & Partial<Pick<MemDbConfig['cluster'], 'format'>>;
   /** `compression` is off by default. */
   readonly storage: Omit<MemDbConfig['storage'], 'compression'> & { readonly compression?: Compression };
   readonly limits: MemDbConfig['limits'] & {
@@ -26,6 +28,11 @@ export interface NodeConfig {
     /** Not a setting either. */
     readonly watch?: WatchLimits;
   };
+}
+
+/** The highest format that a node with this configuration lets its cluster have. */
+export function offeredFormat({ cluster: { format = 'auto' } }: NodeConfig): number {
+  return format === 'auto' ? FORMAT_HIGHEST : format;
 }
 
 /** The shared keys. They may change at any time, so they are looked up for each handshake. */

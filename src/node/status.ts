@@ -1,8 +1,9 @@
-import type { LimitReport, WireTopology } from '@memdb/protocol';
+import type { LimitReport, NodeFormats, WireTopology } from '@memdb/protocol';
 import type { Changes } from '../cluster/changes/changes.js';
 import { rowOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
+import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { formatAddress } from '../ports/address.js';
 import type { HostProcess } from '../ports/host-process.js';
@@ -12,6 +13,7 @@ import type { ReplicationComponents } from '../server/replication-components.js'
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import type { Keyspace } from './keyspace.js';
+import { type NodeConfig, offeredFormat } from './options.js';
 
 /** A read-only view of `Node`. The components are undefined until they are opened. */
 export interface NodeState {
@@ -20,6 +22,7 @@ export interface NodeState {
   readonly generation: number;
   readonly phase: string;
   readonly address: Address;
+  readonly config: NodeConfig;
   readonly process: HostProcess | undefined;
   readonly topology: WireTopology | undefined;
   readonly lamport: LamportClock | undefined;
@@ -47,6 +50,7 @@ export function nodeStatus(node: NodeState): object {
     ready: node.ready() ?? true,
     address: formatAddress(node.address),
     epoch: topology?.epoch ?? 0,
+    formats: { known: FORMAT_HIGHEST, offered: offeredFormat(node.config) } satisfies NodeFormats,
     counter: node.lamport?.current ?? 0,
     // `MemberView` says what each field holds.
     members: (membership?.view() ?? []).map((member) => {

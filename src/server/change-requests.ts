@@ -53,7 +53,8 @@ export class ChangeRequests {
       return;
     }
     if (opcode === Opcode.epochChange) {
-      const reason = changes.ask(request, isMember);
+      const older = peer.role === Role.node ? changes.formatRefusal(peer.features) : undefined;
+      const reason = older ?? changes.ask(request, isMember);
       // A member knows by itself which nodes are away.
       const hindrance = isMember ? undefined : changes.hindrance;
       if (reason === undefined) replies.body(target, opcode, 0, correlation, Buffer.from(hindrance ?? ''));

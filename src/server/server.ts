@@ -100,6 +100,16 @@ export class Server {
     for (const session of this.#sessions) session.end();
   }
 
+  /** Closes the connections of nodes whose handshake would be refused now. None of their frames is handled any more. */
+  closeRefusedPeers(): void {
+    const { refuses } = this.#options.handshake();
+    for (const session of this.#sessions) {
+      const { state } = session;
+      const refusal = state.kind === 'open' && state.peer.role === Role.node ? refuses?.(state.peer) : undefined;
+      if (refusal !== undefined) session.close('info', 'session-refused', refusal);
+    }
+  }
+
   /** This node's log is durable up to `lsn`: acknowledges the streams of peers. */
   onDurable(lsn: number): void {
     for (const session of this.#sessions) session.stream?.onDurable(lsn);
@@ -119,7 +129,7 @@ export class Server {
         const { role } = session;
         if (session.isRefused) clientRequests.refuse(session, view, start, KEY_REMOVED);
         else if (
-          (session.features | Feature.diskless) !== FEATURES_KNOWN &&
+          ((session.features & FEATURES_KNOWN) | Feature.diskless) !== FEATURES_KNOWN &&
           !isAgreed(session.features, view, start, end)
         ) {
           if (role === Role.node)

@@ -26,7 +26,7 @@ function next(topology: WireTopology, requests: readonly WireRequest[], isComple
   const drained = new Set(topology.nodes.map(({ number }) => number));
   const removed = (topology.pending?.changes ?? []).flatMap((one) => (one.kind === 'remove' ? [one.node] : []));
   const reachable = (node: number): boolean => !removed.includes(node);
-  return nextEpoch(topology, { requests, isComplete, drained, reachable, forgets: false });
+  return nextEpoch(topology, { requests, isComplete, drained, reachable, forgets: false, format: 1 });
 }
 
 const NOTHING_KNOWN: NextEpochFacts = {
@@ -35,6 +35,7 @@ const NOTHING_KNOWN: NextEpochFacts = {
   drained: new Set(),
   reachable: () => true,
   forgets: false,
+  format: 1,
 };
 
 /** All epochs up to the last. */
@@ -273,7 +274,7 @@ test('a node that is back while its removal is pending stays, and the rest of th
 });
 
 test('no change begins that would wait for an owner who is away', (t) => {
-  const facts = { isComplete: false, drained: new Set<number>(), forgets: false };
+  const facts = { isComplete: false, drained: new Set<number>(), forgets: false, format: 1 };
   const reachable = (node: number): boolean => node !== 2;
   const first = founded(4);
   t.is(nextEpoch(first, { ...facts, requests: [join(9)], reachable }), undefined);
@@ -290,7 +291,7 @@ test('where nodes keep nothing on disk, one that asks to join at the address of 
     { kind: 'remove', node: 2 },
   ];
   t.deepEqual(nextEpoch(founded(3), facts)?.pending?.changes, changes);
-  t.is(nextEpoch(founded(3), { ...facts, forgets: false }), undefined, 'a disk may come back');
+  t.is(nextEpoch(founded(3), { ...facts, forgets: false, format: 1 }), undefined, 'a disk may come back');
   t.is(nextEpoch(founded(3), { ...facts, requests: [join(9)] }), undefined, 'another address');
   t.is(nextEpoch(founded(3), { ...facts, reachable: () => true })?.pending?.changes.length, 1, 'it is there');
 });

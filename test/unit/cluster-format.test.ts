@@ -1,4 +1,4 @@
-import { FORMAT_SETTING } from '@memdb/protocol';
+import { FEATURES_KNOWN, FORMAT_SETTING, featuresOfFormat, formatOfFeatures } from '@memdb/protocol';
 import test from 'ava';
 import { withSetting } from '../../src/cluster/changes/epoch-change.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
@@ -20,4 +20,14 @@ test('the replica sets have the format of their epoch, and an epoch that names n
   t.is(sets.format, FORMAT_FIRST);
   sets.update(withSetting(first, FORMAT_SETTING, String(FORMAT_HIGHEST)));
   t.is(sets.format, FORMAT_HIGHEST);
+});
+
+test('the feature bits that two nodes agree on give the lower of their formats', (t) => {
+  t.is(formatOfFeatures(FEATURES_KNOWN), FORMAT_FIRST);
+  t.is(formatOfFeatures(featuresOfFormat(FORMAT_HIGHEST)), FORMAT_HIGHEST);
+  for (let one = 1; one <= 9; one++) {
+    for (let other = 1; other <= 9; other++) {
+      t.is(formatOfFeatures(featuresOfFormat(one) & featuresOfFormat(other)), Math.min(one, other));
+    }
+  }
 });

@@ -65,3 +65,23 @@ test('the headroom that is shown is that for data, unless connections run out', 
     'max_connections',
   );
 });
+
+test('a warning names the nodes that hold the format back, and why, while some node knows a higher one', (t) => {
+  const four = topologyOf([1, 2, 3], [1, 2, 4]);
+  const old = { release: '0.1.0' };
+  const upgraded = { release: '0.3.0', formats: { known: 2, offered: 2 } };
+  const held = { ...upgraded, formats: { known: 2, offered: 1 } };
+  const still = 'the cluster still has format 1, in which upgraded nodes purge no deletions';
+  t.deepEqual(healthOf(four, old, old, old, old).warnings, []);
+  t.like(healthOf(four, old, upgraded, held, old), {
+    level: 'ok',
+    warnings: [`${still}; the switch is held back by nodes 1, 4 (version 0.1.0), node 3 (cluster.format = 1)`],
+  });
+  t.deepEqual(healthOf(four, upgraded, upgraded, upgraded).warnings, [
+    `${still}; the switch is held back by node 4 (no answer)`,
+  ]);
+  t.deepEqual(healthOf(four, upgraded, upgraded, upgraded, upgraded).warnings, [
+    `${still}; it switches once a node reaches all others`,
+  ]);
+  t.deepEqual(healthOf({ ...four, settings: [{ name: 'format', value: '2' }] }, upgraded, upgraded).warnings, []);
+});

@@ -1,4 +1,4 @@
-import { parseUuid, Role, VALUE_BYTES_HARD_MAX } from '@memdb/protocol';
+import { FRAME_HEADER_BYTES, Opcode, parseUuid, Role, VALUE_BYTES_HARD_MAX, writeFrameHeader } from '@memdb/protocol';
 import test from 'ava';
 import { PeerLink } from '../../src/cluster/links/peer-link.js';
 import { LamportClock } from '../../src/model/lamport-clock.js';
@@ -40,8 +40,8 @@ class StuckConnection implements Connection {
   }
 }
 
-/** A link that is up, over a connection that takes nothing. */
-function stuck(): { link: PeerLink; connection: StuckConnection } {
+/** A link whose handshake is over, on a connection that takes nothing. */
+function stuck(onFrame = () => {}, refusalOf = (): string | undefined => undefined) {
   const ports = new SimWorld(1).createPorts('n1');
   const connection = new StuckConnection();
   let handler: ConnectionHandler | undefined;
@@ -59,6 +59,7 @@ function stuck(): { link: PeerLink; connection: StuckConnection } {
     turn: new Turn(ports.timers, ports.clock),
     lamport: new LamportClock({ start: 0, lease: () => {} }),
     epoch: () => 1,
+    refusalOf,
     openLinks: new Set<PeerLink>(),
     handshake: () => ({
       role: Role.client,
@@ -71,12 +72,12 @@ function stuck(): { link: PeerLink; connection: StuckConnection } {
   const link = new PeerLink(2, () => connection.remote, context, {
     onUp: () => {},
     onDown: () => {},
-    onFrame: () => {},
+    onFrame,
   });
   link.open();
   handler?.onOpen?.();
   const server = serverHandshake();
-  while (!link.isUp) {
+  while (!link.isUp && !connection.isDestroyed) {
     const { sent } = toServer(server, connection.written.pop() ?? new Uint8Array(0));
     handler?.onData(sent, viewOf(sent), 0, sent.length);
   }
@@ -95,4 +96,27 @@ test('windows of the longest values may wait for a peer, and not much more', (t)
   t.false(peer.connection.isDestroyed);
   for (let time = 0; time < 7; time++) send(peer, STREAM_WINDOW_BYTES);
   t.true(peer.connection.isDestroyed);
+});
+
+test('a link to a peer that this node refuses does not come up', (t) => {
+  const { link, connection } = stuck(undefined, () => 'a later start is known');
+  t.false(link.isUp);
+  t.true(connection.isDestroyed);
+});
+
+test('once a peer is refused, none of its frames is handled, not even one that has arrived already', (t) => {
+  let frames = 0;
+  const { link, connection } = stuck(
+    () => {
+      frames++;
+      link.resetIfRefused();
+    },
+    () => (frames < 2 ? undefined : 'a later start is known'),
+  );
+  const bytes = new Uint8Array(3 * FRAME_HEADER_BYTES);
+  for (const index of [0, 1, 2])
+    writeFrameHeader(viewOf(bytes), index * FRAME_HEADER_BYTES, 0, Opcode.ping, 0, 0, 0, 0, 1);
+  link.onData(bytes, viewOf(bytes), 0, bytes.length);
+  t.is(frames, 2);
+  t.true(connection.isDestroyed);
 });

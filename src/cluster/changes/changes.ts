@@ -3,6 +3,8 @@ import {
   encodeRequest,
   Flag,
   FRAME_HEADER_BYTES,
+  formatOf,
+  formatOfFeatures,
   frameEpoch,
   frameFlags,
   frameOpcode,
@@ -22,6 +24,7 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import { votersOf } from '../epochs/epoch-roles.js';
 import type { Epochs } from '../epochs/epochs.js';
+import { commonFormat, formatRefusal } from '../epochs/formats.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { refusalOf, withoutReleased } from './epoch-change.js';
 import { isChange, nextEpoch } from './next-epoch.js';
@@ -54,6 +57,8 @@ export interface ChangesOptions {
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
+  /** The highest format that this node offers. */
+  readonly format: number;
   /** The current "host:port" of a member. */
   readonly addressOf: (node: WireNode) => string;
   readonly turn: Turn;
@@ -143,10 +148,20 @@ export class Changes {
     return undefined;
   }
 
+  /** Why a node that agreed on these features cannot join; undefined if it has the cluster's format. */
+  formatRefusal(features: number): string | undefined {
+    return formatRefusal(this.#options.epochs.current, formatOfFeatures(features));
+  }
+
   /** This node accepted a value for the next epoch. */
   onAccepted(): void {
     this.#acceptedMs = this.#options.turn.nowMs;
     this.#wake();
+  }
+
+  /** A member can be reached again. It may be the last one to offer a higher format. */
+  onReachable(): void {
+    if (this.#mayRaiseFormat()) this.#wake();
   }
 
   /** Called when a new epoch comes into force. */
@@ -268,7 +283,23 @@ export class Changes {
   #isIdle(topology: WireTopology): boolean {
     const isMoving = topology.pending !== undefined && !topology.pending.isPaused;
     const isAtRest = !isMoving && departingOf(topology).length === 0 && !this.#options.epochs.isUndecided;
-    return isAtRest && this.#queue.size === 0;
+    return isAtRest && this.#queue.size === 0 && !this.#mayRaiseFormat();
+  }
+
+  #mayRaiseFormat(): boolean {
+    const { epochs, format } = this.#options;
+    const current = formatOf(epochs.current);
+    return format > current && this.#commonFormat() > current;
+  }
+
+  /** The highest format that every node of the epoch offers now, whatever its standing. */
+  #commonFormat(): number {
+    const { self, epochs, format, links, reachable } = this.#options;
+    const others = epochs.current.nodes.filter(({ number }) => number !== self);
+    return commonFormat(
+      format,
+      others.map(({ number }) => (reachable(number) ? links[number] : undefined)),
+    );
   }
 
   /** The lowest voter that can be reached; 0 when none can. */
@@ -317,6 +348,7 @@ export class Changes {
       drained: this.#poll.drained(current),
       reachable,
       forgets,
+      format: this.#commonFormat(),
     });
   };
 

@@ -1,5 +1,6 @@
-import { isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 import { nodeOf } from '../epochs/epoch-roles.js';
+import { withFormat } from '../epochs/formats.js';
 import {
   abortChange,
   amendChange,
@@ -29,14 +30,17 @@ export interface NextEpochFacts {
   readonly reachable: (node: number) => boolean;
   /** True with `durability = "none"`: a restarted node is a new node, and the old one never comes back. */
   readonly forgets: boolean;
+  /** The highest format that every node of the epoch offers now. */
+  readonly format: number;
 }
 
 /**
- * Computes the next epoch, or undefined when there is nothing to do. It takes one step, by priority: abort, pause,
- * resume or amend the pending change; commit it; retire drained nodes; change a setting; begin the next change. A pure
- * function: the result is only a proposal until Paxos decides it.
+ * Computes the next epoch, or undefined when there is nothing to do. It takes one step, by priority: raise the format;
+ * abort, pause, resume or amend the pending change; commit it; retire drained nodes; change a setting; begin the next
+ * change. A pure function: the result is only a proposal until Paxos decides it.
  */
 export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTopology | undefined {
+  if (facts.format > formatOf(topology)) return withFormat({ ...topology, epoch: topology.epoch + 1 }, facts.format);
   const open = facts.requests.filter((request) => !isTakenUp(topology, request));
   const requests = facts.forgets ? [...open, ...successions(topology, open, facts)] : open;
   const asked = (kind: WireRequest['kind']): boolean => requests.some((request) => request.kind === kind);

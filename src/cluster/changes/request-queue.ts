@@ -1,4 +1,4 @@
-import { isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 
 /** Most queued requests per node: far more than operators make, or than nodes join through one contact at a time. */
 export const QUEUED_REQUESTS_MAX = 256;
@@ -19,6 +19,8 @@ export interface QueuedRequest {
   readonly untilMs: number;
   /** The epoch that began the change which was pending at arrival; 0 for none. */
   readonly begun: number;
+  /** The cluster's format at arrival. */
+  readonly format: number;
   /** An operator asked this node for a change of owners, and need not ask again. */
   readonly isOperators: boolean;
 }
@@ -55,6 +57,7 @@ export class RequestQueue {
       sinceMs: isSame ? known.sinceMs : nowMs,
       untilMs: isSame ? Math.max(untilMs, known.untilMs) : untilMs,
       begun: isSame ? known.begun : (topology.pending?.begun ?? 0),
+      format: formatOf(topology),
       isOperators: isOperators || (isSame && known.isOperators),
     });
     return true;
@@ -74,10 +77,12 @@ export class RequestQueue {
   /** Drops requests that the current epoch reflects, that no longer apply, or that have expired. */
   sweep(topology: WireTopology, nowMs: number): void {
     if (topology.pending !== undefined) this.#pendingMs = nowMs;
-    for (const [subject, { request, untilMs, begun, isOperators }] of this.#requests) {
+    for (const [subject, { request, untilMs, begun, format, isOperators }] of this.#requests) {
+      // The node may lack the new format. If it has it, it asks again.
+      const isStale = request.kind === 'join' && format !== formatOf(topology);
       const isOver = isAboutPending(request) ? begun !== (topology.pending?.begun ?? 0) : isNodeGone(topology, request);
       const keptUntilMs = isOperators ? Math.max(untilMs, this.#pendingMs + OPERATOR_KEPT_MS) : untilMs;
-      if (isOver || nowMs > keptUntilMs || isTakenUp(topology, request)) this.#requests.delete(subject);
+      if (isOver || isStale || nowMs > keptUntilMs || isTakenUp(topology, request)) this.#requests.delete(subject);
     }
   }
 }

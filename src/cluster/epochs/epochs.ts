@@ -15,6 +15,7 @@ import {
   frameCorrelation,
   frameFlags,
   frameOpcode,
+  MemDbError,
   Opcode,
   ProtocolError,
   type WireTopology,
@@ -30,6 +31,7 @@ import type { PeerRequest } from '../links/peer-request.js';
 import { type Compose, EpochProposer } from './epoch-proposer.js';
 import { EPOCH_META, nodeOf, readEpoch, votersOf } from './epoch-roles.js';
 import { EpochVote } from './epoch-vote.js';
+import { formatRefusal } from './formats.js';
 
 /** Least time between sending a peer the epoch, or asking for it. Frames with a stale epoch come by the thousand. */
 const TELL_AGAIN_MS = 200;
@@ -47,6 +49,10 @@ export interface EpochsOptions {
   readonly topology: WireTopology;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
+  /** The highest format that this node offers. */
+  readonly format: number;
+  /** An epoch with a higher format was decided. It is not logged, and the process must end. */
+  readonly onRefused: (error: MemDbError) => void;
   /** Whether the node may enter an epoch now; if not, `onPrepared` is called when it may. */
   readonly isPrepared: (topology: WireTopology, onPrepared: () => void) => boolean;
   /** Called just before an epoch is logged, to append records that must precede it. `lsn` is the end of the log. */
@@ -181,6 +187,11 @@ export class Epochs {
     }
     if (!Buffer.from(topology.clusterId).equals(this.#current.clusterId)) {
       telemetry.log('error', 'epoch-of-another-cluster', { epoch: topology.epoch });
+      return;
+    }
+    const refusal = formatRefusal(topology, this.#options.format);
+    if (refusal !== undefined) {
+      this.#options.onRefused(new MemDbError('unsupported-version', refusal));
       return;
     }
     if (!isPrepared(topology, () => this.learn(encoded))) return;

@@ -9,6 +9,7 @@ import {
   frameEpoch,
   frameFlags,
   frameOpcode,
+  MemDbError,
   Opcode,
   processesOf,
   writeClusterName,
@@ -21,6 +22,7 @@ import { PeerLink, type PeerLinkContext } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import { EPOCH_META, readEpoch } from './epoch-roles.js';
 import { composeFirstEpoch } from './first-epoch.js';
+import { commonFormat, formatRefusal, withFormat } from './formats.js';
 import {
   decodeFounder,
   decodePledge,
@@ -40,6 +42,8 @@ export interface FoundingOptions {
   /** `cluster.name`. A cluster without disks has it in its id, so that clients can follow its restart. */
   readonly name: string;
   readonly placing: Placing;
+  /** The highest format that this node offers. */
+  readonly format: number;
   readonly store: Store;
   readonly timers: Timers;
   readonly link: PeerLinkContext;
@@ -47,6 +51,8 @@ export interface FoundingOptions {
   readonly onFounded: (topology: WireTopology) => void;
   /** Called if the cluster has removed this node, now or before this start. */
   readonly onRemoved: (topology: WireTopology) => void;
+  /** Called if the cluster has a higher format than this node offers. The process must end. */
+  readonly onRefused: (error: MemDbError) => void;
 }
 
 type FoundingState =
@@ -117,6 +123,7 @@ export class Founding {
     const known = store.meta(EPOCH_META);
     if (known !== undefined) {
       const topology = readEpoch(known);
+      if (this.#endsAtFormat(topology)) return;
       if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#adopt(topology);
       else this.#options.onRemoved(topology);
       return;
@@ -240,10 +247,13 @@ export class Founding {
     }
   }
 
+  #linkTo(name: string): PeerLink | undefined {
+    return this.#links.find((link) => formatAddress(link.address) === name);
+  }
+
   #contact(address: Address): void {
     const name = formatAddress(address);
-    const isKnown = this.#links.some((link) => formatAddress(link.address) === name);
-    if (isKnown || name === this.#options.self.address) return;
+    if (this.#linkTo(name) !== undefined || name === this.#options.self.address) return;
     const link = new PeerLink(0, () => address, this.#options.link, {
       onUp: () => this.#ask(),
       onDown: () => {},
@@ -327,10 +337,12 @@ export class Founding {
   #compose(): void {
     if (this.#state.kind !== 'leading') return;
     const { pledge, pledged } = this.#state;
-    const { store, placing, link } = this.#options;
+    const { store, placing, format, link } = this.#options;
     const founders = pledge.founders.flatMap((name) => pledged.get(name) ?? []);
     if (founders.length !== pledge.founders.length) throw new Error('epoch 1 composed without all pledges');
-    const topology = composeFirstEpoch(pledge.clusterId, founders, placing, link.random.uint32());
+    const others = pledge.founders.slice(1).map((name) => this.#linkTo(name));
+    const first = composeFirstEpoch(pledge.clusterId, founders, placing, link.random.uint32());
+    const topology = withFormat(first, commonFormat(format, others));
     const encoded = encodeTopology(topology);
     // A founder that was asked twice pledges twice: its second answer must not make a second epoch 1.
     this.#state = { kind: 'composed' };
@@ -358,6 +370,7 @@ export class Founding {
     if (wanted !== undefined && Buffer.compare(wanted, topology.clusterId) !== 0) {
       return `${self.address} asked another cluster to join than the one its seeds are in; empty its data directory to start over`;
     }
+    if (this.#endsAtFormat(topology)) return undefined;
     if (topology.removed.some(({ uuid }) => uuid === self.uuid)) {
       this.stop();
       onRemoved(topology);
@@ -366,6 +379,13 @@ export class Founding {
       store.syncNow(() => this.#adopt(topology));
     } else this.#join(topology);
     return undefined;
+  }
+
+  /** Ends the process if the epoch has a higher format than this node offers, and says whether it did. */
+  #endsAtFormat(topology: WireTopology): boolean {
+    const refusal = formatRefusal(topology, this.#options.format);
+    if (refusal !== undefined) this.#options.onRefused(new MemDbError('unsupported-version', refusal));
+    return refusal !== undefined;
   }
 
   /** Records durably that this node will never found a cluster, and then asks to join. */

@@ -40,8 +40,6 @@ export class MemberLinks {
   readonly #watch: LinkWatch = new LinkWatch();
   readonly #places: Map<number, Place> = new Map();
   readonly #numbers: Map<string, number> = new Map();
-  /** Numbers of the members whose link is usable for data. */
-  readonly #usable: Set<number> = new Set();
   readonly #reachable: boolean[] = [];
   /** By UUID: the address that a restarted member gave in its handshake, until gossip knows that start. */
   readonly #hints: Map<string, string> = new Map();
@@ -65,7 +63,7 @@ export class MemberLinks {
 
   /** Whether the links to all members are usable. */
   get isComplete(): boolean {
-    return this.links.every((link) => link === undefined || this.#usable.has(link.number));
+    return this.links.every((link) => link === undefined || link.generation !== 0);
   }
 
   /** Whether a request sent to this member now is likely to be answered. This node itself always is. Hot. */
@@ -133,13 +131,10 @@ export class MemberLinks {
     const peer = link?.peer;
     const held = peer === undefined ? undefined : this.#options.memberOf(peer.identity);
     if (link === undefined || peer === undefined || held === undefined) return;
-    const later = compareStarts(held, peer);
-    if (later > 0) link.reset('a later start of this node is known');
-    else if (later === 0 && !this.#usable.has(number)) {
-      this.#usable.add(number);
-      this.#options.events.onUp(link, peer);
-      this.#setReachable(number, !this.#watch.isSilent(link));
-    }
+    if (link.generation !== 0 || compareStarts(held, peer) !== 0) return;
+    link.generation = peer.generation;
+    this.#options.events.onUp(link, peer);
+    this.#setReachable(number, !this.#watch.isSilent(link));
   }
 
   /** Called every `TICK_MS`. */
@@ -161,7 +156,8 @@ export class MemberLinks {
       },
       onDown: (link, reason) => {
         this.#watch.forget(link);
-        if (this.#usable.delete(number)) {
+        if (link.generation !== 0) {
+          link.generation = 0;
           events.onDown(link, reason);
           this.#setReachable(number, false);
         }
@@ -193,7 +189,7 @@ export class MemberLinks {
 
   #onSilence(link: PeerLink, nowMs: number): void {
     const { telemetry } = this.#options.context;
-    if (!this.#usable.has(link.number)) return;
+    if (link.generation === 0) return;
     const isSilent = this.#watch.isSilent(link);
     if (isSilent) {
       telemetry.log('warn', 'member-silent', { member: link.number, silentMs: Math.round(nowMs - link.heardMs) });

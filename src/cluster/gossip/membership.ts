@@ -43,6 +43,8 @@ export interface MembershipOptions {
   readonly voters: () => readonly string[];
   /** Called when a member's entry has changed. The caller saves it and checks its epoch. */
   readonly onKnown: (member: Member, number: number) => void;
+  /** Gossip knows a new start of a node. The callee closes all connections that `refusalOf` refuses from now on. */
+  readonly onOtherStart: () => void;
   /** A peer became reachable or unreachable. */
   readonly onLiveness: (number: number, reachable: boolean) => void;
   /** This node is admitted, and may answer requests from now on. */
@@ -318,6 +320,7 @@ export class Membership {
     if (before !== undefined && profile.address !== before.profile.address) {
       telemetry.log('info', 'member-moved', { member: number, address: profile.address });
     }
+    if (isOtherStart) this.#options.onOtherStart();
     this.#options.onKnown(member, number);
     this.#members.onChanged(member, before);
   }

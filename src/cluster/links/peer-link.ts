@@ -1,4 +1,4 @@
-import type { ClientHandshakeOptions, ClientHandshakeResult, MemDbError } from '@memdb/protocol';
+import type { ClientHandshakeOptions, ClientHandshakeResult } from '@memdb/protocol';
 import {
   ClientHandshake,
   FRAME_HEADER_BYTES,
@@ -6,6 +6,7 @@ import {
   flushTo,
   frameCounter,
   HANDSHAKE_FRAME_BYTES_MAX,
+  MemDbError,
   Opcode,
   OutgoingBuffer,
   readCounter,
@@ -51,6 +52,8 @@ export interface PeerLinkContext {
   /** The epoch this node is in, carried by every frame; 0 before founding. */
   readonly epoch: () => number;
   readonly handshake: () => ClientHandshakeOptions;
+  /** Why this node has no connection with that authenticated peer; undefined if the peer is welcome. */
+  readonly refusalOf: (peer: ClientHandshakeResult) => string | undefined;
   /** A link is in this set from `open` until it is ended for good. The node flushes these at the end of each turn. */
   readonly openLinks: Set<PeerLink>;
 }
@@ -82,6 +85,12 @@ export class PeerLink implements ConnectionHandler {
   askedMs = 0;
   /** Number of the member at the other end; 0 while it is only an address. */
   readonly number: number;
+  /**
+   * The restart count of the member at the other end while the link is usable for data, and otherwise 0. While it is
+   * not 0, all replies on this link come from that start, and the member's earlier starts are fenced for good: none of
+   * their frames is handled any more, on any connection (docs/design/owners.md#fencing-earlier-starts).
+   */
+  generation = 0;
   /** How this node introduced itself in the last handshake. */
   dialledWith: ClientHandshakeOptions | undefined;
   #state: LinkState = { kind: 'closed' };
@@ -164,10 +173,17 @@ export class PeerLink implements ConnectionHandler {
     if (previous.kind === 'up') this.#events.onDown(this, 'closed by this node');
   }
 
-  /** Drops the connection (the peer sent nonsense, or stopped answering) and dials again. */
+  /** Drops the connection if its handshake would be refused now. */
+  resetIfRefused(): void {
+    const refusal = this.peer && this.#context.refusalOf(this.peer);
+    if (refusal !== undefined) this.reset(refusal);
+  }
+
+  /** Drops the connection (the peer sent nonsense, or stopped answering) and dials again. No further frame is handled. */
   reset(reason: string): void {
     if (this.#connection === undefined || this.#state.kind === 'closed') return;
     this.#context.telemetry.log('warn', 'peer-link-reset', { peer: this.number, reason });
+    this.#reader?.stop();
     this.#connection.destroy();
   }
 
@@ -311,10 +327,13 @@ export class PeerLink implements ConnectionHandler {
     this.#flushHandshake();
     if (step.kind === 'continue') return;
     if (step.kind === 'failed') {
-      this.#complain(step.error);
-      this.#redialMs = REDIAL_MS_MAX;
-      this.#connection?.destroy();
+      this.#failHandshake(step.error);
       this.#events.onRefused?.(this, step.error, step.peer);
+      return;
+    }
+    const refusal = this.#context.refusalOf(step.result);
+    if (refusal !== undefined) {
+      this.#failHandshake(new MemDbError('duplicate-node', refusal));
       return;
     }
     this.#stopEstablishTimer();
@@ -325,6 +344,13 @@ export class PeerLink implements ConnectionHandler {
     this.#context.lamport.observe(frameCounter(view, start));
     this.#state = { kind: 'up', peer: step.result };
     this.#events.onUp(this, step.result);
+  }
+
+  #failHandshake(error: MemDbError): void {
+    this.#complain(error);
+    this.#redialMs = REDIAL_MS_MAX;
+    this.#reader?.stop();
+    this.#connection?.destroy();
   }
 
   /** Logs a handshake failure, unless it is the one logged last: the link keeps dialing. */

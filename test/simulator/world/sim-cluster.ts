@@ -40,6 +40,8 @@ export interface SimClusterOptions {
   readonly protocolVersions?: Readonly<Record<string, { readonly min: number; readonly max: number }>>;
   /** By node: the feature bits of an older release. Looked up at each start. */
   readonly features?: ReadonlyMap<string, number>;
+  /** By node: its `cluster.format`; default: the highest. Looked up at each start. */
+  readonly formats?: ReadonlyMap<string, number>;
   /** The server and process number of a node; default: each node is its own server. Called at each start. */
   readonly partOf?: ((name: string) => ServerPart | undefined) | undefined;
   /** The keys file of a node; default: the keys of all tests. */
@@ -304,6 +306,7 @@ export class SimCluster {
         founders,
         replicationFactor: options.replicationFactor ?? 3,
         partitions: options.partitions ?? 16,
+        format: options.formats?.get(name) ?? 'auto',
       },
       storage: {
         durability: this.durability,
