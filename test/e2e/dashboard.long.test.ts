@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { type Client, connect } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
 import { type Browser, chromium, type Page } from 'playwright-core';
+import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
+import { RELEASE } from '../../src/model/release.js';
 import { startDev, stopDev } from './dev-process.js';
 import { isAlive, startMemDb, temporaryDirectory } from './memdb-process.js';
 import { startPathProxy } from './path-proxy.js';
@@ -45,6 +47,8 @@ test.serial(
     await page.keyboard.press('Enter');
     for (const number of [1, 2, 3]) await row(page, number, 'up').waitFor();
     await health(page, 'Healthy').waitFor();
+    await row(page, 1, 'up').getByText(RELEASE).waitFor();
+    await page.getByText(`format ${FORMAT_HIGHEST}`).waitFor();
 
     await keepsExpiry(t, page);
     await storeAndExplain(page);

@@ -65,7 +65,10 @@ test.serial('a server grows to three processes that are one, outlives their deat
   server = await start(3, 'limits.max_connections=6');
   t.deepEqual(await lost(node), []);
   while ((await http('/readyz')) !== 'ok\n') await pause(20);
-  t.regex(await ask('nodes'), new RegExp(`id\\n1 +127.0.0.1:${node.port}-${node.port + 2} .* 3 up +16 +\\d+ .*\\n$`));
+  t.regex(
+    await ask('nodes'),
+    new RegExp(`format\\n1 +127.0.0.1:${node.port}-${node.port + 2} .* 3 up +16 +\\d+ .*\\n$`),
+  );
   t.is((await ask('nodes', '--processes')).match(/ up +[56] /g)?.length, 3);
   const listed: { server: number; process: number }[] = JSON.parse(await ask('nodes', '--json')).nodes;
   t.deepEqual(listed.map(({ server, process }) => `${server}/${process}`).sort(), ['1/1', '1/2', '1/3']);

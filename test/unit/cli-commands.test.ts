@@ -390,7 +390,7 @@ test('the longer --timeout that an error suggests applies to all requests of sta
 });
 
 test('what needs no administrator takes a key of either role, so that one URL does for all commands', async (t) => {
-  const topology = async (): Promise<object> => ({ epoch: 7, nodes: [], owners: [], partitions: 0 });
+  const topology = async (): Promise<object> => ({ epoch: 7, nodes: [], owners: [], partitions: 0, settings: [] });
   const client: FakeClient = { admin: { topology }, contains: async () => true };
   for (const keyRole of ['client', 'admin'] as const) {
     const shown = await run(['nodes', '--json'], { client, keyRole });
@@ -685,6 +685,8 @@ test('status names the limits that are reached or near, and nodes that answer wi
   t.regex(await shown((node) => (node === 1 ? cut : {})), /^health +degraded: .*\nproblem +node 1 cannot reach node 3/);
   let asked = 0;
   t.regex(await shown(() => (asked++ === 0 ? cut : {})), /^health +healthy/, 'the nodes were still connecting');
+  const upgrading = (node: number) => (node === 2 ? { release: '0.1.0' } : { formats: { known: 2, offered: 2 } });
+  t.regex(await shown(upgrading), /\nwarning .* held back by node 2 \(version 0\.1\.0\)\nepoch +1\nformat +1\n/);
 });
 
 test('every line of nodes has the same columns, also for one that is dead or has no zone', async (t) => {
@@ -695,13 +697,14 @@ test('every line of nodes has the same columns, also for one that is dead or has
   const topology = async (): Promise<object> => ({ ...SETTLED, epoch: 1, owners: new Uint16Array([1, 2, 3]), nodes });
   const status = async (number: number): Promise<object> => {
     if (number !== 1) throw new MemDbError('unavailable', 'nobody answers');
-    return { ready: true, members: [] };
+    return { ready: true, members: [], release: '0.1.0' };
   };
   const { code, text } = await run(['nodes'], { client: { admin: { topology, status } } });
   t.is(code, 0);
   const lines = text.trimEnd().split('\n');
   t.is(lines.length, 4);
-  t.deepEqual([...new Set(lines.map((line) => line.split(/ +/).length))], [10]);
+  t.deepEqual([...new Set(lines.map((line) => line.split(/ +/).length))], [12]);
+  t.regex(text, / version +format\n1 .* 0\.1\.0 +1\n2 .* \? +1\n/);
 });
 
 test('a change that is done before it can be paused or aborted is not said to be', async (t) => {

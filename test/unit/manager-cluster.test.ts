@@ -142,6 +142,16 @@ test('a node at a limit makes the cluster unhealthy, and its limit, the remedy a
   t.deepEqual(limitEvents(view('near'), view('near')), []);
 });
 
+test('the cluster has its format, and a warning while a node holds a higher one back', (t) => {
+  const placed = { partitions: 1, replicas: 1, owners: new Uint16Array([1]), nodes: [{ number: 1 }] };
+  const topology = { ...SETTLED, ...placed, clusterId: new Uint8Array(16) };
+  const nodes = [{ number: 1, state: 'up', status: status(1, {}, { formats: { known: 2, offered: 1 } }) }];
+  const watcher = { topology, nodes, rates: new Rates() } as unknown as Watcher;
+  const { format, warnings } = describeCluster(watcher, { name: '', lastError: '', nowMs: 0 });
+  t.is(format, 1);
+  t.regex(warnings.join(), /held back by node 1 \(cluster\.format = 1\)\.$/);
+});
+
 test('conflicts and repairs are those of all nodes that serve, whatever labels they count them under', (t) => {
   const counters = [
     { conflicts_total: 1, reads_written_back_total: 2, counters_written_back_total: 3, audit_repaired_total: 4 },

@@ -53,9 +53,12 @@ export const clusterSchema = z
     name: z.string(),
     id: z.string().optional(),
     epoch: z.number().int().describe('0: no node has told it yet'),
+    format: z.number().int().optional().describe('of the messages and logs of the nodes; it rises after an upgrade'),
     health: z.enum(['ok', 'degraded', 'critical', 'unknown']),
     reasons: z.array(z.string()).describe('why it is not ok, worst first'),
-    warnings: z.array(z.string()).describe('limits that are near; they do not change the health'),
+    warnings: z
+      .array(z.string())
+      .describe('limits that are near, and an unfinished upgrade; they do not change the health'),
     partitions: z.number().int(),
     replicas: z.number().int().describe('owners that each partition has'),
     replicationFactor: z.number().int(),

@@ -1,5 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
-import { formatUuid, tightestLimit } from '@memdb/protocol';
+import { formatOf, formatUuid, tightestLimit } from '@memdb/protocol';
 import type { z } from 'zod';
 import type { clusterSchema, nodeSchema, ringSchema } from '../api/schemas.js';
 import { changeText } from './change-text.js';
@@ -36,6 +36,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     name,
     id: topology && formatUuid(topology.clusterId),
     epoch: topology?.epoch ?? 0,
+    format: topology && formatOf(topology),
     health,
     reasons: [...reasons],
     warnings: [...warnings],

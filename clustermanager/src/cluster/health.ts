@@ -9,7 +9,7 @@ export interface Health {
   readonly health: 'ok' | 'degraded' | 'critical' | 'unknown';
   /** Sentences, worst first. */
   readonly reasons: readonly string[];
-  /** Sentences about limits that are near. */
+  /** Sentences about limits that are near, and about an unfinished upgrade. */
   readonly warnings: readonly string[];
   /** Partitions with at least one owner that does not answer. */
   readonly underReplicated: number;
@@ -82,5 +82,6 @@ function isAnswering(node: NodeView): boolean {
 
 function nodeHealthOf(node: NodeView): NodeHealth {
   const missing = (node.status?.members ?? []).filter(({ reachable }) => !reachable).map(({ number }) => number);
-  return { serves: isServing(node), missing, limits: limitsOf(node) };
+  const { release, formats } = node.status ?? {};
+  return { serves: isServing(node), missing, limits: limitsOf(node), release, formats };
 }

@@ -42,6 +42,7 @@ export const statusSchema = z.looseObject({
   ready: z.union([z.literal(true), z.string()]),
   epoch: z.number(),
   release: z.string().optional(),
+  formats: z.object({ known: z.number(), offered: z.number() }).optional(),
   pid: z.number().optional(),
   startedAtMs: z.number().optional(),
   residentBytes: z.number().optional(),

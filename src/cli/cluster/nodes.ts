@@ -1,5 +1,5 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
-import { type LimitReport, siblingsOf } from '@memdb/protocol';
+import { type LimitReport, type NodeFormats, siblingsOf } from '@memdb/protocol';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
 /** A node that does not answer within this time is shown as unreachable. */
@@ -9,6 +9,7 @@ const STATUS_TIMEOUT_MS = 1500;
 export interface NodeReport {
   readonly ready: true | string;
   readonly release: string | undefined;
+  readonly formats: NodeFormats | undefined;
   readonly keys: number;
   readonly accountedBytes: number;
   readonly lagRecords: number;
@@ -71,6 +72,7 @@ function reportOf(status: Readonly<Record<string, unknown>>): NodeReport {
   return {
     ready: typeof status.ready === 'string' ? status.ready : true,
     release: typeof status.release === 'string' ? status.release : undefined,
+    formats: status.formats as NodeFormats | undefined,
     keys: numberOf(storage.keys),
     accountedBytes: numberOf(storage.accountedBytes),
     lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOf(lagRecords))),

@@ -1,5 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
-import { processOf, serversOf, type WireNode } from '@memdb/protocol';
+import { formatOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { askNodes, type NodeReport, type Reports } from '../cluster/nodes.js';
@@ -39,10 +39,23 @@ export function registerNodes(program: Command, context: CliContext): void {
           lagRecords: report?.lagRecords ?? null,
         };
       });
-      const head = ['node', 'address', 'zone', 'host', 'weight', 'is', 'partitions', 'keys', 'memory', 'id'];
+      const head = [
+        'node',
+        'address',
+        'zone',
+        'host',
+        'weight',
+        'is',
+        'partitions',
+        'keys',
+        'memory',
+        'id',
+        'version',
+        'format',
+      ];
       const lines = options.processes === true ? servers.flat().map((node) => [node]) : servers;
       const rows = lines.map((line) => rowOf(line, topology, reports));
-      context.report.result({ epoch: topology.epoch, nodes }, textTable([head, ...rows]));
+      context.report.result({ epoch: topology.epoch, format: formatOf(topology), nodes }, textTable([head, ...rows]));
     }),
   );
 }
@@ -65,6 +78,8 @@ function rowOf(nodes: readonly WireNode[], topology: ClusterTopology, reports: R
     sumText(({ keys }) => keys, String),
     sumText(({ accountedBytes }) => accountedBytes, roundBytes),
     first.uuid.slice(0, 8),
+    [...new Set(told.map(({ release }) => release ?? '?'))].join(',') || '?',
+    String(formatOf(topology)),
   ];
 }
 

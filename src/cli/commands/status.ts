@@ -1,5 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
-import { type ClusterHealth, clusterHealth, type NodeHealth } from '@memdb/protocol';
+import { type ClusterHealth, clusterHealth, FORMAT_SETTING, formatOf, type NodeHealth } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
 import { changeName, waitingChanges } from '../changes/waiting-changes.js';
@@ -40,11 +40,13 @@ function statusOf(topology: ClusterTopology, reports: Reports) {
   const unready = [...reports].flatMap(([node, report]) =>
     typeof report?.ready === 'string' ? [`node ${node} does not serve: ${report.ready}`] : [],
   );
+  const settings = topology.settings.filter(({ name }) => name !== FORMAT_SETTING);
   return {
     health: HEALTH[health.level],
     problems: [...health.problems, ...unready],
     warnings: health.warnings,
     epoch: topology.epoch,
+    format: formatOf(topology),
     clusterId: Buffer.from(topology.clusterId).toString('hex'),
     nodes: topology.nodes.length,
     reachable: topology.nodes.length - away.length,
@@ -60,7 +62,7 @@ function statusOf(topology: ClusterTopology, reports: Reports) {
     pending: pendingOf(topology, reports),
     waiting: waitingChanges(reports).map(changeName),
     departing: topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number),
-    settings: Object.fromEntries(topology.settings.map(({ name, value }) => [name, value])),
+    settings: Object.fromEntries(settings.map(({ name, value }) => [name, value])),
   };
 }
 
@@ -92,6 +94,7 @@ function statusText(status: Status): string {
     ...status.problems.map((text) => ['problem', text]),
     ...status.warnings.map((text) => ['warning', text]),
     ['epoch', String(status.epoch)],
+    ['format', String(status.format)],
     ['nodes', `${status.reachable} of ${status.nodes} answer${away}`],
     ['data', `${status.partitions} partitions, ${replicas} copies each${wanted}`],
     ['change', change],

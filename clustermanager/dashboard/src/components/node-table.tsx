@@ -20,6 +20,7 @@ const FIGURES: readonly (readonly [label: string, show: (node: NodeDocument) => 
   ['Memory', ({ load }) => showIfKnown(load?.residentBytes, showBytes)],
   ['Disk', ({ storage }) => showIfKnown(storage?.diskBytes, showBytes)],
   ['Loop delay', ({ load }) => showIfKnown(load?.eventLoopDelaySeconds, showSeconds)],
+  ['Version', ({ version }) => version],
 ];
 
 /** Every node with its state and load, and what can be done to it. */

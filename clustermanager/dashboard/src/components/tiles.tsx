@@ -27,7 +27,7 @@ export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
         value={`${nodes.up} / ${nodes.total}`}
         // A joining node is not up yet, which is no reason for a warning.
         tone={nodes.up === nodes.total || health === 'ok' ? undefined : nodes.up === 0 ? 'critical' : 'warning'}
-        note={`epoch ${cluster.epoch}`}
+        note={`epoch ${cluster.epoch}, format ${cluster.format ?? '–'}`}
       />
       <Tile label="Operations / s" unknown={silence} value={showRate(cluster.operationsPerSecond)} note="all nodes" />
       <Tile
