@@ -73,7 +73,7 @@ spec:
             matchLabels: { app: memdb }
       containers:
         - name: memdb
-          image: registry.example/memdb:0.1.0 # yours: the Dockerfile is in etc/docker
+          image: registry.example/memdb:0.3.0 # yours: the Dockerfile is in etc/docker
           imagePullPolicy: IfNotPresent
           ports:
             - { name: memdb, containerPort: 10000 }

@@ -1,2 +1,2 @@
 /** The release that this code is, as package.json names it. */
-export const RELEASE = '0.1.0';
+export const RELEASE = '0.3.0';
