@@ -111,6 +111,15 @@ test('a voter that reaches all nodes raises the format when the driver does not 
   t.true(run.switches(FOUNDERS, LONG_MS));
 });
 
+test('the format rises when a network partition heals that hid the last upgrade', (t) => {
+  const run = running(10, ['n3']);
+  for (const other of ['n1', 'n2']) run.world.cut('n3', other);
+  run.restart('n3', FORMAT_HIGHEST);
+  t.true(run.staysInFirst());
+  run.world.heal();
+  t.true(run.switches());
+});
+
 test('an older node does not join, and does once it is upgraded', (t) => {
   const run = running(6, []);
   run.restart('n4', FORMAT_FIRST);

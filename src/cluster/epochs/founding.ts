@@ -59,8 +59,8 @@ type FoundingState =
   | { readonly kind: 'idle' }
   /** The only founder asks the other seeds first, because it may have lost its disk while the cluster lives on. */
   | { readonly kind: 'inquiring'; readonly unanswered: Set<PeerLink> }
-  /** The first founder collects pledges; `pledged` is keyed by address. */
-  | { readonly kind: 'leading'; readonly pledge: Pledge; readonly pledged: Map<string, NodeRecord> }
+  /** The first founder collects pledges; `pledged` is keyed by address. `format` is the highest that they all offered. */
+  | { readonly kind: 'leading'; readonly pledge: Pledge; readonly pledged: Map<string, NodeRecord>; format: number }
   /** Epoch 1 is composed and not yet durable. This state keeps it from being composed twice. */
   | { readonly kind: 'composed' }
   /** Another founder, or a node that is waiting to hear of a cluster. */
@@ -191,7 +191,7 @@ export class Founding {
     if (store.durability === 'none') writeClusterName(clusterId, this.#options.name);
     const pledge = made === undefined ? { leader: self.uuid, clusterId, founders: names } : decodePledge(made);
     if (made === undefined) store.putMeta(PLEDGE_META, encodePledge(pledge));
-    this.#state = { kind: 'leading', pledge, pledged: new Map([[self.address, self]]) };
+    this.#state = { kind: 'leading', pledge, pledged: new Map([[self.address, self]]), format: this.#options.format };
     store.syncNow(() => {
       if (this.#state.kind !== 'leading') return;
       if (pledge.founders.length === 1) this.#compose();
@@ -247,13 +247,10 @@ export class Founding {
     }
   }
 
-  #linkTo(name: string): PeerLink | undefined {
-    return this.#links.find((link) => formatAddress(link.address) === name);
-  }
-
   #contact(address: Address): void {
     const name = formatAddress(address);
-    if (this.#linkTo(name) !== undefined || name === this.#options.self.address) return;
+    const isKnown = this.#links.some((link) => formatAddress(link.address) === name);
+    if (isKnown || name === this.#options.self.address) return;
     const link = new PeerLink(0, () => address, this.#options.link, {
       onUp: () => this.#ask(),
       onDown: () => {},
@@ -331,18 +328,18 @@ export class Founding {
       return;
     }
     this.#state.pledged.set(name, founder);
+    this.#state.format = commonFormat(this.#state.format, [link]);
     if (this.#state.pledged.size === this.#state.pledge.founders.length) this.#compose();
   }
 
   #compose(): void {
     if (this.#state.kind !== 'leading') return;
-    const { pledge, pledged } = this.#state;
-    const { store, placing, format, link } = this.#options;
+    const { pledge, pledged, format } = this.#state;
+    const { store, placing, link } = this.#options;
     const founders = pledge.founders.flatMap((name) => pledged.get(name) ?? []);
     if (founders.length !== pledge.founders.length) throw new Error('epoch 1 composed without all pledges');
-    const others = pledge.founders.slice(1).map((name) => this.#linkTo(name));
     const first = composeFirstEpoch(pledge.clusterId, founders, placing, link.random.uint32());
-    const topology = withFormat(first, commonFormat(format, others));
+    const topology = withFormat(first, format);
     const encoded = encodeTopology(topology);
     // A founder that was asked twice pledges twice: its second answer must not make a second epoch 1.
     this.#state = { kind: 'composed' };
