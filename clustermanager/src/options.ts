@@ -19,7 +19,8 @@ export interface SharedKey {
 
 /**
  * The reply to a Redis command. Bytes and strings are values; `status` is a simple string such as OK. An `Error` says
- * why the command was refused, and has a `MemDbError` as its `cause` if the cluster refused it.
+ * why the command failed. It has a `MemDbError` as its `cause` if the cluster refused the command, and the property
+ * `hasWritten` if a script wrote before it failed.
  */
 export type CommandReply =
   | null

@@ -1,7 +1,9 @@
 import test from 'ava';
 import { COMMANDS } from '../../src/redis/commands/table.js';
+import { managerApp } from '../support/manager-app.js';
 import { RealNode } from '../support/real-node.js';
-import { DOORS, httpDoor } from './doors.js';
+import { DOORS, httpDoor, realScripts } from './doors.js';
+import { nativeClientAt } from './node-client.js';
 
 /** The year 2100, in seconds. */
 const FAR = 4102444800;
@@ -114,6 +116,26 @@ test("over HTTP a deadline is stored as it was given, and a time to live counts 
   for (const line of linesWith('PX', 'PEXPIRE', 60_000)) {
     const leftMs = (await deadlineAfter(line)) - Date.now();
     t.true(leftMs > 30_000 && leftMs < 61_000, `${line}: ${leftMs} ms`);
+  }
+});
+
+test('over HTTP, the error of a script says not-applied only if the script has written nothing', async (t) => {
+  const node = await RealNode.start();
+  t.teardown(() => node.stop());
+  const db = await nativeClientAt(t, node);
+  const app = managerApp(db, { scripts: realScripts(t) });
+  const write = 'redis.call("set", KEYS[1], "written")';
+  for (const [source, outcome] of [
+    [`${write} error("no")`, 'unknown'],
+    [`${write} return redis.error_reply("no")`, 'unknown'],
+    [`${write} redis.call("incr", KEYS[1])`, 'unknown'],
+    [`${write} local t = {} t[1] = t return t`, 'unknown'],
+    [`error("no") ${write}`, 'not-applied'],
+  ]) {
+    const response = await app.ask('POST', '/', JSON.stringify(['EVAL', source, 1, source]));
+    t.is(response.status, 400, source);
+    t.like(await response.json(), { outcome }, source);
+    t.is(await db.contains(source), outcome === 'unknown', source);
   }
 });
 

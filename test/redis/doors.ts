@@ -21,13 +21,18 @@ export async function portDoor(t: Teardown, node: RealNode): Promise<Door> {
   return async (command) => fromResp((await client.send([command]))[0]);
 }
 
-/** What runs the commands that a manager gets over HTTP. */
-export async function httpDoor(t: Teardown, node: RealNode, nowMs: () => number = Date.now): Promise<Door> {
+/** Runs scripts in a thread that ends with the test. */
+export function realScripts(t: Teardown): ScriptLibrary {
   const queue = new ScriptQueue(startScriptThread, new SystemTimers());
   t.teardown(() => queue.stop());
+  return new ScriptLibrary(queue, new NullTelemetry(), new SystemRandom());
+}
+
+/** What runs the commands that a manager gets over HTTP. */
+export async function httpDoor(t: Teardown, node: RealNode, nowMs: () => number = Date.now): Promise<Door> {
   const commands = new HttpCommands(await nativeClientAt(t, node), {
     nowMs,
-    scripts: new ScriptLibrary(queue, new NullTelemetry(), new SystemRandom()),
+    scripts: realScripts(t),
     keyCount: () => 0,
   });
   return async (command) => {

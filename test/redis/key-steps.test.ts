@@ -62,7 +62,7 @@ test('steps are done again where somebody else has changed the key, and end wher
   t.is(await steps.run(KEY, key.content, increment), 11n);
   t.is(key.changes, 2);
   key.before = () => key.set('10');
-  await t.throwsAsync(steps.run(KEY, key.content, increment), { message: /^TRYAGAIN / });
+  await t.throwsAsync(steps.run(KEY, key.content, increment), { code: 'overloaded' });
   key.before = () => {};
   t.is(await steps.run(KEY, key.content, increment), 11n);
 });

@@ -12,6 +12,7 @@ import { EventLog } from '@memdb/clustermanager/parts/live/event-log.js';
 import type { LogFields, ManagerOptions } from '@memdb/clustermanager/parts/options.js';
 import { StaticFiles } from '@memdb/clustermanager/parts/platform/static-files.js';
 import { HttpCommands } from '../../src/cli/service/http-commands.js';
+import type { Scripts } from '../../src/redis/commands/scripts.js';
 
 /** Longest value of the tests. */
 export const VALUE_BYTES_MAX: number = 1024 * 1024;
@@ -39,6 +40,8 @@ export interface ManagerAppOptions {
   readonly token?: string;
   /** Whether the manager has a client key; it does when absent. */
   readonly hasClientKey?: boolean;
+  /** No script may run when absent. */
+  readonly scripts?: Scripts;
 }
 
 export interface ManagerApp {
@@ -65,7 +68,7 @@ export interface ManagerApp {
 /** The REST API of a manager in front of a client that the test writes, and of nodes 1 to 3. */
 export function managerApp(
   client: object,
-  { corsOrigins = [], token = TOKEN, hasClientKey = true }: ManagerAppOptions = {},
+  { corsOrigins = [], token = TOKEN, hasClientKey = true, scripts = NO_SCRIPTS }: ManagerAppOptions = {},
 ): ManagerApp {
   const audit: LogFields[] = [];
   const clock = { nowMs: 0 };
@@ -80,7 +83,7 @@ export function managerApp(
     token,
     dataToken: DATA_TOKEN,
     valueBytesMax: VALUE_BYTES_MAX,
-    commands: (db, keyCount) => new HttpCommands(db, { nowMs: () => world.wallMs(), scripts: NO_SCRIPTS, keyCount }),
+    commands: (db, keyCount) => new HttpCommands(db, { nowMs: () => world.wallMs(), scripts, keyCount }),
     sessionMs: 60_000,
     corsOrigins,
     tls: undefined,

@@ -202,6 +202,13 @@ test('a failure among writes of several keys does not say that nothing was done'
   }
 });
 
+test('a command whose key others change all the time is answered as one to send again', async (t) => {
+  const app = managerApp({ getVersion: async () => ({ stamp }), relayChange: async () => ({ applied: false }) });
+  const problem = (await (await app.ask('POST', '/', '["INCRBYFLOAT","k",1]')).json()) as { error: string };
+  t.like(problem, { status: 503, outcome: 'not-applied', retryable: true });
+  t.regex(problem.error, /^TRYAGAIN others change this key/);
+});
+
 test('a command does not overtake one that has failed on another of its keys', async (t) => {
   const stored: string[] = [];
   const set = async (key: Uint8Array, value: Uint8Array): Promise<void> => {

@@ -1,9 +1,8 @@
-import { byteText, type ChangeExpiry, type KeyChange } from '@memdb/protocol';
+import { byteText, type ChangeExpiry, type KeyChange, MemDbError } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { Database } from './database.js';
 import { type KeyStep, KeyView } from './key-view.js';
 import type { NextContent } from './plan.js';
-import { RedisError } from './reply.js';
 
 interface Waiting {
   readonly step: KeyStep<unknown>;
@@ -14,7 +13,7 @@ interface Waiting {
 const TRIES_MAX = 100;
 /** Most steps that share one write. If the write fails its comparison, all of them run again. */
 const GROUP_MAX = 64;
-const TOO_BUSY = 'TRYAGAIN others change this key all the time; nothing was done, try again';
+const TOO_BUSY = 'others change this key all the time; nothing was done, try again';
 
 /**
  * Runs the read-modify-write steps of all connections of a node. Steps that arrive while their key is busy wait, and
@@ -62,7 +61,7 @@ export class KeySteps {
         }
         content = undefined;
       }
-      throw new RedisError(TOO_BUSY);
+      throw new MemDbError('overloaded', TOO_BUSY);
     } catch (error) {
       for (const { reject } of group) reject(error);
     }

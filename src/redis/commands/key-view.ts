@@ -1,7 +1,7 @@
 import { applyChange, type KeyContent } from '../../model/apply-change.js';
 import { NOT_AN_INTEGER } from './arguments.js';
 import { DELETED, type NextContent, type Plan, type ScriptPlan } from './plan.js';
-import { RedisError, type Reply } from './reply.js';
+import { ErrorAfterWrite, RedisError, type Reply } from './reply.js';
 import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
 
 export const CROSS_SLOT =
@@ -78,8 +78,9 @@ export class KeyView {
     if (plan.kind !== 'script') return this.run(plan);
     if (this.#content === undefined) throw new RedisError(CROSS_SLOT);
     const { reply, next } = await plan.look(this.#content);
-    if (next !== undefined) this.#put(next);
-    return reply;
+    if (next === undefined) return reply;
+    this.#put(next);
+    return reply instanceof RedisError ? new ErrorAfterWrite(reply.message) : reply;
   }
 
   #put({ value, expiresAtMs, isAbsolute }: NextContent): void {

@@ -55,6 +55,11 @@ export class RedisError extends Error {
   override readonly name: string = 'RedisError';
 }
 
+/** The error with which a script has ended after it wrote. As in Redis, the write stays. */
+export class ErrorAfterWrite extends RedisError {
+  readonly hasWritten: true = true;
+}
+
 /** The null array. RESP2 encodes it differently from the null bulk string. */
 export const NO_LIST: unique symbol = Symbol('no list');
 

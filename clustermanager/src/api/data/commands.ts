@@ -151,7 +151,8 @@ function refuse(request: DataRequest, refusal: Error): Response {
   const { cause, message } = refusal;
   const error = cause instanceof MemDbError ? cause : badRequest(message);
   const { problem, headers } = dataProblemOf(error);
-  return request.body(JSON.stringify({ error: message, ...problem }), problem.status as 400, {
+  const outcome = 'hasWritten' in refusal ? 'unknown' : problem.outcome;
+  return request.body(JSON.stringify({ error: message, ...problem, outcome }), problem.status as 400, {
     'Content-Type': 'application/problem+json',
     ...headers,
   });
