@@ -46,7 +46,7 @@ export const BATCH_OPERATIONS_MAX = 1000;
 export const JSON_FIELD_ITEMS_MAX: number = 16 * BATCH_OPERATIONS_MAX;
 export const JSON_VALUE_ITEMS_MAX = 1_000_000;
 export const JSON_COMMAND_ITEMS_MAX = 100_000;
-/** A word of a command may be a key, whose operation takes about this much memory. */
+/** A word of a command may be a key, which with its plan and its reply takes up to this much memory. */
 export const WORD_BYTES = 2000;
 /** Further words of one request need `Room`. */
 export const WORDS_FREE: number = 10 * BATCH_OPERATIONS_MAX;

@@ -1,7 +1,10 @@
+import { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
 import type { ServerCommand, ServerContext } from '../../src/redis/commands/command.js';
+import { KEYS_AT_ONCE } from '../../src/redis/commands/key-window.js';
 import { COMMANDS } from '../../src/redis/commands/table.js';
+import { managerApp } from '../support/manager-app.js';
 import { RealNode } from '../support/real-node.js';
 import { type Door, portDoor } from './doors.js';
 import { clientAt } from './node-client.js';
@@ -66,4 +69,55 @@ test.serial('a transaction that reads a long value thousands of times gets an er
   await ask(['MGET', ...Array(5000).fill('k')]);
   t.regex(`${await ask(['EXEC'])}`, /^-ERR the transaction was run, but its replies exceed 512 MiB/);
   t.is(await ask(['STRLEN', 'k']), 2 ** 20);
+});
+
+const MANY_KEYS = Array.from({ length: 1000 }, (_, at) => `key${at}`);
+
+/** A manager whose client answers each operation in the next turn, and counts them. */
+function countingManager(failure?: Error) {
+  const counts = { begun: 0, now: 0, most: 0 };
+  const operation = async (): Promise<object> => {
+    counts.begun++;
+    counts.most = Math.max(counts.most, ++counts.now);
+    await new Promise(setImmediate);
+    counts.now--;
+    if (failure !== undefined) throw failure;
+    return {};
+  };
+  return { counts, app: managerApp({ getVersion: operation, set: operation, contains: operation, delete: operation }) };
+}
+
+test.serial('a request over HTTP has a window of its keys under way, however its commands share them', async (t) => {
+  const pairs = MANY_KEYS.flatMap((key) => [key, 'v']);
+  for (const [path, body, operations] of [
+    ['/', ['MGET', ...MANY_KEYS], 1000],
+    ['/', ['MSET', ...pairs], 1000],
+    ['/', ['DEL', ...MANY_KEYS], 2000],
+    ['/pipeline', MANY_KEYS.map((key) => ['MGET', `${key}a`, `${key}b`]), 2000],
+    ['/multi-exec', [['MSET', ...pairs]], 1000],
+    ['/multi-exec', [['DEL', ...MANY_KEYS]], 2000],
+  ] as const) {
+    const { counts, app } = countingManager();
+    t.is((await app.ask('POST', path, JSON.stringify(body))).status, 200);
+    t.deepEqual(counts, { begun: operations, now: 0, most: KEYS_AT_ONCE }, `${path} ${body}`.slice(0, 30));
+  }
+});
+
+test.serial('a command on many keys ends when the cluster fails, instead of waiting for each to fail', async (t) => {
+  const { counts, app } = countingManager(new MemDbError('unavailable', 'no majority'));
+  t.is((await app.ask('POST', '/', JSON.stringify(['MGET', ...MANY_KEYS]))).status, 503);
+  t.like(counts, { begun: KEYS_AT_ONCE, now: 0 });
+});
+
+test.serial('no command of a pipeline overtakes the last keys of a command on many', async (t) => {
+  const node = await RealNode.start();
+  t.teardown(() => node.stop());
+  const last = MANY_KEYS[MANY_KEYS.length - 1];
+  const replies = await (await clientAt(t, node.redisPort)).send([
+    ['MSET', ...MANY_KEYS.flatMap((key) => [key, 'first'])],
+    ['GET', last],
+    ['EXISTS', ...MANY_KEYS],
+    ['DEL', last],
+  ]);
+  t.deepEqual(replies, ['+OK\r\n', '$5\r\nfirst\r\n', ':1000\r\n', ':1\r\n']);
 });

@@ -2,7 +2,6 @@ import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError } from '@memdb/protocol';
 import { estimateOf, type Keyspace } from '../../node/keyspace.js';
-import { allDone } from '../../redis/commands/all-done.js';
 import type { Arguments } from '../../redis/commands/arguments.js';
 import {
   type Command,
@@ -12,6 +11,7 @@ import {
   unknownCommand,
 } from '../../redis/commands/command.js';
 import { execute } from '../../redis/commands/execute.js';
+import { KeyWindow } from '../../redis/commands/key-window.js';
 import { Fraction, NO_LIST, RedisError, type Reply, Report, Resp3Reply, Status } from '../../redis/commands/reply.js';
 import { bytesIn } from '../../redis/commands/reply-size.js';
 import type { Scripts } from '../../redis/commands/scripts.js';
@@ -45,11 +45,8 @@ export class HttpCommands implements CommandRunner {
   }
 
   run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
-    const context = this.#context(log);
-    const order = new KeyOrder();
-    return Promise.all(
-      commands.map(async (words) => plainReply(await settled(() => run(words, context, order, bound)))),
-    );
+    const pipeline = { context: this.#context(log), bound, order: new KeyOrder(), window: new KeyWindow() };
+    return Promise.all(commands.map(async (words) => plainReply(await settled(() => run(words, pipeline)))));
   }
 
   async transact(
@@ -99,14 +96,15 @@ class KeyOrder {
   #lastOnAll: Promise<unknown> | undefined;
 
   after(keys: readonly string[], run: () => Promise<Reply>): Promise<Reply> {
-    const earlier = [this.#lastOnAll, ...keys.map((key) => this.#last.get(key))].filter((one) => one !== undefined);
-    const reply = earlier.length === 0 ? run() : Promise.allSettled(earlier).then(run);
+    const earlier = new Set([this.#lastOnAll, ...keys.map((key) => this.#last.get(key))]);
+    earlier.delete(undefined);
+    const reply = earlier.size === 0 ? run() : Promise.allSettled(earlier).then(run);
     for (const key of keys) this.#last.set(key, reply);
     return reply;
   }
 
   afterAll(run: () => Reply | Promise<Reply>): Promise<Reply> {
-    const reply = Promise.allSettled([this.#lastOnAll, ...this.#last.values()]).then(run);
+    const reply = Promise.allSettled(new Set([this.#lastOnAll, ...this.#last.values()])).then(run);
     this.#last.clear();
     this.#lastOnAll = reply;
     return reply;
@@ -121,7 +119,15 @@ function commandOf([name, ...given]: CommandWords): [Command, Arguments] {
   return [command, given];
 }
 
-function run(words: CommandWords, context: ServerContext, order: KeyOrder, bound: ReplyBound): Promise<Reply> {
+/** What the commands of one request share. */
+interface Pipeline {
+  readonly context: ServerContext;
+  readonly bound: ReplyBound;
+  readonly order: KeyOrder;
+  readonly window: KeyWindow;
+}
+
+function run(words: CommandWords, { context, bound, order, window }: Pipeline): Promise<Reply> {
   const [command, given] = commandOf(words);
   const admit = (reply: Reply): Reply => admitted(reply, command, bound);
   switch (command.kind) {
@@ -130,10 +136,11 @@ function run(words: CommandWords, context: ServerContext, order: KeyOrder, bound
       const { plans, join } = command.step(given, context);
       const keys = plans.map(({ key }) => byteText(key));
       return order.after(keys, async () => {
-        const parts = plans.map((plan) => execute(context.database, plan));
-        if (parts.length <= 1) return admit(await join(await Promise.all(parts)));
+        const { database } = context;
+        if (plans.length <= 1) return admit(await join(await Promise.all(plans.map((one) => execute(database, one)))));
         // Each value counts against the size limit of the reply as soon as it arrives.
-        return join(await inParts(allDone(parts.map((part) => part.then(admit))), mayWrite(command)));
+        const parts = window.map(plans, (plan) => execute(database, plan).then(admit));
+        return join(await inParts(parts, mayWrite(command)));
       });
     }
     case 'server': {

@@ -1,8 +1,8 @@
 import { byteText } from '@memdb/protocol';
-import { allDone } from './all-done.js';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from './arguments.js';
 import type { Command, ServerCommand, ServerContext } from './command.js';
 import { checkedPattern, literalPrefix, matchesGlob } from './glob.js';
+import { KeyWindow } from './key-window.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import { REPLY_BYTES_MAX } from './reply-size.js';
 
@@ -15,8 +15,6 @@ const COUNT_PER_PAGE = 250;
 const SCAN_PAGES_MIN = 4;
 /** The memory that KEYS needs for a key besides its bytes. */
 const LISTED_KEY_BYTES = 128;
-/** Concurrent deletions during FLUSHDB and FLUSHALL. */
-const FLUSHED_AT_ONCE = 256;
 /** DBSIZE counts with a scan up to this many keys, unless they are among more than so many versions. */
 const COUNTED_KEYS_MAX = 10_000;
 const COUNTED_VERSIONS_MAX = 100_000;
@@ -107,10 +105,7 @@ async function flush(command: 'FLUSHDB' | 'FLUSHALL', given: Arguments, context:
   checkFlushMode(given);
   context.onFlush(command);
   const database = command === 'FLUSHALL' ? context.allDatabases() : context.database;
-  for await (const keys of database.pages(NO_BYTES)) {
-    for (let at = 0; at < keys.length; at += FLUSHED_AT_ONCE) {
-      await allDone(keys.slice(at, at + FLUSHED_AT_ONCE).map((key) => database.delete(key)));
-    }
-  }
+  const window = new KeyWindow();
+  for await (const keys of database.pages(NO_BYTES)) await window.map(keys, (key) => database.delete(key));
   return OK;
 }

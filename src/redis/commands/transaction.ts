@@ -1,9 +1,9 @@
 import { byteText, type KeyChange } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
-import { allDone } from './all-done.js';
 import type { Database } from './database.js';
 import { write } from './execute.js';
 import { CROSS_SLOT, KeyView } from './key-view.js';
+import { KeyWindow } from './key-window.js';
 import type { KeyPlan, Plan, ScriptPlan } from './plan.js';
 import { NO_LIST, RedisError, type Reply } from './reply.js';
 
@@ -24,6 +24,9 @@ interface Watched {
   readonly key: Uint8Array;
   readonly content: KeyContent;
 }
+
+const ABSENT: KeyContent = { value: undefined, expiresAtMs: 0, stamp: { counter: 0, node: 0 } };
+const PRESENT: KeyContent = { ...ABSENT, value: new Uint8Array(0) };
 
 /** A change whose condition never holds, since no node has the number 0. It only makes its key serial. */
 const NO_CHANGE: KeyChange = {
@@ -72,17 +75,21 @@ async function writeBlindly(
   keys: readonly Uint8Array[],
 ): Promise<readonly Reply[] | undefined> {
   const counts = keys.length > 1 && countsOnly(steps);
-  const contents = counts ? await allDone(keys.map((key) => database.get(key))) : [];
+  const window = new KeyWindow();
+  const contents = counts ? await window.map(keys, (key) => presenceOf(database, key)) : [];
   const views = new Map(keys.map((key, at) => [byteText(key), new KeyView(contents[at])]));
   const replies = await runSteps(steps, (key) => views.get(byteText(key)));
   if (replies.some((reply) => reply instanceof RedisError && reply.message === CROSS_SLOT)) return undefined;
-  await allDone(
-    keys.map(async (key) => {
-      const next = views.get(byteText(key))?.next;
-      if (next !== undefined) await write(database, key, next);
-    }),
-  );
+  await window.map(keys, async (key) => {
+    const next = views.get(byteText(key))?.next;
+    if (next !== undefined) await write(database, key, next);
+  });
   return replies;
+}
+
+/** All that DEL and EXISTS need of a key. The values of many keys might not fit into memory together. */
+async function presenceOf(database: Database, key: Uint8Array): Promise<KeyContent> {
+  return (await database.has(key)) ? PRESENT : ABSENT;
 }
 
 /** Whether the steps read, but only to learn which keys exist, as DEL and EXISTS do. */

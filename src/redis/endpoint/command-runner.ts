@@ -1,6 +1,5 @@
 import { byteText } from '@memdb/protocol';
 import type { Telemetry } from '../../ports/telemetry.js';
-import { allDone } from '../commands/all-done.js';
 import type { Arguments } from '../commands/arguments.js';
 import {
   type Command,
@@ -12,10 +11,11 @@ import {
   unknownCommand,
 } from '../commands/command.js';
 import { execute } from '../commands/execute.js';
+import { KEYS_AT_ONCE, KeyWindow } from '../commands/key-window.js';
 import { RedisError, type Reply } from '../commands/reply.js';
 import { bytesIn, REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { COMMANDS } from '../commands/table.js';
-import { keysOf } from '../commands/transaction.js';
+import { keysOf, type ScriptStep } from '../commands/transaction.js';
 import { BusyKeys } from './busy-keys.js';
 import type { ClientFacts } from './client-list.js';
 import type { ConnectionState } from './connection-state.js';
@@ -62,7 +62,7 @@ export class CommandRunner {
   readonly #queue: TransactionQueue;
   readonly #subscriptions: Subscriptions;
   readonly #busy: BusyKeys = new BusyKeys();
-  /** A command about all keys, or one that subscribes, is under way. */
+  /** A command about all or very many keys, or one that subscribes, is under way. */
   #isAlone = false;
   #gatheredBytes = 0;
   /** The name of the last command that was known. */
@@ -156,24 +156,27 @@ export class CommandRunner {
     if (step.plans.length === 0) return step.join([]);
     if (this.#busy.blocks(step.plans)) return LATER;
     const isLookup = command.kind === 'keys' && command.flags.includes('readonly');
-    const parts = step.plans.map((plan) =>
+    const run = (plan: ScriptStep['plans'][0]): Promise<Reply> =>
       isLookup
         ? this.#context.lookups.read(this.#database, plan, this.#state.isReadOnly)
-        : execute(this.#database, plan),
-    );
-    const replies = (parts.length === 1 ? allDone(parts) : this.#gather(parts)).then(step.join);
-    return this.#busy.hold(step.plans, replies);
+        : execute(this.#database, plan);
+    const { plans, join } = step;
+    // Some keys begin only when others have ended, and a later command must not overtake them.
+    if (plans.length > KEYS_AT_ONCE) return this.#alone(() => this.#gather(plans, run).then(join));
+    const replies = plans.length === 1 ? Promise.all([run(plans[0])]) : this.#gather(plans, run);
+    return this.#busy.hold(plans, replies.then(join));
   }
 
-  /** Waits for the replies to the keys of one command, and counts their bytes meanwhile. */
-  #gather(parts: readonly Promise<Reply>[]): Promise<Reply[]> {
+  /** Runs the plans of one command, and counts the bytes of their replies until all are there. */
+  #gather<Plan>(plans: readonly Plan[], run: (plan: Plan) => Promise<Reply>): Promise<Reply[]> {
     let bytes = 0;
     const count = (reply: Reply): Reply => {
       bytes += bytesIn(reply);
       this.#gatheredBytes += bytesIn(reply);
       return reply;
     };
-    return allDone(parts.map((part) => part.then(count))).finally(() => {
+    const replies = new KeyWindow().map(plans, (plan) => run(plan).then(count));
+    return replies.finally(() => {
       this.#gatheredBytes -= bytes;
     });
   }

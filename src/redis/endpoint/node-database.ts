@@ -38,6 +38,7 @@ import type { Operations } from '../../server/operations.js';
 import { ClusterDatabase } from '../commands/cluster-database.js';
 import type { KeySteps } from '../commands/key-steps.js';
 import type { KeyStep } from '../commands/key-view.js';
+import { KEYS_AT_ONCE } from '../commands/key-window.js';
 import { HeldCalls } from './held-calls.js';
 
 export interface NodeDatabaseOptions {
@@ -79,8 +80,6 @@ const DECODERS: Readonly<Partial<Record<number, Decoder>>> = {
 };
 const NO_BYTES = new Uint8Array(0);
 const DEADLINE_BYTES = 8;
-/** Most operations that one `NodeDatabase`, or one MGET or MSET, has under way. */
-export const KEYS_AT_ONCE = 256;
 
 /** The keys of the cluster as commands of one connection see them. Each call becomes an operation of this node. */
 export class NodeDatabase extends ClusterDatabase implements ReplyTarget {

@@ -21,6 +21,7 @@ import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import type { Arguments } from '../commands/arguments.js';
+import { KEYS_AT_ONCE } from '../commands/key-window.js';
 import { OK, type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { COMMANDS } from '../commands/table.js';
@@ -29,7 +30,7 @@ import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { GatheredReplies } from './gathered-replies.js';
-import { KEYS_AT_ONCE, readLevel } from './node-database.js';
+import { readLevel } from './node-database.js';
 import { type ClientKey, isAmong } from './password.js';
 import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
 import { ReplyOrder } from './reply-order.js';

@@ -1,0 +1,50 @@
+import { MemDbError } from '@memdb/protocol';
+
+/** Most operations that the keys of one command, transaction or HTTP request have under way. */
+export const KEYS_AT_ONCE = 256;
+
+/** Errors that say nothing about the other keys. */
+const OF_ONE_KEY: ReadonlySet<string> = new Set(['key-empty', 'key-too-large', 'value-too-large']);
+
+/** Runs an operation for each of many keys, `KEYS_AT_ONCE` at a time. The callers of one window share that number. */
+export class KeyWindow {
+  #free: number = KEYS_AT_ONCE;
+  readonly #waiting: (() => void)[] = [];
+
+  /**
+   * After an error that may strike every key, such as a timeout, it begins no more operations. It rejects with the first
+   * error, but only when all that began have ended, so that later commands cannot overtake them.
+   */
+  async map<Item, Result>(items: readonly Item[], run: (item: Item) => Promise<Result>): Promise<Result[]> {
+    const results = new Array<Result>(items.length);
+    const errors: unknown[] = [];
+    let next = 0;
+    const work = async (): Promise<void> => {
+      while (next < items.length) {
+        const at = next++;
+        try {
+          results[at] = await run(items[at]);
+        } catch (error) {
+          if (errors.length === 0) errors.push(error);
+          if (!(error instanceof MemDbError && OF_ONE_KEY.has(error.code))) next = items.length;
+        }
+      }
+      this.#release();
+    };
+    const workers: Promise<void>[] = [];
+    while (next < items.length) {
+      if (this.#free > 0) this.#free--;
+      else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+      workers.push(work());
+    }
+    await Promise.all(workers);
+    if (errors.length > 0) throw errors[0];
+    return results;
+  }
+
+  #release(): void {
+    const wake = this.#waiting.shift();
+    if (wake === undefined) this.#free++;
+    else wake();
+  }
+}
