@@ -1,6 +1,7 @@
 import type { Client } from '@memdb/client';
 import { type ChangeReply, type KeyChange, lifetimeUntil, type ScanPlace, type ScanReply } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
+import { SystemTimers } from '../../platform/process/system-time.js';
 import { ClusterDatabase } from '../../redis/commands/cluster-database.js';
 import { prefixOfDatabase } from '../../redis/commands/database-prefix.js';
 import { KeySteps } from '../../redis/commands/key-steps.js';
@@ -53,6 +54,10 @@ export class ClientDatabase extends ClusterDatabase {
 
   async step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
     return this.#steps.run(key, await this.get(key), step);
+  }
+
+  pause(): Promise<void> {
+    return new Promise((resolve) => new SystemTimers().endOfTurn(resolve));
   }
 
   protected get prefix(): Uint8Array | undefined {

@@ -24,6 +24,7 @@ export abstract class ClusterDatabase implements Database {
   abstract delete(key: Uint8Array): Promise<void>;
   abstract change(key: Uint8Array, change: KeyChange): Promise<ChangeReply>;
   abstract step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result>;
+  abstract pause(): Promise<void>;
 
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   protected abstract get prefix(): Uint8Array | undefined;

@@ -26,4 +26,6 @@ export interface Database {
   scan(cursor: number, prefix: Uint8Array): Promise<KeyPage>;
   /** Every key that begins with `prefix`, once. */
   pages(prefix: Uint8Array): AsyncIterable<readonly Uint8Array[]>;
+  /** Lets the process serve its other clients before long work goes on. */
+  pause(): Promise<void>;
 }

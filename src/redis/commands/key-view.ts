@@ -1,8 +1,12 @@
+import type { KeyChange } from '@memdb/protocol';
 import { applyChange, type KeyContent } from '../../model/apply-change.js';
 import { NOT_AN_INTEGER } from './arguments.js';
 import { DELETED, type NextContent, type Plan, type ScriptPlan } from './plan.js';
 import { ErrorAfterWrite, RedisError, type Reply } from './reply.js';
 import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
+import { ValueEditor } from './value-editor.js';
+
+const NO_BYTES = new Uint8Array(0);
 
 export const CROSS_SLOT =
   'CROSSSLOT Commands that read or compare work on one key in a transaction; several keys may be written, deleted and looked for';
@@ -14,6 +18,7 @@ export type KeyStep<Result> = (view: KeyView) => Promise<Result>;
 export class KeyView {
   /** `isAsAt` was asked, so `next` may only replace this very version. */
   isWatched = false;
+  readonly #editor: ValueEditor = new ValueEditor();
   #content: KeyContent | undefined;
   #next: NextContent | undefined;
 
@@ -37,8 +42,17 @@ export class KeyView {
     return this.#next;
   }
 
+  /** The bytes that were copied to change parts of the value. */
+  get copiedBytes(): number {
+    return this.#editor.copiedBytes;
+  }
+
   /** Throws RedisError. */
   run(plan: Plan): Reply {
+    return this.#editor.protect(this.#run(plan));
+  }
+
+  #run(plan: Plan): Reply {
     if (plan.kind === 'write') {
       this.#put(plan.next);
       return plan.reply;
@@ -55,13 +69,15 @@ export class KeyView {
       case 'read':
         return plan.reply(content);
       case 'look': {
-        const { reply, next } = plan.look(content);
-        if (next !== undefined) this.#put(next);
+        const { reply, next, patch } = plan.look(content);
+        const { value = NO_BYTES, expiresAtMs } = content;
+        if (patch !== undefined) this.#put({ value: this.#editor.write(value, patch.at, patch.part), expiresAtMs });
+        else if (next !== undefined) this.#put(next);
         return reply;
       }
       case 'change': {
         const { change, reply } = plan;
-        const changed = applyChange(content, change, STRING_BYTES_MAX);
+        const changed = applyChange(content, this.#withoutAppend(change, content), STRING_BYTES_MAX);
         if (changed.kind === 'no-number') throw new RedisError(NOT_AN_INTEGER);
         if (changed.kind === 'too-long') throw new RedisError(STRING_TOO_LONG);
         const applied = changed.kind === 'applied';
@@ -77,10 +93,17 @@ export class KeyView {
   async runLater(plan: Plan | ScriptPlan): Promise<Reply> {
     if (plan.kind !== 'script') return this.run(plan);
     if (this.#content === undefined) throw new RedisError(CROSS_SLOT);
+    this.#editor.release();
     const { reply, next } = await plan.look(this.#content);
     if (next === undefined) return reply;
     this.#put(next);
     return reply instanceof RedisError ? new ErrorAfterWrite(reply.message) : reply;
+  }
+
+  /** Turns an append into a put of its result, which spares the copy. APPEND has no condition. */
+  #withoutAppend(change: KeyChange, { value = NO_BYTES }: KeyContent): KeyChange {
+    if (change.effect.kind !== 'append') return change;
+    return { ...change, effect: { kind: 'put', value: this.#editor.write(value, value.length, change.effect.value) } };
   }
 
   #put({ value, expiresAtMs, isAbsolute }: NextContent): void {

@@ -13,6 +13,9 @@ import { ExpiryOption } from './expiry.js';
 import { type Looked, type Plan, planChange } from './plan.js';
 import { Fraction, RedisError } from './reply.js';
 
+/** As in Redis. A longer value is refused unread, since a transaction may ask thousands of times. */
+const FRACTION_BYTES_MAX: number = 5 * 1024;
+
 /** INCR, DECR and INCRBY. */
 export function planAdd(amount: bigint): Plan {
   const effect = { kind: 'add', amount, least: INTEGER_MIN, most: INTEGER_MAX, saturates: false } as const;
@@ -46,7 +49,7 @@ export function planAddFraction([, amount]: Arguments): Plan {
 
 /** Parses a decimal number. Throws RedisError. */
 function fractionOf(argument: Uint8Array, problem: string = NOT_A_FLOAT): Decimal {
-  const number = decimalOf(byteText(argument));
+  const number = argument.length > FRACTION_BYTES_MAX ? undefined : decimalOf(byteText(argument));
   if (number === undefined) throw new RedisError(problem);
   return number;
 }

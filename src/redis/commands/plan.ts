@@ -36,6 +36,8 @@ export interface ScriptPlan {
 export interface Looked {
   readonly reply: Reply;
   readonly next?: NextContent;
+  /** In place of `next`: writes `part` into the value, at the offset `at`. */
+  readonly patch?: { readonly at: number; readonly part: Uint8Array };
 }
 
 export interface KeyPlan<Kind = Plan> {

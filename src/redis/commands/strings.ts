@@ -152,14 +152,9 @@ export function planSetRange([, offset, part]: Arguments): Plan {
   if (at < 0n) throw new RedisError('ERR offset is out of range');
   return {
     kind: 'look',
-    look: ({ value = NO_BYTES, expiresAtMs }): Looked => {
+    look: ({ value = NO_BYTES }): Looked => {
       if (part.length === 0) return { reply: value.length };
-      const end = Number(at) + part.length;
-      if (end > STRING_BYTES_MAX) throw new RedisError(STRING_TOO_LONG);
-      const next = new Uint8Array(Math.max(value.length, end));
-      next.set(value);
-      next.set(part, Number(at));
-      return { reply: next.length, next: { value: next, expiresAtMs } };
+      return { reply: Math.max(value.length, Number(at) + part.length), patch: { at: Number(at), part } };
     },
   };
 }

@@ -3,9 +3,10 @@ import type { KeyContent } from '../../model/apply-change.js';
 import type { Database } from './database.js';
 import { write } from './execute.js';
 import { CROSS_SLOT, KeyView } from './key-view.js';
-import { KeyWindow } from './key-window.js';
-import type { KeyPlan, Plan, ScriptPlan } from './plan.js';
+import { KEYS_AT_ONCE, KeyWindow } from './key-window.js';
+import type { KeyPlan, Looked, Plan, ScriptPlan } from './plan.js';
 import { NO_LIST, RedisError, type Reply } from './reply.js';
+import { bytesIn, REPLY_BYTES_MAX } from './reply-size.js';
 
 /** A parsed command: a plan for each of its keys, and how to `join` their replies into one. */
 export interface Step {
@@ -24,6 +25,11 @@ interface Watched {
   readonly key: Uint8Array;
   readonly content: KeyContent;
 }
+
+/** Work is counted in bytes that could be copied in the same time. Between two pauses it takes some milliseconds. */
+const WORK_BETWEEN_PAUSES: number = 8 * 1024 * 1024;
+const RUN_WORK: number = 16 * 1024;
+const TOO_MUCH_COPIED = `ERR this transaction needs more than ${REPLY_BYTES_MAX / 2 ** 20} MiB for copies of values, and nothing was changed; split it, or read less in it`;
 
 const ABSENT: KeyContent = { value: undefined, expiresAtMs: 0, stamp: { counter: 0, node: 0 } };
 const PRESENT: KeyContent = { ...ABSENT, value: new Uint8Array(0) };
@@ -58,13 +64,21 @@ export async function transact(
   watched: Watched | undefined,
 ): Promise<readonly Reply[] | typeof NO_LIST> {
   const keys = keysOf(steps, watched?.key);
+  // Deadlines count from the start of a turn, and parsing a long transaction may have taken much of this one.
+  if (steps.length > KEYS_AT_ONCE) await database.pause();
   const written = watched === undefined ? await writeBlindly(database, steps, keys) : undefined;
   if (written !== undefined) return written;
   if (keys.length !== 1) throw new RedisError(CROSS_SLOT);
   const [key] = keys;
   return database.step(key, async (view) => {
-    const hasChanged = watched !== undefined && !view.isAsAt(watched.content);
-    return hasChanged ? NO_LIST : runSteps(steps, () => view);
+    if (watched !== undefined && !view.isAsAt(watched.content)) return NO_LIST;
+    // Other clients' steps share `view`. With a view of its own, a transaction that gives up leaves nothing there.
+    const look = async (content: KeyContent): Promise<Looked> => {
+      const own = new KeyView(content);
+      const reply = await runSteps(database, steps, () => own);
+      return { reply, ...(own.next && { next: own.next }) };
+    };
+    return (await view.runLater({ kind: 'script', look })) as readonly Reply[];
   });
 }
 
@@ -75,11 +89,11 @@ async function writeBlindly(
   keys: readonly Uint8Array[],
 ): Promise<readonly Reply[] | undefined> {
   const counts = keys.length > 1 && countsOnly(steps);
+  if (!counts && readsFirst(steps)) return undefined;
   const window = new KeyWindow();
   const contents = counts ? await window.map(keys, (key) => presenceOf(database, key)) : [];
   const views = new Map(keys.map((key, at) => [byteText(key), new KeyView(contents[at])]));
-  const replies = await runSteps(steps, (key) => views.get(byteText(key)));
-  if (replies.some((reply) => reply instanceof RedisError && reply.message === CROSS_SLOT)) return undefined;
+  const replies = await runSteps(database, steps, (key) => views.get(byteText(key)) as KeyView);
   await window.map(keys, async (key) => {
     const next = views.get(byteText(key))?.next;
     if (next !== undefined) await write(database, key, next);
@@ -92,6 +106,18 @@ async function presenceOf(database: Database, key: Uint8Array): Promise<KeyConte
   return (await database.has(key)) ? PRESENT : ABSENT;
 }
 
+/** Whether a command needs the content of a key that no earlier one has written. */
+function readsFirst(steps: readonly ScriptStep[]): boolean {
+  const written = new Set<string>();
+  for (const { plans } of steps) {
+    for (const { key, plan } of plans) {
+      if (plan.kind === 'write') written.add(byteText(key));
+      else if (!written.has(byteText(key))) return true;
+    }
+  }
+  return false;
+}
+
 /** Whether the steps read, but only to learn which keys exist, as DEL and EXISTS do. */
 function countsOnly(steps: readonly ScriptStep[]): boolean {
   const kinds = new Set(steps.flatMap(({ plans }) => plans.map(({ plan }) => plan.kind)));
@@ -99,23 +125,40 @@ function countsOnly(steps: readonly ScriptStep[]): boolean {
   return kinds.size > 0 && [...kinds].every((kind) => kind === 'delete' || kind === 'exists');
 }
 
-/** A command that fails does not keep the others from running. */
+/** A command that fails does not keep the others from running. Throws RedisError if they copy too much together. */
 async function runSteps(
+  database: Database,
   steps: readonly ScriptStep[],
-  viewOf: (key: Uint8Array) => KeyView | undefined,
+  viewOf: (key: Uint8Array) => KeyView,
 ): Promise<readonly Reply[]> {
   const replies: Reply[] = [];
+  let copiedBytes = 0;
+  let runs = 0;
+  let workAtPause = 0;
+  const pace = async (): Promise<void> => {
+    const work = ++runs * RUN_WORK + copiedBytes;
+    if (work - workAtPause < WORK_BETWEEN_PAUSES) return;
+    workAtPause = work;
+    await database.pause();
+  };
   for (const { plans, join } of steps) {
     try {
       const parts: Reply[] = [];
       for (const { key, plan } of plans) {
-        parts.push((await viewOf(key)?.runLater(plan)) ?? null);
+        await pace();
+        const view = viewOf(key);
+        const before = view.copiedBytes;
+        const part = await view.runLater(plan);
+        copiedBytes += plan.kind === 'script' ? bytesIn(part) : view.copiedBytes - before;
+        parts.push(part);
       }
+      if (plans.length === 0) await pace();
       replies.push(await join(parts));
     } catch (error) {
       if (!(error instanceof RedisError)) throw error;
       replies.push(error);
     }
+    if (copiedBytes > REPLY_BYTES_MAX) throw new RedisError(TOO_MUCH_COPIED);
   }
   return replies;
 }

@@ -162,7 +162,13 @@ export class CommandRunner {
         : execute(this.#database, plan);
     const { plans, join } = step;
     // Some keys begin only when others have ended, and a later command must not overtake them.
-    if (plans.length > KEYS_AT_ONCE) return this.#alone(() => this.#gather(plans, run).then(join));
+    if (plans.length > KEYS_AT_ONCE) {
+      return this.#alone(async () => {
+        // Deadlines count from the start of a turn, and parsing this command may have taken much of this one.
+        await this.#database.pause();
+        return join(await this.#gather(plans, run));
+      });
+    }
     const replies = plans.length === 1 ? Promise.all([run(plans[0])]) : this.#gather(plans, run);
     return this.#busy.hold(plans, replies.then(join));
   }

@@ -170,6 +170,10 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
     }
   }
 
+  pause(): Promise<void> {
+    return new Promise((resolve) => this.#options.timers.endOfTurn(resolve));
+  }
+
   /** Polls the change feed. Its keys have their database prefixes. */
   watch(asked: WatchRequest): Promise<WatchReply> {
     return this.#call(Opcode.watch, (request) => {

@@ -1,0 +1,43 @@
+import { ownCopy } from '@memdb/protocol';
+import { RedisError, type Reply } from './reply.js';
+import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
+
+/** A copy has so much more room than its value needs, for the appends that follow. */
+const GROWTH = 1.25;
+/** A reply up to this size is copied, so that the value can go on changing in place. */
+const COPIED_REPLY_BYTES_MAX = 4096;
+
+/** Writes into a value. It copies the value once, and then changes that copy in place while nothing else refers to it. */
+export class ValueEditor {
+  /** The bytes of all copies so far. */
+  copiedBytes = 0;
+  #own: Uint8Array | undefined;
+
+  /** Returns `value` with `part` at the offset `at`. A gap before that is filled with zero bytes. Throws RedisError. */
+  write(value: Uint8Array, at: number, part: Uint8Array): Uint8Array {
+    const length = Math.max(value.length, at + part.length);
+    if (length > STRING_BYTES_MAX) throw new RedisError(STRING_TOO_LONG);
+    let own = this.#own;
+    if (own?.buffer !== value.buffer || own.length < length) {
+      own = new Uint8Array(Math.ceil(length * GROWTH));
+      own.set(value);
+      this.#own = own;
+      this.copiedBytes += length;
+    }
+    own.set(part, at);
+    return own.subarray(0, length);
+  }
+
+  /** Makes sure that later writes do not change a reply. */
+  protect(reply: Reply): Reply {
+    if (!(reply instanceof Uint8Array) || reply.buffer !== this.#own?.buffer) return reply;
+    if (reply.length <= COPIED_REPLY_BYTES_MAX) return ownCopy(reply, 0, reply.length);
+    this.release();
+    return reply;
+  }
+
+  /** Others refer to the value from now on, so the next write copies it. */
+  release(): void {
+    this.#own = undefined;
+  }
+}
