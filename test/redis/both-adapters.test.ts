@@ -26,6 +26,8 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   ['SUBSTR a -2 -1', '50'],
   ['TYPE a', '+string'],
   ['MEMORY USAGE a', 32],
+  ['MEMORY STATS', /Try MEMORY HELP\.$/],
+  ['MEMORY HELP', /Its subcommands: USAGE$/],
   ['DELIFEQ a other', 0],
   ['DELEX a IFNE other', 1],
   ['MSET a 1 b 2, MSETNX c 3, MGET a b c d', ['1', '2', '3', null]],

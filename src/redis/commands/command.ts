@@ -126,6 +126,10 @@ export function checkArity({ name, arity }: Pick<CommandHead, 'name' | 'arity'>,
  */
 export function subcommandOf(command: string, arities: Readonly<Record<string, number>>, given: Arguments): string {
   const name = optionOf(given[0]);
+  if (name === 'HELP') {
+    const known = Object.keys(arities).join(', ');
+    throw new RedisError(`ERR ${command.toUpperCase()} has no help text in MemDB. Its subcommands: ${known}`);
+  }
   if (!Object.hasOwn(arities, name)) {
     throw new RedisError(`ERR unknown subcommand '${shownOf(given[0])}'. Try ${command.toUpperCase()} HELP.`);
   }
