@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { CROSS_SLOT } from '../../src/redis/commands/key-view.js';
-import { startNode } from './node-client.js';
+import { startNode, startNodeClient } from './node-client.js';
 
 const ABORTED = 'EXECABORT Transaction discarded because of previous errors.';
 const NO_NUMBER = 'ERR value is not an integer or out of range';
@@ -80,6 +80,17 @@ test('keys that are only written may be many in a transaction, others are refuse
   await t.throwsAsync(redis.multi().incr('a').set('b', 3).exec(), { message: /^CROSSSLOT / });
   await t.throwsAsync(redis.watch('a', 'b'), { message: /^CROSSSLOT / });
   t.deepEqual(await redis.mget('a', 'b'), ['1', '2']);
+});
+
+test('a WATCH that has failed makes EXEC answer nil, until another WATCH takes its place', async (t) => {
+  const client = await startNodeClient(t);
+  const ask = async (...words: string[]): Promise<string> => (await client.send([words]))[0];
+  const exec = async (): Promise<string> => (await client.send([['MULTI'], ['SET', 'a', '1'], ['EXEC']]))[2];
+  t.regex(await ask('WATCH', ''), /^-ERR /);
+  t.is(await ask('WATCH', 'a'), '+OK\r\n');
+  t.is(await exec(), '*1\r\n+OK\r\n');
+  await ask('WATCH', '');
+  t.is(await exec(), '*-1\r\n');
 });
 
 function shown(reply: unknown): unknown {

@@ -17,6 +17,7 @@ const ARGUMENT_BYTES = 200;
 interface Watch {
   readonly key: Uint8Array;
   readonly content: Promise<KeyContent>;
+  hasFailed: boolean;
 }
 
 /** The commands between MULTI and EXEC, and the key that WATCH named before. */
@@ -89,14 +90,23 @@ export class TransactionQueue {
 
   watch(keys: Arguments): Reply | Promise<Reply> {
     if (this.isOpen) return new RedisError('ERR WATCH inside MULTI is not allowed');
+    // Its client was told so, and begins again. Clients send no UNWATCH after an error.
+    if (this.#watch?.hasFailed === true) this.unwatch();
     if (this.#watchesElsewhere) throw new RedisError(CROSS_SLOT);
     this.#watchedDatabase = this.#selected();
     const [key] = keys;
     const watched = this.#watch?.key ?? key;
     // A transaction that reads has one key.
     if (keys.some((one) => Buffer.compare(one, watched) !== 0)) throw new RedisError(CROSS_SLOT);
-    this.#watch ??= { key, content: watchedVersion(this.#database, key) };
-    return this.#watch.content.then(() => OK);
+    this.#watch ??= { key, content: watchedVersion(this.#database, key), hasFailed: false };
+    const watch = this.#watch;
+    return watch.content.then(
+      () => OK,
+      (error: unknown) => {
+        watch.hasFailed = true;
+        throw error;
+      },
+    );
   }
 
   unwatch(): Reply {
