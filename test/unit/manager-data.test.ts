@@ -209,6 +209,15 @@ test('a command whose key others change all the time is answered as one to send 
   t.regex(problem.error, /^TRYAGAIN others change this key/);
 });
 
+test('without a majority, a read and a write have the errors that they have at the Redis port', async (t) => {
+  const refuse = (): Promise<never> => Promise.reject(new MemDbError('unavailable', 'no majority'));
+  const app = managerApp({ getVersion: refuse, set: refuse });
+  t.deepEqual(await (await app.ask('POST', '/pipeline', '[["GET","a"],["SET","b",1]]')).json(), [
+    { error: 'CLUSTERDOWN no majority' },
+    { error: 'NOREPLICAS no majority' },
+  ]);
+});
+
 test('a command does not overtake one that has failed on another of its keys', async (t) => {
   const stored: string[] = [];
   const set = async (key: Uint8Array, value: Uint8Array): Promise<void> => {

@@ -15,7 +15,7 @@ import { KeyWindow } from '../../redis/commands/key-window.js';
 import { Fraction, NO_LIST, RedisError, type Reply, Report, Resp3Reply, Status } from '../../redis/commands/reply.js';
 import { bytesIn } from '../../redis/commands/reply-size.js';
 import type { Scripts } from '../../redis/commands/scripts.js';
-import { COMMANDS } from '../../redis/commands/table.js';
+import { COMMANDS, isRead } from '../../redis/commands/table.js';
 import { SERVER_FACTS } from '../../redis/endpoint/connection-state.js';
 import { errorText } from '../../redis/endpoint/error-text.js';
 import { TransactionQueue } from '../../redis/endpoint/transaction-queue.js';
@@ -46,7 +46,9 @@ export class HttpCommands implements CommandRunner {
 
   run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
     const pipeline = { context: this.#context(log), bound, order: new KeyOrder(), window: new KeyWindow() };
-    return Promise.all(commands.map(async (words) => plainReply(await settled(() => run(words, pipeline)))));
+    return Promise.all(
+      commands.map(async (words) => plainReply(await settled(() => run(words, pipeline), isRead(words[0])))),
+    );
   }
 
   async transact(
@@ -175,12 +177,12 @@ function admitted(reply: Reply, command: Command, bound: ReplyBound): Reply {
 }
 
 /** The reply of a command, with Redis and MemDB errors turned into error replies. */
-async function settled(answer: () => Reply | Promise<Reply>): Promise<Reply> {
+async function settled(answer: () => Reply | Promise<Reply>, onlyReads = false): Promise<Reply> {
   try {
     return await answer();
   } catch (error) {
     if (error instanceof RedisError) return error;
-    if (error instanceof MemDbError) return new RedisError(errorText(error, true), { cause: error });
+    if (error instanceof MemDbError) return new RedisError(errorText(error, !onlyReads), { cause: error });
     throw error;
   }
 }

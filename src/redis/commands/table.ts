@@ -1,3 +1,4 @@
+import { byteText } from '@memdb/protocol';
 import { integerOf, wrongArity } from './arguments.js';
 import { type Command, type KeyCommand, onKey, onKeys, type SessionCommand, subcommandOf } from './command.js';
 import { MILLISECONDS, MILLISECONDS_AT, planExpire, planPersist, planTimeLeft, SECONDS, SECONDS_AT } from './expiry.js';
@@ -144,3 +145,8 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map(
     command,
   ]),
 );
+
+/** Whether the command with this name only reads keys. */
+export function isRead(name: Uint8Array): boolean {
+  return COMMANDS.get(byteText(name).toLowerCase())?.flags.includes('readonly') === true;
+}

@@ -1,5 +1,4 @@
 import {
-  byteText,
   Consistency,
   copyBytes,
   decodeErrorBody,
@@ -24,7 +23,7 @@ import type { Arguments } from '../commands/arguments.js';
 import { KEYS_AT_ONCE } from '../commands/key-window.js';
 import { OK, type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
-import { COMMANDS } from '../commands/table.js';
+import { isRead } from '../commands/table.js';
 import type { ClientFacts } from './client-list.js';
 import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
@@ -347,8 +346,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   #refusal(name: Uint8Array, error: unknown): RedisError {
     if (error instanceof RedisError) return error;
-    const isRead = COMMANDS.get(byteText(name).toLowerCase())?.flags.includes('readonly') === true;
-    if (error instanceof MemDbError) return new RedisError(errorText(error, !isRead));
+    if (error instanceof MemDbError) return new RedisError(errorText(error, !isRead(name)));
     // A bug in MemDB. It is logged rather than thrown, so that one command cannot end the node.
     const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#context.telemetry.log('error', 'redis-command-failed', { message });
