@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { TlsAuthority } from '../support/tls-authority.js';
-import { runMemDb } from './memdb-process.js';
+import { runMemDb, startMemDb } from './memdb-process.js';
 import { startRedisNode } from './redis-node.js';
 import { makeKey, prepare, start } from './single-node.js';
 
@@ -32,9 +32,11 @@ async function answerInTheClear(port: number): Promise<string> {
   return text;
 }
 
-test('a changed keys file changes the passwords at once', async (t) => {
+test('a changed keys file changes the passwords at once, and ends a watch of the command line', async (t) => {
   const node = await startRedisNode(t);
   t.is(await ping(node.redisUrl), 'PONG');
+  const watch = startMemDb(t, ['watch', '--url', node.url], node);
+  await watch.printed(/^synced$/m);
   const peers = await makeKey(t, 'node', 'peers');
   const app = await makeKey(t, 'client', 'app');
   writeFileSync(node.keysFile, peers.table + app.table);
@@ -43,6 +45,9 @@ test('a changed keys file changes the passwords at once', async (t) => {
   const renewed = (await runMemDb(t, ['redis-url', '--config', node.configFile], node)).stdout.toString().trim();
   t.is(await ping(renewed), 'PONG');
   t.is(await ping(renewed.replace('//app:', '//:')), 'PONG', 'a password without a name');
+  const { code, stderr } = await watch.ended;
+  t.is(code, 1);
+  t.regex(stderr, /check key id and secret/);
 });
 
 test('clients connect with rediss:// where the node has a certificate', async (t) => {

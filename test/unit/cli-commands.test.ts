@@ -795,6 +795,20 @@ test('the shell runs line by line over one connection, goes on after a failure, 
   t.deepEqual([documents[0].value, documents[1].error.code, json.code], ['hello', 'usage', 2]);
 });
 
+test('an import that fails midway does not say that nothing was stored', async (t) => {
+  const setMany = async () => [{}, { error: new MemDbError('memory-full', 'full', { retryable: false }) }];
+  const input = Buffer.from('{"key":"a","value":"1"}\n{"key":"b","value":"2"}\n');
+  const { text, code } = await run(['import', '-', '--json'], { client: { setMany }, input });
+  t.like(JSON.parse(text).error, { code: 'memory-full', outcome: 'unknown' });
+  t.regex(JSON.parse(text).error.hint, /^some keys may be stored already/);
+  t.is(code, 1);
+  const unconnected = await run(['import', '-', '--json'], {
+    connectError: new MemDbError('unavailable', 'none'),
+    input,
+  });
+  t.like(JSON.parse(unconnected.text).error, { outcome: 'not-applied' });
+});
+
 test('a long import says on standard error how far it has come, unless JSON is asked for', async (t) => {
   let nowMs = 0;
   const setMany = async (pairs: readonly unknown[]) => {
@@ -827,16 +841,15 @@ test('redis-url prints the URL of the development cluster, or says why clients o
   const running = (fields: object): RunOptions => ({
     files: { '.memdb/cluster.json': Buffer.from(JSON.stringify({ ...cluster, ...fields })) },
   });
-  const redisUrl = 'redis://dev-client:pass_word-1@127.0.0.1:10200';
-  t.is((await run(['redis-url'], running({ redisUrl }))).text, `${redisUrl}\n`);
-  const fields = { host: '127.0.0.1', port: 10_200, username: 'dev-client', password: 'pass_word-1', tls: false };
-  const { text } = await run(['redis-url', '--json'], running({ redisUrl }));
-  t.deepEqual(JSON.parse(text), { url: redisUrl, ...fields });
   const files = {
-    ...running({ redisUrl }).files,
+    ...running({ redisUrl: 'redis://removed:password@127.0.0.1:10200' }).files,
     '.memdb/keys.toml': keysFile(['dev-client', 'client'], ['app', 'client']),
   };
   const password = redisPassword(Buffer.from('A'.repeat(43), 'base64url'));
+  const redisUrl = `redis://dev-client:${password}@127.0.0.1:10200`;
+  t.is((await run(['redis-url'], { files })).text, `${redisUrl}\n`);
+  const fields = { host: '127.0.0.1', port: 10_200, username: 'dev-client', password, tls: false };
+  t.deepEqual(JSON.parse((await run(['redis-url', '--json'], { files })).text), { url: redisUrl, ...fields });
   t.is((await run(['redis-url', '--key', 'app'], { files })).text, `redis://app:${password}@127.0.0.1:10200\n`);
   t.regex((await run(['redis-url', '--key', 'x'], { files })).errors, /no client key "x"; .* has dev-client, app/);
   t.regex((await run(['redis-url', '--tls'], { files })).errors, /the development cluster takes no option but --key/);

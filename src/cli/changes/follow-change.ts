@@ -106,6 +106,7 @@ class ChangeFollower {
       try {
         await this.#client.admin.change(request);
         isKept = true;
+        this.#context.partlyDone = 'the cluster has accepted the change; `memdb status` shows what became of it';
       } catch (error) {
         if (!(error instanceof MemDbError) || !isKept) throw error;
         // A repeated request is refused if the change has begun meanwhile, or has become impossible.

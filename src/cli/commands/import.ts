@@ -58,6 +58,7 @@ export function registerImport(program: Command, context: CliContext): void {
     const showProgress = progressNotes(context);
     context.mayWrite = true;
     await withClient(context, options, async (client) => {
+      context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
       const result = await importEntries({
         client,
         source,

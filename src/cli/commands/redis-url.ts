@@ -52,7 +52,8 @@ function urlOfDev(keyId: string | undefined, io: CliIo): string | undefined {
       'clients of Redis cannot connect to the development cluster that runs here, since its ports for them were in use or an earlier version started it: stop it, and start it again with memdb dev, on another --port if they are still in use';
     throw new CliError('no-redis', ExitCode.failed, message);
   }
-  if (url === undefined || keyId === undefined) return url;
+  if (url === undefined) return undefined;
+  // The URL has the key of the cluster's start, which may have been rotated since.
   const { hostname: host, port } = new URL(url);
   const keys = parseKeys(devKeysFile, asText(io.readFile(devKeysFile)) ?? '');
   return redisUrl(findKey(keys, keyId), { host, port: Number(port) }, false);

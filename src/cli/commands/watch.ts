@@ -1,4 +1,4 @@
-import { jsonOfEvent, type WatchEvent } from '@memdb/client';
+import { jsonOfEvent, type MemDbError, type WatchEvent } from '@memdb/client';
 import type { Command } from 'commander';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
@@ -29,12 +29,22 @@ export function registerWatch(program: Command, context: CliContext): void {
       const first = watch.token;
       const stop = new StopRequest();
       void stop.requested.then(() => watch.return());
+      // A watch waits for ever for nodes that are away. Nodes that refuse its key will go on refusing.
+      let refusal: MemDbError | undefined;
+      const onError = (error: MemDbError): void => {
+        if (error.code !== 'authentication-failed' || client.stats.connections > 0) return;
+        refusal = error;
+        stop.request();
+      };
+      client.on('error', onError);
       try {
         for await (const events of watch.batches()) {
           for (const event of events) report.line(jsonOfEvent(event), lineOf(event));
           await Promise.race([io.outputDrained(), stop.requested]);
         }
+        if (refusal !== undefined) throw refusal;
       } finally {
+        client.off('error', onError);
         stop.close();
         if (watch.token !== first) report.note(`memdb: the same command goes on from here with --from ${watch.token}`);
       }

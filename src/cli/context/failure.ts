@@ -70,6 +70,8 @@ export interface CommandState {
   connected: boolean;
   /** Set by commands that change data. An unanswered write has an unknown outcome; an unanswered read just failed. */
   mayWrite: boolean;
+  /** Set once a part of the command's work may be done. It says so, and how to go on after a failure. */
+  partlyDone?: string;
   /** Set by commands that need a key of role admin. */
   needsAdmin: boolean;
   /** Set before a command connects. */
@@ -105,15 +107,16 @@ export function describeFailure(error: unknown, state: CommandState): Failure {
 
 function describeMemDbError(error: MemDbError, state: CommandState): Failure {
   const { code, message, outcome, retryable, operationId, node, cause } = error;
-  const { mayWrite } = state;
+  const { mayWrite, partlyDone } = state;
   // If a node answered that it waits for the founders, that is a better hint than "unreachable".
   const waits = cause instanceof MemDbError && cause.code === 'not-founded';
+  const hint = waits ? hints['not-founded'] : hintFor(code, state);
   return {
     code,
     message,
     exitCode: exitCodeOf(error, mayWrite),
-    hint: waits ? hints['not-founded'] : hintFor(code, state),
-    outcome: mayWrite ? outcome : 'not-applied',
+    hint: [partlyDone, hint].filter((text) => text !== undefined).join('; ') || undefined,
+    outcome: partlyDone !== undefined ? 'unknown' : mayWrite ? outcome : 'not-applied',
     retryable,
     operationId,
     node: node || undefined,
