@@ -26,6 +26,8 @@ export class Request {
   epoch = 0;
   /** The client of a read wants to know when the value expires. */
   tellsDeadline = false;
+  /** The read begins a read-modify-write, so like a write it waits for the earlier reads of its connection. */
+  precedesWrite = false;
   /** Time to live of a written value, 0 for none. The coordinator turns it into `keyValue.expiresAtMs`. */
   ttlMs = 0;
   /** Instead of `ttlMs`: when the written value expires, in Unix milliseconds; 0 for never. */

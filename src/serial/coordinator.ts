@@ -359,7 +359,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     const { target, opcode, correlation, isSent, isRepeated } = operation;
     if (target === undefined) return;
     // This attempt had no effect, but an earlier one may have had.
-    const outcome = isSerialWrite(operation) && (isSent || isRepeated) ? 'unknown' : error.outcome;
+    const outcome = isSerialWrite(operation) && (isSent || isRepeated) ? 'unknown' : 'not-applied';
     this.options.replies.error(target, opcode, correlation, { ...error, outcome });
   }
 

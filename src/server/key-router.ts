@@ -176,6 +176,7 @@ export class KeyRouter {
     const { hash } = keyValue;
     const { session } = request.target;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
+    if (request.precedesWrite && !this.#mayBegin(session, hash, true, false, self, false)) return false;
     if (consistency !== Consistency.serial || opcode === Opcode.quorumGet) {
       const set = sets.ofHash(hash);
       const member = set.coordinates ? self : forwarder.choose(sets.preferenceOfHash(hash));

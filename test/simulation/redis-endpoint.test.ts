@@ -146,6 +146,22 @@ test('a script sees what the script before it on its connection wrote, whenever 
   }
 });
 
+test('a script does not begin while an earlier read of its connection is unanswered', async (t) => {
+  const stage = new Stage({ nodes: 3 });
+  const { world, cluster } = stage;
+  await stage.call('n1', ['SET', 'key', 'before']);
+  for (const name of ['n2', 'n3']) world.pause(name);
+  const replies = stage.send('n1', [
+    ['GET', 'key'],
+    ['EVAL', SWAP, '1', 'key', 'after'],
+  ]);
+  await world.play(world.nowMs + 20);
+  t.is(cluster.node('n1').replication?.reads.pending, 1);
+  for (const name of ['n2', 'n3']) world.resume(name);
+  await stage.until(() => replies.length === 2);
+  t.deepEqual(replies, ['$6\r\nbefore\r\n', '$6\r\nbefore\r\n']);
+});
+
 for (const nodes of [1, 3]) {
   test(`writes wait for eviction to make room, on ${nodes} nodes`, async (t) => {
     const limits = { memoryBytesMax: 4 * MiB, eviction: 'lru', segmentBytes: MiB / 2, valueBytesMax: 65_536 } as const;

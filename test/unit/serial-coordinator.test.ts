@@ -1,6 +1,7 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import { SERIAL_COPIES_MS, SERIAL_REMEMBERED, SERIAL_REMEMBERED_PER_WAITING } from '../../src/model/limits.js';
+import { NODE_REMOVED } from '../../src/replies/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../../src/serial/coordinator.js';
 
 const USUAL = SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING;
@@ -26,4 +27,18 @@ test('while copies are expected keys remember more, as long as all rounds togeth
   }
   turn.nowMs = SERIAL_COPIES_MS;
   t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'all is over');
+});
+
+test('an operation that changes nothing fails as not applied, whatever the error says about writes', (t) => {
+  const outcomes: string[] = [];
+  const coordinator = new SerialCoordinator({
+    telemetry: { counter: () => ({ value: 0 }) },
+    replies: {
+      error: (_target: object, _opcode: number, _correlation: number, { outcome }: { outcome: string }) =>
+        outcomes.push(outcome),
+    },
+  } as unknown as SerialCoordinatorOptions);
+  for (const kind of ['sum', 'add'])
+    coordinator.fail({ target: {}, task: { kind }, isSent: true } as never, NODE_REMOVED);
+  t.deepEqual(outcomes, ['not-applied', 'unknown']);
 });

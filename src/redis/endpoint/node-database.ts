@@ -158,8 +158,9 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
   async step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
     const stored = this.prefixed(key);
     const name = byteText(stored);
-    // The first step's read follows the connection's earlier writes. Later steps queue behind that step, and read anew.
-    const running = this.#stepping.get(name) ?? { steps: 0, read: this.get(key) };
+    // The first step's read follows the connection's earlier commands. Later steps queue behind that step, and read anew.
+    const read = (): Promise<KeyContent> => this.#onKey(Opcode.get, Consistency.quorum, key, NO_BYTES, 0, true);
+    const running = this.#stepping.get(name) ?? { steps: 0, read: read() };
     this.#stepping.set(name, running);
     const isFirst = running.steps++ === 0;
     try {
@@ -199,6 +200,7 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
     key: Uint8Array,
     value: Uint8Array,
     expiresAtMs: number,
+    precedesWrite = false,
   ): Promise<Result> {
     const { prefix = NO_BYTES } = this;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
@@ -207,6 +209,7 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
       request.consistency = level;
       request.expiresAtMs = expiresAtMs;
       request.tellsDeadline = opcode === Opcode.get;
+      request.precedesWrite = precedesWrite;
       const { keyValue } = request;
       keyValue.bytes = bytes;
       keyValue.view = viewOf(bytes);
