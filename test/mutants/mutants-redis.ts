@@ -99,7 +99,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     why: 'After READONLY, a script runs on what one replica holds.',
     workload: 'redis-cuts',
     file: 'dist/src/redis/endpoint/node-database.js',
-    find: 'read: this.get(key) }',
+    find: 'read: read() }',
     replace: 'read: this.get(key, this.#selection.isReadOnly) }',
   },
 ];

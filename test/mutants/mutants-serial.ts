@@ -118,8 +118,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A node that refuses a repeated copy says that the operation had no effect, although an earlier copy may have.',
     workload: 'serial',
     file: COORDINATOR,
-    find: "isSerialWrite(operation) && (isSent || isRepeated) ? 'unknown' : error.outcome",
-    replace: 'error.outcome',
+    find: "isSerialWrite(operation) && (isSent || isRepeated) ? 'unknown' : 'not-applied'",
+    replace: "'not-applied'",
   },
   {
     name: 'failed-comparison-not-kept',
