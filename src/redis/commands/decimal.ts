@@ -40,6 +40,6 @@ function scaled({ digits, places }: Decimal, to: number): bigint {
 export function decimalText({ digits, places }: Decimal): string {
   const text = `${digits < 0n ? -digits : digits}`.padStart(places + 1, '0');
   const whole = text.slice(0, text.length - places);
-  const fraction = text.slice(text.length - places).replace(/0+$/, '');
+  const fraction = text.slice(text.length - places).replace(/(?<!0)0+$/, '');
   return `${digits < 0n ? '-' : ''}${whole}${fraction === '' ? '' : `.${fraction}`}`;
 }

@@ -172,5 +172,6 @@ export function keysOf(steps: readonly ScriptStep[], watched: Uint8Array | undef
 
 /** Keeps only the last plan for each key. */
 export function lastOfEachKey(plans: readonly KeyPlan[]): readonly KeyPlan[] {
+  if (plans.length < 2) return plans;
   return [...new Map(plans.map((plan) => [byteText(plan.key), plan])).values()];
 }
