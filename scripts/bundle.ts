@@ -4,13 +4,11 @@
  * (docs/decisions/starting-fast.md). Source maps lead back to the sources.
  */
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type BuildOptions, build, type OutputFile } from 'esbuild';
 
-const require = createRequire(import.meta.url);
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const folder = 'dist/program';
 
@@ -61,8 +59,9 @@ const server = await build({
 });
 
 write([...server.outputFiles, ...commands.outputFiles]);
-// `src/platform/lua-file.ts` finds it here.
-copyFileSync(require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm'), join(root, folder, 'platform/lua.wasm'));
+// The bundle's `readLua` finds it here, and need not add the meter again.
+const { readLua } = await import(new URL('../src/platform/lua-file.js', import.meta.url).href);
+writeFileSync(join(root, folder, 'platform/lua.wasm'), readLua());
 keepCompiled();
 
 /** Entries come last, so that whoever starts meanwhile finds what they import; files of earlier builds go after that. */

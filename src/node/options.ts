@@ -9,10 +9,9 @@ import type { Disk } from '../ports/disk.js';
 import type { HostProcess } from '../ports/host-process.js';
 import type { Random } from '../ports/random.js';
 import type { Telemetry } from '../ports/telemetry.js';
-import type { StartThread } from '../ports/thread.js';
 import type { Timers } from '../ports/timers.js';
 import type { Address, Transport } from '../ports/transport.js';
-import type { ScriptRequest, ScriptResult } from '../redis/lua/script.js';
+import type { Lua } from '../redis/lua/script.js';
 import type { Departure } from './departure.js';
 
 /** The part of `MemDbConfig` that a node needs. */
@@ -58,8 +57,7 @@ export interface RedisOptions {
   readonly listen: Address;
   readonly transport: Transport;
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
-  /** Starts the thread that runs Lua scripts. */
-  readonly startScripts: StartThread<ScriptRequest, ScriptResult>;
+  readonly lua: Lua;
   /** Resolves when the other processes of the server know a script that a client has loaded. */
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
 }

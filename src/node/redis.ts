@@ -26,7 +26,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServ
     transport: redis.transport,
     clientKeys: redis.clientKeys,
     random: ports.random,
-    startScripts: redis.startScripts,
+    lua: redis.lua,
     shareScript: redis.shareScript,
     timers,
     telemetry,

@@ -1,18 +1,89 @@
-import { workerData } from 'node:worker_threads';
-import type { Thread, ThreadEvents } from '../ports/thread.js';
+import { performance } from 'node:perf_hooks';
+import { MessageChannel, type MessagePort, receiveMessageOnPort, workerData } from 'node:worker_threads';
+import type { LuaPort, LuaThreadEvents } from '../ports/lua.js';
+import type { Thread } from '../ports/thread.js';
 import { readLua } from './lua-file.js';
 import { answerRequests, startWorkerThread } from './worker-thread.js';
 
 /** Limit of the thread's JavaScript heap; Lua has its own memory. A larger reply ends the thread. */
 const HEAP_MEGABYTES = 128;
+/**
+ * After an answer the main thread waits a moment for the next question, and goes on so for a while. With one answer in
+ * each turn of the event loop, a script with a thousand commands would run out of time on a busy node.
+ */
+const [NEXT_QUESTION_MS, ANSWERING_MS] = [0.1, 2];
+/** Indexes of `ThreadData.counts`. */
+const [ASKED, ANSWERED] = [0, 1];
 
-/** Starts the thread that runs scripts. It does not keep the process alive. */
-export function startScriptThread<Request, Reply>(events: ThreadEvents<Reply>): Thread<Request> {
-  const options = { workerData: readLua(), resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES } };
-  return startWorkerThread(new URL('../script-thread-main.js', import.meta.url), events, options);
+interface ThreadData {
+  readonly lua: Uint8Array;
+  /** For questions and their answers. */
+  readonly port: MessagePort;
+  /** Their numbers so far, in shared memory. Each thread waits for the count of the other. */
+  readonly counts: Int32Array;
 }
 
-/** Runs in the thread. `begin` gets Lua's WebAssembly and returns the function that answers each request. */
-export function answerNode<Request, Reply>(begin: (lua: Uint8Array) => (request: Request) => Reply): void {
-  answerRequests(begin(workerData as Uint8Array));
+export function systemLua<Request, Reply, Question, Answer>(): LuaPort<Request, Reply, Question, Answer> {
+  return { read: readLua, startThread };
+}
+
+/** Starts the thread that runs slow scripts. It does not keep the process alive. */
+function startThread<Request, Reply, Question, Answer>(
+  events: LuaThreadEvents<Reply, Question, Answer>,
+): Thread<Request> {
+  const { port1: port, port2 } = new MessageChannel();
+  const counts = new Int32Array(new SharedArrayBuffer(8));
+  const thread = startWorkerThread<Request, Reply>(new URL('../script-thread-main.js', import.meta.url), events, {
+    workerData: { lua: readLua(), port: port2, counts } satisfies ThreadData,
+    transferList: [port2],
+    resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES },
+  });
+  let hasEnded = false;
+  const end = (): void => {
+    hasEnded = true;
+    port.close();
+    void thread.end();
+  };
+  const answer = (first: Question): void => {
+    if (hasEnded) return;
+    const untilMs = performance.now() + ANSWERING_MS;
+    try {
+      for (let next: { message: Question } | undefined = { message: first }; next; next = receiveMessageOnPort(port)) {
+        port.postMessage(events.onQuestion(next.message));
+        const answered = announce(counts, ANSWERED);
+        if (performance.now() > untilMs) return;
+        Atomics.wait(counts, ASKED, answered, NEXT_QUESTION_MS);
+      }
+    } catch (error) {
+      end();
+      events.onFailed(error as Error);
+    }
+  };
+  // Not in the event itself: the port would deliver one question after the other, and let nothing in between.
+  port.on('message', (question: Question) => setImmediate(answer, question)).unref();
+  return { post: thread.post, end };
+}
+
+/**
+ * Runs in the thread. `begin` gets Lua's WebAssembly and a function that asks the main thread, and returns the function
+ * that answers each request.
+ */
+export function answerNode<Request, Reply, Question, Answer>(
+  begin: (lua: Uint8Array, ask: (question: Question) => Answer) => (request: Request) => Reply,
+): void {
+  const { lua, port, counts } = workerData as ThreadData;
+  const ask = (question: Question): Answer => {
+    port.postMessage(question);
+    const before = (announce(counts, ASKED) - 1) | 0;
+    while (Atomics.load(counts, ANSWERED) === before) Atomics.wait(counts, ANSWERED, before);
+    return receiveMessageOnPort(port)?.message;
+  };
+  answerRequests(begin(lua, ask));
+}
+
+/** Counts a message, and wakes the thread that waits for it. Returns the new count. */
+function announce(counts: Int32Array, index: number): number {
+  const count = (Atomics.add(counts, index, 1) + 1) | 0;
+  Atomics.notify(counts, index);
+  return count;
 }

@@ -15,5 +15,3 @@ export interface ThreadEvents<Reply> {
   /** The thread has ended by itself or has lost a message, and answers nothing more. */
   readonly onFailed: (error: Error) => void;
 }
-
-export type StartThread<Request, Reply> = (events: ThreadEvents<Reply>) => Thread<Request>;

@@ -1,14 +1,10 @@
 import { HttpCommands } from '../../src/cli/service/http-commands.js';
-import { SystemRandom } from '../../src/platform/process/system-random.js';
-import { SystemTimers } from '../../src/platform/process/system-time.js';
-import { startScriptThread } from '../../src/platform/script-thread.js';
-import { ScriptLibrary } from '../../src/redis/lua/script-library.js';
-import { ScriptQueue } from '../../src/redis/lua/script-queue.js';
+import type { ScriptLibrary } from '../../src/redis/lua/script-library.js';
 import type { Teardown } from '../e2e/teardown.js';
-import { NullTelemetry } from '../support/null-telemetry.js';
 import type { RealNode } from '../support/real-node.js';
 import { clientAt, nativeClientAt } from './node-client.js';
 import { partsOf, type Words } from './raw-redis.js';
+import { scriptLibrary } from './script-library.js';
 
 /** Runs a command. In the reply, bytes are text with a character for each, a status is `+text` and an error `-text`. */
 export type Door = (command: Words) => Promise<unknown>;
@@ -23,9 +19,9 @@ export async function portDoor(t: Teardown, node: RealNode): Promise<Door> {
 
 /** Runs scripts in a thread that ends with the test. */
 export function realScripts(t: Teardown): ScriptLibrary {
-  const queue = new ScriptQueue(startScriptThread, new SystemTimers());
-  t.teardown(() => queue.stop());
-  return new ScriptLibrary(queue, new NullTelemetry(), new SystemRandom());
+  const scripts = scriptLibrary();
+  t.teardown(() => scripts.stop());
+  return scripts;
 }
 
 /** What runs the commands that a manager gets over HTTP. */

@@ -1,10 +1,13 @@
 import { createHash } from 'node:crypto';
 import { readLua } from '../../src/platform/lua-file.js';
+import { OneKeyView } from '../../src/redis/commands/one-key-view.js';
 import type { Reply } from '../../src/redis/commands/reply.js';
 import { Status } from '../../src/redis/commands/reply.js';
+import { COMMANDS } from '../../src/redis/commands/table.js';
 import { compileLua } from '../../src/redis/lua/lua-program.js';
-import { fromScript } from '../../src/redis/lua/script.js';
+import { fromScript, toScript } from '../../src/redis/lua/script.js';
 import { ScriptMachine } from '../../src/redis/lua/script-machine.js';
+import { STEPS_UNLIMITED } from '../../src/redis/lua/steps.js';
 
 const machine = new ScriptMachine(compileLua(readLua()));
 
@@ -30,13 +33,17 @@ export function runScript(text: string, setting: ScriptSetting = {}): ScriptOutc
   const source = Buffer.from(text, 'latin1');
   const script = { source, sha: createHash('sha1').update(source).digest('hex') };
   const content = { value: value === undefined ? undefined : Buffer.from(value), expiresAtMs: 0, stamp: NO_STAMP };
-  const call = {
-    key: key === undefined ? undefined : Buffer.from(key),
-    arguments: given.map((argument) => Buffer.from(argument)),
-    isReadOnly,
+  const keys = key === undefined ? [] : [Buffer.from(key)];
+  const call = { keys, arguments: given.map((argument) => Buffer.from(argument)), isReadOnly };
+  const view = new OneKeyView((name) => COMMANDS.get(`${name}`.toLowerCase()), keys[0], content, {
     nowMs: 1_700_000_000_250,
-  };
-  const { reply, next } = machine.run({ script, call, content: key === undefined ? undefined : content, seed });
+  });
+  const { reply } = machine.run(
+    { script, call, seed },
+    (command) => toScript(view.call(command.words, command.isReadOnly), command.version),
+    STEPS_UNLIMITED,
+  );
+  const { next } = view;
   const held = next === undefined ? undefined : next.value === undefined ? null : Buffer.from(next.value).toString();
   return { reply: shown(fromScript(reply)), next: held };
 }

@@ -42,11 +42,25 @@ const REPLIES: readonly (readonly [script: string, reply: unknown])[] = [
   ['math.randomseed(1) return {math.random(1000000), math.random(1e10)}', [41631, 640864075]],
   ["return select('#', pcall(function() end))", 1],
   ['redis.set_repl(redis.REPL_ALL) return redis.REPL_ALL', 3],
+  [
+    "return {tonumber('007'), tonumber('999999999999999'), type(tonumber('')), type(tonumber('1:'))}",
+    [7, 1e15 - 1, 'nil', 'nil'],
+  ],
+  [
+    'local function f(n) if n == 0 then error(7, 0) end error(select(2, pcall(f, n - 1)), 0) end return {pcall(f, 50)}',
+    [null, 7],
+  ],
   // What commands answer.
   ["return type(redis.call('get', KEYS[1]))", 'boolean'],
   ["return type(redis.call('incr', KEYS[1]))", 'number'],
   ["return redis.call('set', KEYS[1], 'a').ok", 'OK'],
   ["return redis.call('set', KEYS[1], 10 / 3) and redis.call('get', KEYS[1])", '3.3333333333333335'],
+  [
+    "return {redis.call('echo', -0.5 * 0), redis.call('ECHO', -2 ^ 53), redis.call('echo', 1e17)}",
+    ['-0', '-9007199254740992', '1e+17'],
+  ],
+  ['return redis.pcall().err', 'ERR Please specify at least one argument for this redis lib call'],
+  ["return redis.pcall('get', {}).err", 'ERR Lua redis lib command arguments must be strings or integers'],
   ["return redis.call('time')", ['1700000000', '250000']],
   ["return redis.pcall('set', KEYS[1]).err", "ERR wrong number of arguments for 'set' command"],
   ["return {pcall(redis.call, 'nothing')}", [null, 'ERR Unknown Redis command called from script']],

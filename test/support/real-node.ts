@@ -6,7 +6,7 @@ import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
 import type { OwnProcess } from '../../src/platform/process/own-process.js';
 import { SystemRandom } from '../../src/platform/process/system-random.js';
 import { SystemClock, SystemTimers } from '../../src/platform/process/system-time.js';
-import { startScriptThread } from '../../src/platform/script-thread.js';
+import { systemLua } from '../../src/platform/script-thread.js';
 import type { Disk } from '../../src/ports/disk.js';
 import type { LogFields, LogLevel } from '../../src/ports/telemetry.js';
 import type { Timers } from '../../src/ports/timers.js';
@@ -80,7 +80,7 @@ export class RealNode {
         listen: { host: '127.0.0.1', port: 0 },
         transport,
         clientKeys: () => keys.all('client'),
-        startScripts: startScriptThread,
+        lua: systemLua(),
       },
       onFatal: (error) => {
         throw error;

@@ -6,10 +6,9 @@ import type { TlsCredentials } from '../../platform/network/tls-credentials.js';
 import { openParentChannel, type ParentChannel } from '../../platform/process/parent-channel.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
 import { SystemTimers } from '../../platform/process/system-time.js';
-import { startScriptThread } from '../../platform/script-thread.js';
+import { systemLua } from '../../platform/script-thread.js';
 import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
 import { ScriptLibrary } from '../../redis/lua/script-library.js';
-import { ScriptQueue } from '../../redis/lua/script-queue.js';
 import type { CliContext } from '../context/cli-context.js';
 import { ExitCode } from '../context/cli-error.js';
 import { describeFailure } from '../context/failure.js';
@@ -64,11 +63,12 @@ async function start(
       message: `${formatAddress(address)} is reachable from other machines and ${secret} would cross the network in clear: set manager.cert_file and manager.key_file`,
     });
   }
-  const scripts = new ScriptLibrary(
-    new ScriptQueue(startScriptThread, new SystemTimers()),
+  const scripts = new ScriptLibrary({
+    lua: systemLua(),
+    timers: new SystemTimers(),
+    random: new SystemRandom(),
     telemetry,
-    new SystemRandom(),
-  );
+  });
   try {
     const started = await startManager({
       clusterName: cluster.name,

@@ -17,7 +17,7 @@ import type { ParentChannel } from '../../platform/process/parent-channel.js';
 import { sourceStack } from '../../platform/process/source-stack.js';
 import { SystemKeyAgreement, SystemRandom } from '../../platform/process/system-random.js';
 import { SystemClock, SystemTimers } from '../../platform/process/system-time.js';
-import { startScriptThread } from '../../platform/script-thread.js';
+import { systemLua } from '../../platform/script-thread.js';
 import { tellReady } from '../../platform/service-manager.js';
 import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
 import type { LogLevel } from '../../ports/telemetry.js';
@@ -135,7 +135,7 @@ export class ServerProcess {
         listen: redis.listen,
         transport: transports.redis,
         clientKeys,
-        startScripts: startScriptThread,
+        lua: systemLua(),
         shareScript: supervised?.shareScript,
       },
       part: supervised?.part,

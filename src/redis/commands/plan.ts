@@ -27,10 +27,10 @@ export type Plan =
   /** Read-modify-write: `next` is stored if the key has not changed meanwhile; otherwise `look` runs again. */
   | { readonly kind: 'look'; readonly look: (content: KeyContent) => Looked };
 
-/** Like a `look` plan, but asynchronous, since scripts run in another thread. */
+/** Like a `look` plan, but it may be asynchronous, since a slow script runs in another thread. */
 export interface ScriptPlan {
   readonly kind: 'script';
-  readonly look: (content: KeyContent) => Promise<Looked>;
+  readonly look: (content: KeyContent) => Looked | Promise<Looked>;
 }
 
 export interface Looked {

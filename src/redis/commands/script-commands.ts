@@ -1,46 +1,62 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, ownCopy } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { checkFlushMode } from './all-keys.js';
 import { type Arguments, integerOf } from './arguments.js';
 import { type Command, type ScriptCommand, type ServerContext, subcommandOf } from './command.js';
+import { type FindCommand, OneKeyView } from './one-key-view.js';
 import type { Looked } from './plan.js';
+import { RecentWords } from './recent-words.js';
 import { OK, RedisError, type Reply } from './reply.js';
-import type { Script, Scripts } from './scripts.js';
+import type { Script, ScriptOutcome, Scripts } from './scripts.js';
 import { serverCommand } from './server-commands.js';
 import type { ScriptStep } from './transaction.js';
 
 const SEVERAL_KEYS =
   'CROSSSLOT a script works on one key; this one names several, which are not changed in one step here';
 
+const [DIGIT_0, DIGIT_1] = Buffer.from('01');
+
 /** EVAL, EVALSHA and their read-only forms. */
 function evaluation(
   name: string,
   isReadOnly: boolean,
   scriptOf: (first: Uint8Array, scripts: Scripts) => Script,
+  find: FindCommand,
 ): Command {
-  const step: ScriptCommand['step'] = ([first, count, ...given], { scripts, nowMs }): ScriptStep => {
-    const keyCount = integerOf(count);
-    if (keyCount > given.length) throw new RedisError("ERR Number of keys can't be greater than number of args");
-    if (keyCount < 0n) throw new RedisError("ERR Number of keys can't be negative");
-    if (keyCount > 1n) throw new RedisError(SEVERAL_KEYS);
-    const script = scriptOf(first, scripts);
-    if (keyCount === 0n) {
-      const call = { key: undefined, arguments: given, isReadOnly, nowMs };
-      return { plans: [], join: async () => (await scripts.run(script, call, undefined)).reply };
-    }
-    const [key, ...rest] = given;
-    const call = { key, arguments: rest, isReadOnly, nowMs };
-    const look = (content: KeyContent): Promise<Looked> => scripts.run(script, call, content);
-    return { plans: [{ key, plan: { kind: 'script', look } }], join: ([reply]) => reply };
+  const step: ScriptCommand['step'] = (given, context): ScriptStep => {
+    const { scripts } = context;
+    const end = 2 + keyCountOf(given[1], given.length - 2);
+    const script = scriptOf(given[0], scripts);
+    const call = { keys: given.slice(2, end), arguments: given.slice(end), isReadOnly };
+    const key = call.keys.at(0);
+    const look = (content: KeyContent | undefined): Looked | Promise<Looked> => {
+      const outcome = scripts.run(script, call, () => new OneKeyView(find, key, content, context));
+      return outcome instanceof Promise ? outcome.then(lookedOf) : lookedOf(outcome);
+    };
+    if (key === undefined) return { plans: [], join: async () => (await look(undefined)).reply };
+    return { plans: [{ key, plan: { kind: 'script', look } }], join: onlyReply };
   };
   const flags = ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])];
   return { kind: 'script', name, arity: -3, flags, keys: [0, 0, 0], step };
 }
 
+/** The number of keys among the `left` arguments that follow `count`. Throws RedisError. */
+function keyCountOf(count: Uint8Array, left: number): number {
+  const isUsual = count.length === 1 && (count[0] === DIGIT_0 || count[0] === DIGIT_1);
+  const keyCount = isUsual ? count[0] - DIGIT_0 : Number(integerOf(count));
+  if (keyCount > left) throw new RedisError("ERR Number of keys can't be greater than number of args");
+  if (keyCount < 0) throw new RedisError("ERR Number of keys can't be negative");
+  if (keyCount > 1) throw new RedisError(SEVERAL_KEYS);
+  return keyCount;
+}
+
+const lookedOf = ({ reply, view: { next } }: ScriptOutcome<OneKeyView>): Looked => (next ? { reply, next } : { reply });
+const onlyReply = (replies: readonly Reply[]): Reply => replies[0];
+
 const bySource = (source: Uint8Array, scripts: Scripts): Script => scripts.add(source);
 
 function bySha(sha: Uint8Array, scripts: Scripts): Script {
-  const script = scripts.find(byteText(sha).toLowerCase());
+  const script = scripts.find(sha);
   if (script === undefined) throw new RedisError('NOSCRIPT No matching script. Please use EVAL.');
   return script;
 }
@@ -56,7 +72,7 @@ async function manage(given: Arguments, { scripts }: ServerContext): Promise<Rep
       return script.sha;
     }
     case 'EXISTS': {
-      const found = [first, ...more].map((sha) => scripts.find(byteText(sha).toLowerCase()));
+      const found = [first, ...more].map((sha) => scripts.find(sha));
       const replies: number[] = [];
       for (const script of found) replies.push(script !== undefined && (await scripts.isValid(script)) ? 1 : 0);
       return replies;
@@ -68,10 +84,21 @@ async function manage(given: Arguments, { scripts }: ServerContext): Promise<Rep
   }
 }
 
-export const SCRIPT_COMMANDS: readonly Command[] = [
-  evaluation('eval', false, bySource),
-  evaluation('evalsha', false, bySha),
-  evaluation('eval_ro', true, bySource),
-  evaluation('evalsha_ro', true, bySha),
-  serverCommand('script', -2, manage, 'noscript'),
-];
+/** `all` gives the commands that scripts may name. */
+export function scriptCommands(all: () => ReadonlyMap<string, Command>): readonly Command[] {
+  const recent = new RecentWords<Command>();
+  const find: FindCommand = (name) => {
+    const known = recent.get(name);
+    if (known !== undefined) return known;
+    const command = all().get(byteText(name).toLowerCase());
+    if (command !== undefined) recent.set(ownCopy(name, 0, name.length), command);
+    return command;
+  };
+  return [
+    evaluation('eval', false, bySource, find),
+    evaluation('evalsha', false, bySha, find),
+    evaluation('eval_ro', true, bySource, find),
+    evaluation('evalsha_ro', true, bySha, find),
+    serverCommand('script', -2, manage, 'noscript'),
+  ];
+}

@@ -6,7 +6,7 @@ import { CROSS_SLOT } from './key-view.js';
 import { planAdd, planAddFraction, planBoundedAdd, planSubtract } from './numbers.js';
 import type { KeyPlan } from './plan.js';
 import { OK, RedisError, type Reply } from './reply.js';
-import { SCRIPT_COMMANDS } from './script-commands.js';
+import { scriptCommands } from './script-commands.js';
 import { serverCommands } from './server-commands.js';
 import {
   deleteIf,
@@ -140,10 +140,9 @@ const SESSION_COMMANDS: readonly Command[] = [
 
 /** All commands, by lower-case name. */
 export const COMMANDS: ReadonlyMap<string, Command> = new Map(
-  [...KEY_COMMANDS, ...SCRIPT_COMMANDS, ...serverCommands(() => COMMANDS), ...SESSION_COMMANDS].map((command) => [
-    command.name,
-    command,
-  ]),
+  [...KEY_COMMANDS, ...scriptCommands(() => COMMANDS), ...serverCommands(() => COMMANDS), ...SESSION_COMMANDS].map(
+    (command) => [command.name, command],
+  ),
 );
 
 /** Whether the command with this name only reads keys. */

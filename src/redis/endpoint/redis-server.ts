@@ -1,11 +1,9 @@
 import type { Random } from '../../ports/random.js';
 import type { Counter } from '../../ports/telemetry.js';
-import type { StartThread } from '../../ports/thread.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
 import { KeySteps } from '../commands/key-steps.js';
-import type { ScriptRequest, ScriptResult } from '../lua/script.js';
+import type { Lua } from '../lua/script.js';
 import { ScriptLibrary } from '../lua/script-library.js';
-import { ScriptQueue } from '../lua/script-queue.js';
 import type { RunnerContext } from './command-runner.js';
 import { Lookups } from './lookups.js';
 import { type DatabaseSelection, type DatabaseSession, NodeDatabase } from './node-database.js';
@@ -16,7 +14,7 @@ export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'ste
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
   readonly random: Random;
-  readonly startScripts: StartThread<ScriptRequest, ScriptResult>;
+  readonly lua: Lua;
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
   readonly limits: () => { readonly connectionsMax: number; readonly inflightMax: number };
 }
@@ -41,7 +39,7 @@ export class RedisServer {
   readonly #sessions: Map<RedisSession, number> = new Map();
   readonly #context: RedisSessionContext;
   readonly #refused: Counter;
-  readonly #scripts: ScriptQueue;
+  readonly #scripts: ScriptLibrary;
   #listener: Listener | undefined;
   #onFinished: (() => void) | undefined;
   #nextId = 1;
@@ -50,8 +48,8 @@ export class RedisServer {
 
   constructor(options: RedisServerOptions) {
     this.#options = options;
-    const { telemetry, limits, startScripts, timers } = options;
-    this.#scripts = new ScriptQueue(startScripts, timers);
+    const { telemetry, limits } = options;
+    this.#scripts = new ScriptLibrary(options);
     this.#refused = telemetry.counter('redis_connections_refused_total', 'Refused at limits.max_connections.');
     const failures = telemetry.counter('redis_authentication_failures_total', 'Wrong passwords of Redis clients.');
     telemetry.gauge('redis_connections', 'Open connections that speak the Redis protocol.', () => this.#sessions.size);
@@ -59,7 +57,7 @@ export class RedisServer {
     const steps = new KeySteps(new NodeDatabase(shared, NODE, NODE));
     this.#context = {
       ...shared,
-      scripts: new ScriptLibrary(this.#scripts, telemetry, options.random, options.shareScript),
+      scripts: this.#scripts,
       inflightMax: () => limits().inflightMax,
       lookups: this.lookups,
       clients: (id) =>

@@ -1,3 +1,6 @@
+import type { Meter } from '../../ports/lua.js';
+import { STEPS, STEPS_UNLIMITED } from './steps.js';
+
 /** An address in Lua's WebAssembly memory. */
 export type Pointer = number;
 
@@ -10,8 +13,10 @@ export const LuaType = { nil: 0, boolean: 1, number: 3, string: 4, table: 5 } as
 export const GLOBALS = -10002;
 
 /** The C interface of Lua 5.1 (lua.h, lauxlib.h), as far as it is used here. */
-export interface LuaProgram {
-  readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): number };
+export interface LuaProgram extends Meter {
+  /** Lua's memory, as bytes and as words of 32 bits. Both are replaced when it grows. */
+  readonly bytes: Buffer;
+  readonly words: Uint32Array;
   /** Makes a function for Lua; it can be pushed by `lua_pushcclosure`. */
   addCallback(callback: LuaCallback): Pointer;
   /** The function behind a pointer from `lua_tocfunction`. */
@@ -19,8 +24,15 @@ export interface LuaProgram {
   /** The lower and upper end of the C stack, whose content does not matter between two calls. */
   emscripten_stack_get_end(): Pointer;
   emscripten_stack_get_base(): Pointer;
+  /** Lua never writes below this address. */
+  readonly constantsEnd: Pointer;
+  /** The end of the memory that `malloc` manages. */
+  heapEnd(): Pointer;
   stackSave(): Pointer;
   stackRestore(stack: Pointer): void;
+
+  malloc(bytes: number): Pointer;
+  free(pointer: Pointer): void;
 
   luaL_newstate(): Pointer;
   luaopen_base(state: Pointer): number;
@@ -29,6 +41,8 @@ export interface LuaProgram {
   luaopen_math(state: Pointer): number;
   luaL_loadbuffer(state: Pointer, source: Pointer, bytes: number, name: Pointer): number;
   lua_pcall(state: Pointer, given: number, results: number, handler: number): number;
+  lua_call(state: Pointer, given: number, results: number): void;
+  lua_gc(state: Pointer, action: number, data: number): number;
   lua_error(state: Pointer): never;
   luaL_checkstack(state: Pointer, slots: number, message: Pointer): void;
   lua_gettop(state: Pointer): number;
@@ -52,12 +66,14 @@ export interface LuaProgram {
   lua_next(state: Pointer, table: number): number;
   lua_rawget(state: Pointer, table: number): void;
   lua_rawgeti(state: Pointer, table: number, index: number): void;
+  lua_setfield(state: Pointer, table: number, name: Pointer): void;
   lua_rawset(state: Pointer, table: number): void;
   lua_rawseti(state: Pointer, table: number, index: number): void;
 }
 
 /** Exports of the WebAssembly module that are not part of Lua's interface. */
 interface Internals extends LuaProgram {
+  readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): number };
   readonly __indirect_function_table: {
     readonly length: number;
     get(index: number): (...given: number[]) => number;
@@ -65,6 +81,7 @@ interface Internals extends LuaProgram {
     grow(by: number): number;
   };
   __wasm_call_ctors(): void;
+  emscripten_stack_init(): void;
   setThrew(threw: number, value: number): void;
 }
 
@@ -79,23 +96,35 @@ interface WebAssemblyNames {
   };
   readonly Instance: new (module: object, imports: Imports) => { readonly exports: unknown };
 }
-const { Module, Instance } = (globalThis as unknown as { readonly WebAssembly: WebAssemblyNames }).WebAssembly;
 
-/** The size of a WebAssembly memory page. */
-export const PAGE_BYTES: number = 64 * 1024;
-/** Memory limit of a script: enough to read the longest possible value, and little more. */
-const MEMORY_BYTES_MAX: number = 160 * 1024 * 1024;
+const PAGE_BYTES: number = 64 * 1024;
+/** The variables that have a first value follow the constants, and end with that of `sbrk`. They take less than this. */
+const INITIALIZED_BYTES_MAX = 1024;
+const LONG_JUMP: unique symbol = Symbol('longjmp');
+
+/** A minimal WebAssembly module that imports one function (i32) -> i32 and exports it again. */
+const FORWARDING: readonly number[] = [
+  ...[0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
+  ...[1, 6, 1, 0x60, 1, 0x7f, 1, 0x7f],
+  ...[2, 7, 1, 1, 0x65, 1, 0x66, 0, 0],
+  ...[7, 5, 1, 1, 0x66, 0, 0],
+];
+
+function webAssembly(): WebAssemblyNames {
+  return (globalThis as unknown as { readonly WebAssembly: WebAssemblyNames }).WebAssembly;
+}
 
 /** Compiles Lua's WebAssembly binary, for `startLua`. */
 export function compileLua(bytes: Uint8Array): object {
-  return new Module(bytes);
+  return new (webAssembly().Module)(bytes);
 }
 
 /**
  * Instantiates Lua. WebAssembly can reach only its own memory and the functions imported here. None of them gives
- * access to files, clocks, processes or the network, so a script cannot either.
+ * access to files, clocks, processes or the network, so a script cannot either. `mayGrowTo` decides about more memory.
  */
-export function startLua(module: object): LuaProgram {
+export function startLua(module: object, mayGrowTo: (bytes: number) => boolean): LuaProgram {
+  const { Module, Instance } = webAssembly();
   const imports: Imports = {};
   for (const { module: group, name } of Module.imports(module)) {
     imports[group] ??= {};
@@ -103,63 +132,96 @@ export function startLua(module: object): LuaProgram {
       throw new Error(`Lua asked for ${name}, which it is not given`);
     };
   }
-  let program: Internals;
-  const memory = (): Uint8Array => new Uint8Array(program.memory.buffer);
+  /** Reading the function table takes longer than most calls. */
+  const functions: ((...given: number[]) => number)[] = [];
+  let nesting = 0;
+  /** The steps of protected calls that have failed. An error in an enclosing one does not pay for them again. */
+  let unwound = 0;
   Object.assign(imports.env, {
     // Lua raises errors with longjmp. The first function emulates it by throwing, and the second catches.
     _emscripten_throw_longjmp: () => {
       throw LONG_JUMP;
     },
     invoke_vii: (index: number, first: number, second: number) => {
-      const stack = program.stackSave();
+      lua.spend(STEPS.crossing);
+      const stack = lua.stackSave();
+      // The error that ends a script comes only once, and need not be counted.
+      const before = nesting++ === 0 ? undefined : lua.stepsLeft() + unwound;
+      if (before === undefined) unwound = 0;
       try {
-        program.__indirect_function_table.get(index)(first, second);
+        functions[index] ??= table.get(index);
+        functions[index](first, second);
       } catch (error) {
+        // Everything else passes `pcall` and coroutines, and ends the script.
         if (error !== LONG_JUMP) throw error;
-        program.stackRestore(stack);
-        program.setThrew(1, 0);
+        lua.stackRestore(stack);
+        lua.setThrew(1, 0);
+        if (before === undefined) return;
+        const steps = before - (lua.stepsLeft() + unwound);
+        const cost = STEPS.error + steps * STEPS.unwoundStep;
+        unwound += steps + cost;
+        lua.spend(cost);
+      } finally {
+        nesting--;
       }
     },
-    emscripten_memcpy_js: (to: Pointer, from: Pointer, bytes: number) => memory().copyWithin(to, from, from + bytes),
+    emscripten_memcpy_js: (to: Pointer, from: Pointer, bytes: number) => {
+      lua.spend(STEPS.crossing + (bytes >>> 0) * STEPS.copiedByte);
+      lua.bytes.copyWithin(to, from, from + bytes);
+    },
     emscripten_resize_heap: (bytes: number) => {
       // It comes as a signed number.
       const wanted = bytes >>> 0;
-      if (wanted > MEMORY_BYTES_MAX) return 0;
-      program.memory.grow(Math.ceil((wanted - program.memory.buffer.byteLength) / PAGE_BYTES));
+      if (!mayGrowTo(wanted)) return 0;
+      lua.memory.grow(Math.ceil((wanted - lua.bytes.length) / PAGE_BYTES));
+      Object.assign(lua, views());
       return 1;
     },
   });
   // There are no environment variables.
   imports.wasi_snapshot_preview1.environ_sizes_get = (count, bytes) => {
-    memory()
-      .fill(0, count, count + 4)
-      .fill(0, bytes, bytes + 4);
+    lua.bytes.fill(0, count, count + 4).fill(0, bytes, bytes + 4);
     return 0;
   };
   imports.wasi_snapshot_preview1.environ_get = () => 0;
-  program = new Instance(module, imports).exports as Internals;
-  program.__wasm_call_ctors();
-  const table = program.__indirect_function_table;
+
+  const exported = new Instance(module, imports).exports as Internals;
+  exported.allow(STEPS_UNLIMITED);
+  const table = exported.__indirect_function_table;
+  const views = (): Pick<LuaProgram, 'bytes' | 'words'> => {
+    const { buffer } = exported.memory;
+    return { bytes: Buffer.from(buffer), words: new Uint32Array(buffer) };
+  };
+  // The function table accepts only WebAssembly functions.
+  const forwarding = new Module(Uint8Array.from(FORWARDING));
   const addCallback = (callback: LuaCallback): Pointer => {
     const index = table.grow(1);
-    table.set(index, asCompiled(callback));
+    table.set(index, (new Instance(forwarding, { e: { f: callback } }).exports as { readonly f: unknown }).f);
     return index;
   };
-  return { ...program, addCallback, callbackAt: (pointer) => table.get(pointer) };
+  const heapEndWord = findHeapEnd(exported);
+  const own = {
+    ...views(),
+    addCallback,
+    callbackAt: (pointer: Pointer) => table.get(pointer),
+    constantsEnd: 4 * heapEndWord - INITIALIZED_BYTES_MAX,
+    heapEnd: () => lua.words[heapEndWord],
+  };
+  // V8 keeps so many properties in a dictionary, unless they are those of a prototype.
+  const lua: Internals = Object.setPrototypeOf(own, { ...exported });
+  lua.__wasm_call_ctors();
+  return lua;
 }
 
-const LONG_JUMP: unique symbol = Symbol('longjmp');
-
-/** A minimal WebAssembly module that imports one function (i32) -> i32 and exports it again. */
-const FORWARDING: Uint8Array = Uint8Array.from([
-  ...[0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-  ...[1, 6, 1, 0x60, 1, 0x7f, 1, 0x7f],
-  ...[2, 7, 1, 1, 0x65, 1, 0x66, 0, 0],
-  ...[7, 5, 1, 1, 0x66, 0, 0],
-]);
-
-/** Wraps a JavaScript function, since the function table accepts only WebAssembly functions. */
-function asCompiled(callback: LuaCallback): unknown {
-  const { exports } = new Instance(new Module(FORWARDING), { e: { f: callback } });
-  return (exports as { readonly f: unknown }).f;
+/**
+ * The index of the word in which C's `sbrk` keeps the end of the heap. It is not exported, but before any code has run
+ * it is the only one that points to the start of the heap, just above the C stack.
+ */
+function findHeapEnd(lua: Internals): number {
+  lua.emscripten_stack_init();
+  const statics = new Uint32Array(lua.memory.buffer, 0, lua.emscripten_stack_get_end() / 4);
+  const heapStart = lua.emscripten_stack_get_base();
+  const word = statics.indexOf(heapStart);
+  if (word === -1 || word !== statics.lastIndexOf(heapStart)) throw new Error("the end of Lua's heap cannot be found");
+  return word;
 }

@@ -1,22 +1,30 @@
+import type { RecentWords } from '../commands/recent-words.js';
 import { GLOBALS, type LuaProgram, LuaType, type Pointer } from './lua-program.js';
 import type { CallValue } from './script.js';
+import { STEPS } from './steps.js';
 
 /** Limit for all data copied out of Lua in one call: a table may refer to the same string a million times. */
 const TAKEN_BYTES_MAX: number = 64 * 1024 * 1024;
-export const LENGTH_BYTES = 4;
+const SCRATCH_BYTES: number = 64 * 1024;
+/** Up to this length a loop copies faster than the runtime does, and the steps of Lua's own functions cover the copy. */
+const SHORT_BYTES = 64;
+const ASCII_MAX = 0x7f;
+const DIGIT_0 = 0x30;
+/** A double holds every integer of so many digits. */
+const EXACT_DIGITS_MAX = 15;
 
 /** Moves values between JavaScript and the stack of a running Lua function. Failures are raised as Lua errors. */
 export class LuaStack {
   readonly lua: LuaProgram;
   readonly state: Pointer;
-  readonly #length: Pointer;
+  readonly #scratch: Pointer;
   #takenBytes = 0;
 
-  /** `length` points to `LENGTH_BYTES` where Lua writes the length of a string, followed by a zero byte. */
-  constructor(lua: LuaProgram, state: Pointer, length: Pointer) {
+  /** `scratch` points to `SCRATCH_BYTES` that Lua does not use meanwhile, and is a multiple of 4. */
+  constructor(lua: LuaProgram, state: Pointer, scratch: Pointer) {
     this.lua = lua;
     this.state = state;
-    this.#length = length;
+    this.#scratch = scratch;
   }
 
   /** The number of values. At the start of a function these are its arguments. */
@@ -24,35 +32,50 @@ export class LuaStack {
     return this.lua.lua_gettop(this.state);
   }
 
+  /** A function begins with room for 20 values. For more, call `makeRoom` first. */
   push(value: CallValue): void {
     const { lua, state } = this;
-    this.makeRoom();
-    if (value === null) lua.lua_pushnil(state);
-    else if (typeof value === 'boolean') lua.lua_pushboolean(state, Number(value));
+    if (value instanceof Uint8Array) this.#pushBytes(value);
     else if (typeof value === 'number' || typeof value === 'bigint') lua.lua_pushnumber(state, Number(value));
-    else if (typeof value === 'string') this.#pushBytes(Buffer.from(value));
-    else if (value instanceof Uint8Array) this.#pushBytes(value);
-    else if (Array.isArray(value)) {
-      lua.lua_createtable(state, value.length, 0);
-      for (const [index, item] of value.entries()) {
-        this.push(item);
-        lua.lua_rawseti(state, -2, index + 1);
-      }
-    } else {
+    else if (typeof value === 'string') this.#pushText(value);
+    else if (typeof value === 'boolean') lua.lua_pushboolean(state, Number(value));
+    else if (value === null) lua.lua_pushnil(state);
+    else if (Array.isArray(value)) this.#pushList(value);
+    else {
+      this.makeRoom();
       lua.lua_createtable(state, 0, 1);
-      for (const [name, item] of Object.entries(value)) {
-        this.push(name);
-        this.push(item);
+      for (const name in value) {
+        this.#pushText(name);
+        this.push((value as Record<string, CallValue>)[name]);
         lua.lua_rawset(state, -3);
       }
     }
   }
 
-  /** Pushes a function for Lua. `run` finds the arguments on its stack, pushes the results, and returns their number. */
-  pushFunction(run: (stack: LuaStack) => number): void {
+  /**
+   * Pushes a function for Lua. `run` finds the arguments on its stack, pushes the results, and returns their number. The
+   * function takes `upvalues` values from the top of the stack with it.
+   */
+  pushFunction(run: (stack: LuaStack) => number, upvalues = 0): void {
     const { lua } = this;
-    const callback = lua.addCallback((state) => run(new LuaStack(lua, state, this.#length)));
-    lua.lua_pushcclosure(this.state, callback, 0);
+    const callback = lua.addCallback((state) => {
+      lua.spend(STEPS.crossing);
+      return run(new LuaStack(lua, state, this.#scratch));
+    });
+    lua.lua_pushcclosure(this.state, callback, upvalues);
+  }
+
+  /** Compiles code and pushes it as a function. If that fails, it raises no error but returns why. */
+  load(code: Uint8Array, name: Pointer): string | undefined {
+    const { lua } = this;
+    // Short code stays out of the heap, whose snapshot would keep the gap.
+    const isShort = this.#spendOn(code.length) <= SCRATCH_BYTES;
+    const at = isShort ? this.#scratch : lua.malloc(code.length);
+    if (at === 0) return 'not enough memory';
+    lua.bytes.set(code, at);
+    const status = lua.luaL_loadbuffer(this.state, at, code.length, name);
+    if (!isShort) lua.free(at);
+    return status === 0 ? undefined : this.textAt(-1, 'utf8');
   }
 
   /** Pushes a field of the table at the top, and returns its type. */
@@ -87,7 +110,9 @@ export class LuaStack {
 
   /** Makes sure that a few more values fit. */
   makeRoom(): void {
-    this.lua.luaL_checkstack(this.state, 4, this.#length + LENGTH_BYTES);
+    // The detail of the error message is an empty string.
+    this.lua.bytes[this.#scratch] = 0;
+    this.lua.luaL_checkstack(this.state, 8, this.#scratch);
   }
 
   typeAt(index: number): number {
@@ -108,24 +133,52 @@ export class LuaStack {
     return this.lua.lua_tonumber(this.state, index);
   }
 
-  /** A copy of the string at a stack index. A number there is converted to a string. */
-  bytesAt(index: number): Uint8Array {
-    const { lua } = this;
-    const at = lua.lua_tolstring(this.state, index, this.#length);
-    const { buffer } = lua.memory;
-    const length = at === 0 ? 0 : new DataView(buffer).getUint32(this.#length, true);
+  /** The value of a string that consists of a few decimal digits; undefined for any other string. */
+  digitsAt(index: number): number | undefined {
+    const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
+    const { bytes, words } = this.lua;
+    const length = words[this.#scratch / 4];
+    if (length === 0 || length > EXACT_DIGITS_MAX) return undefined;
+    let value = 0;
+    for (let offset = 0; offset < length; offset++) {
+      const digit = bytes[at + offset] - DIGIT_0;
+      if (digit < 0 || digit > 9) return undefined;
+      value = 10 * value + digit;
+    }
+    return value;
+  }
+
+  /** A copy of the string at a stack index, or an earlier one from `recent`. A number there is converted to a string. */
+  bytesAt(index: number, recent?: RecentWords<Uint8Array>): Uint8Array {
+    const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
+    const { bytes, words } = this.lua;
+    const length = words[this.#scratch / 4];
     this.take(length);
-    return new Uint8Array(buffer, at, length).slice();
+    // Only a bug in Lua leads here, but the copy would then hand out memory of the node.
+    if (at < 0 || at + length > bytes.length) throw new RangeError("a string lies outside of Lua's memory");
+    const known = length <= SHORT_BYTES ? recent?.get(bytes, at, length) : undefined;
+    if (known !== undefined) return known;
+    const copy = Buffer.allocUnsafe(length);
+    if (length > SHORT_BYTES) bytes.copy(copy, 0, at, at + length);
+    else {
+      for (let offset = 0; offset < length; offset++) copy[offset] = bytes[at + offset];
+      recent?.set(copy, copy);
+    }
+    return copy;
   }
 
   /** Like `bytesAt`, with a character for each byte unless another encoding is named. */
   textAt(index: number, encoding: 'latin1' | 'utf8' = 'latin1'): string {
-    return Buffer.from(this.bytesAt(index).buffer).toString(encoding);
+    const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
+    const length = this.lua.words[this.#scratch / 4];
+    this.take(length);
+    this.lua.spend(length * STEPS.textByte);
+    return this.lua.bytes.toString(encoding, at, at + length);
   }
 
-  /** Counts memory against the limit of this call. */
+  /** Counts memory against the limit of this call, and against the steps of the script. */
   take(bytes: number): void {
-    this.#takenBytes += bytes;
+    this.#takenBytes += this.#spendOn(bytes);
     if (this.#takenBytes > TAKEN_BYTES_MAX) this.raise('ERR this value is too long');
   }
 
@@ -135,11 +188,38 @@ export class LuaStack {
     return this.lua.lua_error(this.state);
   }
 
+  #pushList(items: readonly CallValue[]): void {
+    const { lua, state } = this;
+    this.makeRoom();
+    lua.lua_createtable(state, items.length, 0);
+    for (let index = 0; index < items.length; index++) {
+      this.push(items[index]);
+      lua.lua_rawseti(state, -2, index + 1);
+    }
+  }
+
+  #pushText(text: string): void {
+    const { lua } = this;
+    const { bytes } = lua;
+    let copied = 0;
+    while (copied < text.length && copied < SHORT_BYTES && text.charCodeAt(copied) <= ASCII_MAX) {
+      bytes[this.#scratch + copied] = text.charCodeAt(copied++);
+    }
+    if (copied === text.length) lua.lua_pushlstring(this.state, this.#scratch, copied);
+    else this.#pushBytes(Buffer.from(text));
+  }
+
   #pushBytes(bytes: Uint8Array): void {
     const { lua, state } = this;
-    const at = lua.lua_newuserdata(state, bytes.length);
-    new Uint8Array(lua.memory.buffer).set(bytes, at);
+    const isShort = this.#spendOn(bytes.length) <= SCRATCH_BYTES;
+    const at = isShort ? this.#scratch : lua.lua_newuserdata(state, bytes.length);
+    lua.bytes.set(bytes, at);
     lua.lua_pushlstring(state, at, bytes.length);
-    lua.lua_remove(state, -2);
+    if (!isShort) lua.lua_remove(state, -2);
+  }
+
+  #spendOn(bytes: number): number {
+    if (bytes > SHORT_BYTES) this.lua.spend(STEPS.crossing + bytes * STEPS.copiedByte);
+    return bytes;
   }
 }

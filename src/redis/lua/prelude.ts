@@ -6,16 +6,14 @@ const [MAJOR, MINOR, PATCH] = REDIS_VERSION.split('.').map(Number);
  * Lua code that sets up the environment of scripts. It adds the table `redis`, and removes the functions that load
  * code, print, or inspect the interpreter. Error messages are those of Redis.
  *
- * It receives the callbacks of `ScriptMachine`, and returns an error handler and a function that runs a script.
+ * It receives the callbacks of `ScriptMachine`, and returns an error handler.
  */
 export const PRELUDE: string = String.raw`
-local fetch, compiled, command, sha1hex, log, answer = ...
-local error, find, format, loadstring, pcall, rawset, select, sub, tostring, type, unpack =
-  error, string.find, string.format, loadstring, pcall, rawset, select, string.sub, tostring, type, unpack
+local call, tryCall, sha1hex, log, setVersion, shaOf = ...
+local error, find, pcall, select, sub, tostring, type = error, string.find, pcall, select, string.sub, tostring, type
 local globals = _G
 local concat, floor, match, tonumber = table.concat, math.floor, string.match, tonumber
-local sha
-local resp = 2
+KEYS, ARGV = false, false
 
 -- What scripts have in Redis or Valkey, but not here.
 local lacking = {}
@@ -25,20 +23,6 @@ for _, name in ipairs({
 dofile, loadfile, newproxy, print = nil
 
 local function fail(text) error({ err = 'ERR ' .. text }) end
-
-local function ask(...)
-  local given, count = { ... }, select('#', ...)
-  if count == 0 then return { err = 'ERR Please specify at least one argument for this redis lib call' } end
-  for index = 1, count do
-    local kind = type(given[index])
-    if kind == 'number' then
-      given[index] = format('%.17g', given[index])
-    elseif kind ~= 'string' then
-      return { err = 'ERR Lua redis lib command arguments must be strings or integers' }
-    end
-  end
-  return command(resp, unpack(given, 1, count))
-end
 
 local WRONG_ARGUMENTS = 'ERR wrong number or type of arguments'
 
@@ -55,12 +39,8 @@ redis = {
     log(level, concat(words, ' '))
   end,
   sha1hex = sha1hex,
-  pcall = ask,
-  call = function(...)
-    local reply = ask(...)
-    if type(reply) == 'table' and reply.err then error(reply) end
-    return reply
-  end,
+  call = call,
+  pcall = tryCall,
   status_reply = function(text) return type(text) == 'string' and { ok = text } or { err = WRONG_ARGUMENTS } end,
   error_reply = function(text)
     if type(text) ~= 'string' then return { err = WRONG_ARGUMENTS } end
@@ -72,7 +52,7 @@ redis = {
     if select('#', ...) ~= 1 then fail('redis.setresp() requires one argument.') end
     local version = floor(tonumber((...)) or 0)
     if version ~= 2 and version ~= 3 then fail('RESP version must be 2 or 3.') end
-    resp = version
+    setVersion(version)
   end,
   -- MemDB replicates the effects of every write, whatever a script asks for.
   replicate_commands = function() return true end,
@@ -105,27 +85,12 @@ setmetatable(globals, {
   __newindex = function() error('Attempt to modify a readonly table', 2) end,
 })
 
-local function inWords(problem)
-  local text = type(problem) == 'table' and problem.err or 'ERR ' .. tostring(problem)
+return function(problem)
+  local text = (type(problem) == 'table' and problem.err or 'ERR ' .. tostring(problem)) .. ' script: ' .. shaOf()
   for level = 2, 20 do
     local _, at = pcall(error, '', level)
-    if find(at, '^user_script') then return text .. ' script: ' .. sha .. ', on @' .. sub(at, 1, -3) .. '.' end
+    if find(at, '^user_script') then return text .. ', on @' .. sub(at, 1, -3) .. '.' end
   end
-  return text .. ' script: ' .. sha
-end
-
-return inWords, function()
-  local source
-  source, sha = fetch()
-  -- Refuse bytecode, which could do things that no source code can.
-  if find(source, '^\27') then return answer(resp, { err = 'ERR a script is text' }) end
-  local chunk, problem = loadstring(source, '@user_script')
-  if not chunk then return answer(resp, { err = 'ERR Error compiling script (new function): ' .. problem }) end
-  local keys, arguments = compiled()
-  if not keys then return end
-  rawset(globals, 'KEYS', keys)
-  rawset(globals, 'ARGV', arguments)
-  local reply = chunk()
-  answer(resp, reply)
+  return text
 end
 `;

@@ -4,11 +4,12 @@ const OUTPUT_MAX: number = 2 ** 31 - 1;
 
 /** POSIX's `lrand48`, which Redis has behind `math.random`. So `math.randomseed` gives the same sequence as there. */
 export class Rand48 {
-  #state = 0n;
+  /** A number until the first draw, since most scripts make none. */
+  #state: bigint | number = 0;
 
   /** Sets all 48 bits of the state. */
   start(state: number): void {
-    this.#state = BigInt(state);
+    this.#state = state;
   }
 
   /** `srand48`. */
@@ -18,7 +19,7 @@ export class Rand48 {
 
   /** At least 0, and less than 1. */
   fraction(): number {
-    this.#state = BigInt.asUintN(48, this.#state * MULTIPLIER + INCREMENT);
+    this.#state = BigInt.asUintN(48, BigInt(this.#state) * MULTIPLIER + INCREMENT);
     return (Number(this.#state >> 17n) % OUTPUT_MAX) / OUTPUT_MAX;
   }
 }

@@ -2,6 +2,7 @@ import { toLong } from './c-integers.js';
 import { LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
 import type { ScriptValue } from './script.js';
+import { STEPS } from './steps.js';
 
 /**
  * Limit for tables within tables. Everything that handles a reply later is recursive: the copy between threads, the
@@ -25,6 +26,7 @@ export class ReplyReader {
   /** Takes the value at the top off the stack. `depth` tables enclose it. */
   pop(depth = 0): ScriptValue {
     this.#stack.take(VALUE_BYTES);
+    if (depth > 0) this.#stack.lua.spend(STEPS.replyItem);
     const value = this.#top(depth);
     this.#stack.pop();
     return value;
@@ -46,6 +48,7 @@ export class ReplyReader {
         return stack.bytesAt(-1);
       case LuaType.table:
         if (depth >= DEPTH_MAX) stack.raise(`ERR the reply has tables nested more than ${DEPTH_MAX} deep`);
+        stack.makeRoom();
         return (this.#hasStringKey() ? this.#typed(depth + 1) : undefined) ?? this.#list(depth + 1);
       default:
         return null;
@@ -68,6 +71,7 @@ export class ReplyReader {
   /** A table with a field that names a type, such as `{ok = 'fine'}`. Of several such fields the first here counts. */
   #typed(depth: number): ScriptValue | undefined {
     const stack = this.#stack;
+    stack.lua.spend(STEPS.typedReply);
     const text = (): string => stack.textAt(-1, 'utf8');
     return (
       this.#field('err', LuaType.string, () => ({ err: text() })) ??

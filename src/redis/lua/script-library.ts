@@ -1,45 +1,53 @@
 import { createHash } from 'node:crypto';
-import type { KeyContent } from '../../model/apply-change.js';
-import type { Random } from '../../ports/random.js';
-import type { LogLevel, Telemetry } from '../../ports/telemetry.js';
-import type { Looked } from '../commands/plan.js';
+import { byteText, ownCopy } from '@memdb/protocol';
+import type { LogLevel } from '../../ports/telemetry.js';
+import { RecentWords } from '../commands/recent-words.js';
 import { RedisError } from '../commands/reply.js';
-import type { Script, ScriptCall, Scripts } from '../commands/scripts.js';
-import { fromScript, type ScriptLog, type ScriptRequest, type ScriptResult } from './script.js';
-import type { ScriptQueue } from './script-queue.js';
+import type { Script, ScriptCall, ScriptOutcome, Scripts, ScriptView } from '../commands/scripts.js';
+import { fromScript, type ScriptResult } from './script.js';
+import type { Attempt } from './script-queue.js';
+import { type RunnerOptions, ScriptRunner } from './script-runner.js';
 
-/** Limit for the source of all cached scripts together. */
+/** Limit for all cached scripts together: their source, and `ENTRY_BYTES` for each. */
 const KEPT_BYTES_MAX: number = 16 * 1024 * 1024;
+const ENTRY_BYTES = 256;
 /** Indexed by the level that a script passes to `redis.log`. */
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
+/** For a script that is only compiled, and so calls nothing. */
+const NO_VIEW: ScriptView = { call: () => null, work: 0 };
+
+export interface LibraryOptions extends RunnerOptions {
+  /** Passes a loaded script to the other processes behind the port, since its client may reach any next. */
+  readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
+}
 
 /** The node's cache of scripts: clients send a script once, and then its SHA-1. Evicts the least recently used. */
 export class ScriptLibrary implements Scripts {
-  readonly #queue: ScriptQueue;
-  readonly #telemetry: Telemetry;
-  readonly #random: Random;
-  readonly #share: ((source: Uint8Array) => Promise<void>) | undefined;
+  readonly #options: LibraryOptions;
+  readonly #runner: ScriptRunner;
   /** In order of use, most recent last. */
   readonly #kept: Map<string, Script> = new Map();
-  /** Whether a script compiles, once the thread has tried. */
+  /** Shortcuts to some of them. Many clients send the source with each call, and its SHA-1 takes as long as the run. */
+  readonly #bySource: RecentWords<Script> = new RecentWords();
+  readonly #bySha: RecentWords<Script> = new RecentWords();
+  /** Whether a script compiles, once that was tried. */
   readonly #validity: WeakMap<Script, boolean> = new WeakMap();
+  #lastUsed: Script | undefined;
   #keptBytes = 0;
 
-  /** `share` passes a loaded script to the other processes behind the port, since its client may reach any next. */
-  constructor(queue: ScriptQueue, telemetry: Telemetry, random: Random, share?: (source: Uint8Array) => Promise<void>) {
-    this.#share = share;
-    this.#queue = queue;
-    this.#random = random;
-    this.#telemetry = telemetry;
+  constructor(options: LibraryOptions) {
+    this.#options = options;
+    this.#runner = new ScriptRunner(options);
   }
 
   add(source: Uint8Array): Script {
+    const recent = this.#bySource.get(source);
+    if (recent !== undefined) return this.#used(recent);
     const sha = createHash('sha1').update(source).digest('hex');
-    const known = this.find(sha);
-    if (known !== undefined) return known;
-    const script = { source, sha };
-    this.#kept.set(sha, script);
-    this.#keptBytes += source.length;
+    const known = this.#kept.get(sha);
+    const script = this.#used(known ?? { source, sha });
+    if (known === undefined) this.#keptBytes += source.length + ENTRY_BYTES;
+    this.#bySource.set(script.source, script);
     for (const oldest of this.#kept.values()) {
       if (this.#keptBytes <= KEPT_BYTES_MAX) break;
       this.#forget(oldest);
@@ -47,17 +55,20 @@ export class ScriptLibrary implements Scripts {
     return script;
   }
 
-  find(sha: string): Script | undefined {
-    const script = this.#kept.get(sha);
+  find(sha: Uint8Array): Script | undefined {
+    const recent = this.#bySha.get(sha);
+    if (recent !== undefined) return this.#used(recent);
+    const script = this.#kept.get(byteText(sha).toLowerCase());
     if (script === undefined) return undefined;
-    this.#kept.delete(sha);
-    this.#kept.set(sha, script);
-    return script;
+    this.#bySha.set(ownCopy(sha, 0, sha.length), script);
+    return this.#used(script);
   }
 
   forgetAll(): void {
     this.#kept.clear();
     this.#keptBytes = 0;
+    this.#forgetShortcuts();
+    this.#runner.forgetAll();
   }
 
   async isValid(script: Script): Promise<boolean> {
@@ -68,32 +79,61 @@ export class ScriptLibrary implements Scripts {
     const { reply } = await this.#compile(script);
     const answer = fromScript(reply);
     if (answer instanceof RedisError) throw answer;
-    await this.#share?.(script.source);
+    await this.#options.shareScript?.(script.source);
   }
 
-  async run(script: Script, call: ScriptCall, content: KeyContent | undefined): Promise<Looked> {
-    const seed = this.#random.uint32() * 2 ** 16 + (this.#random.uint32() >>> 16);
-    const { reply, next, logs } = await this.#ask({ script, call, content, seed });
-    for (const line of logs) this.#log(script.sha, line);
-    return { reply: fromScript(reply), ...(next && { next }) };
+  run<View extends ScriptView>(
+    script: Script,
+    call: ScriptCall,
+    open: () => View,
+  ): ScriptOutcome<View> | Promise<ScriptOutcome<View>> {
+    const attempt = this.#runner.run(script, call, open);
+    if (attempt instanceof Promise) return attempt.then((done) => this.#outcomeOf(script, done));
+    return this.#outcomeOf(script, attempt);
   }
 
-  #compile(script: Script): Promise<ScriptResult> {
-    return this.#ask({ script, call: undefined, content: undefined, seed: 0 });
+  /** Ends the thread of slow scripts. Scripts that wait are never answered. */
+  stop(): void {
+    this.#runner.stop();
   }
 
-  async #ask(request: ScriptRequest): Promise<ScriptResult> {
-    const result = await this.#queue.run(request);
-    this.#validity.set(request.script, result.isValid);
-    if (!result.isValid) this.#forget(request.script);
+  #outcomeOf<View>(script: Script, { result, view }: Attempt<View>): ScriptOutcome<View> {
+    this.#note(script, result);
+    for (const { level, message } of result.logs) {
+      this.#options.telemetry.log(LOG_LEVELS[level] ?? 'info', 'script', { script: script.sha, message });
+    }
+    return { reply: fromScript(result.reply), view };
+  }
+
+  async #compile(script: Script): Promise<ScriptResult> {
+    const attempt = this.#runner.run(script, undefined, () => NO_VIEW);
+    const { result } = attempt instanceof Promise ? await attempt : attempt;
+    this.#note(script, result);
     return result;
   }
 
-  #forget({ sha, source }: Script): void {
-    if (this.#kept.delete(sha)) this.#keptBytes -= source.length;
+  #note(script: Script, { isValid }: ScriptResult): void {
+    if (!this.#validity.has(script)) this.#validity.set(script, isValid);
+    if (!isValid) this.#forget(script);
   }
 
-  #log(script: string, { level, message }: ScriptLog): void {
-    this.#telemetry.log(LOG_LEVELS[level] ?? 'info', 'script', { script, message });
+  #used(script: Script): Script {
+    if (script === this.#lastUsed) return script;
+    this.#kept.delete(script.sha);
+    this.#kept.set(script.sha, script);
+    this.#lastUsed = script;
+    return script;
+  }
+
+  #forget({ sha, source }: Script): void {
+    if (!this.#kept.delete(sha)) return;
+    this.#keptBytes -= source.length + ENTRY_BYTES;
+    this.#forgetShortcuts();
+  }
+
+  #forgetShortcuts(): void {
+    this.#bySource.clear();
+    this.#bySha.clear();
+    this.#lastUsed = undefined;
   }
 }

@@ -1,173 +1,245 @@
 import { createHash } from 'node:crypto';
-import { KeyView } from '../commands/key-view.js';
 import { RedisError } from '../commands/reply.js';
-import type { ScriptCall } from '../commands/scripts.js';
-import { type LuaProgram, PAGE_BYTES, type Pointer, startLua } from './lua-program.js';
-import { LENGTH_BYTES, LuaStack } from './lua-stack.js';
+import type { Script, ScriptCall } from '../commands/scripts.js';
+import { CallWords } from './call-words.js';
+import { GLOBALS, type LuaProgram, type Pointer, startLua } from './lua-program.js';
+import { LuaSnapshots } from './lua-snapshots.js';
+import { LuaStack } from './lua-stack.js';
 import { PRELUDE } from './prelude.js';
 import { Rand48 } from './rand48.js';
-import { redisCall } from './redis-call.js';
 import { ReplyReader } from './reply-reader.js';
-import { type ScriptLog, type ScriptRequest, type ScriptResult, type ScriptValue, toScript } from './script.js';
+import type {
+  CallValue,
+  CompiledScript,
+  RedisCall,
+  ScriptLog,
+  ScriptRequest,
+  ScriptResult,
+  ScriptValue,
+  Snapshot,
+} from './script.js';
 import { splitShebang } from './shebang.js';
 import { openLibraries } from './standard-library.js';
+import { STEPS } from './steps.js';
 
 /** LUA_ERRRUN (lua.h): a runtime error, which has passed through the error handler. */
 const ERROR_RUN = 2;
+/** LUA_GCCOLLECT (lua.h). */
+const COLLECT = 2;
+/** The first byte of Lua's bytecode. */
+const ESCAPE = 0x1b;
+/** The stack index of the error handler. `#enter` follows it, and then the compiled script. */
+const HANDLER = 1;
+
 const WRITES_IN_READ_ONLY = 'ERR Can not execute a script with write flag using *_ro command.';
 const LOG_LINES_MAX = 100;
 const LOG_BYTES_MAX = 1024;
+const NO_LOGS: readonly ScriptLog[] = [];
+/** Memory limit of a script: enough to read the longest possible value, and little more. */
+const MEMORY_BYTES_MAX: number = 160 * 1024 * 1024;
+/** A script that needs more memory than this is compiled for each run. */
+const COMPILED_BYTES_MAX: number = 1024 * 1024;
 
-/** Runs scripts one at a time. Each starts from the same snapshot of Lua's memory, so no script can affect another. */
+/** Runs a command for a script. */
+export type RunCommand = (command: RedisCall) => CallValue;
+
+interface Running {
+  readonly sha: string;
+  readonly call: ScriptCall;
+  readonly isReadOnly: boolean;
+  readonly command: RunCommand;
+  /** Of RESP. */
+  version: number;
+}
+
+/** Runs scripts one at a time. Each starts from a snapshot of Lua's memory, so no script can affect another. */
 export class ScriptMachine {
   readonly #lua: LuaProgram;
+  readonly #snapshots: LuaSnapshots;
   readonly #state: Pointer;
-  /** For `LuaStack`. */
-  readonly #length: Pointer;
-  readonly #stack: Pointer;
-  readonly #start: readonly MemoryPart[];
+  /** Strings for C. */
+  readonly #names: Readonly<Record<'keys' | 'arguments' | 'chunk', Pointer>>;
+  /** The deep end of the C stack, which Lua is far from whenever it calls JavaScript. */
+  readonly #scratch: Pointer;
+  /** Lua with its libraries and the prelude. */
+  readonly #start: Snapshot;
   readonly #random: Rand48 = new Rand48();
-  #code: Uint8Array = new Uint8Array(0);
-  #sha = '';
-  /** Undefined if the script is only to be compiled. */
-  #call: ScriptCall | undefined;
-  #isValid = false;
-  #view: KeyView = new KeyView(undefined);
+  readonly #words: CallWords = new CallWords();
+  #running: Running | undefined;
   #reply: ScriptValue = null;
-  #logs: ScriptLog[] = [];
+  #logs: readonly ScriptLog[] = NO_LOGS;
 
-  /** `module` comes from `compileLua`. */
-  constructor(module: object) {
-    const lua = startLua(module);
-    const state = lua.luaL_newstate();
+  /**
+   * `module` comes from `compileLua`. If `mayGrowTo` refuses more memory, the script gets an error. If it throws, so does
+   * `run`.
+   */
+  constructor(module: object, mayGrowTo = (bytes: number): boolean => bytes <= MEMORY_BYTES_MAX) {
+    const lua = startLua(module, mayGrowTo);
     this.#lua = lua;
-    this.#state = state;
-    this.#length = lua.lua_newuserdata(state, LENGTH_BYTES + 1);
-    new Uint8Array(lua.memory.buffer).fill(0, this.#length, this.#length + LENGTH_BYTES + 1);
-    openLibraries(lua, this.#mainStack(), this.#random);
-    lua.lua_settop(state, 1);
-    this.#openPrelude();
-    this.#stack = lua.stackSave();
-    this.#start = memoryParts(lua);
+    this.#snapshots = new LuaSnapshots(lua);
+    this.#scratch = lua.emscripten_stack_get_end();
+    const inMemory = (text: string): Pointer => {
+      const at = lua.malloc(text.length + 1);
+      lua.bytes.write(`${text}\0`, at);
+      return at;
+    };
+    this.#names = { keys: inMemory('KEYS'), arguments: inMemory('ARGV'), chunk: inMemory('@user_script') };
+    this.#state = lua.luaL_newstate();
+    this.#openPrelude(inMemory('=redis'));
+    this.#start = this.#snapshots.take();
   }
 
   /** The size of Lua's memory, which scripts can grow and which never shrinks. */
   get memoryBytes(): number {
-    return this.#lua.memory.buffer.byteLength;
+    return this.#lua.bytes.length;
   }
 
-  run({ script, call, content, seed }: ScriptRequest): ScriptResult {
-    const parts = splitShebang(script.source);
-    if (parts instanceof RedisError)
-      return { reply: { err: parts.message }, next: undefined, logs: [], isValid: false };
-    const isRefused = parts.writes === true && call?.isReadOnly === true;
-    this.#code = parts.code;
-    this.#sha = script.sha;
-    this.#call =
-      call === undefined || isRefused ? undefined : { ...call, isReadOnly: call.isReadOnly || parts.writes === false };
-    this.#view = new KeyView(content);
-    this.#random.start(seed);
-    const reply = this.#runLua();
-    const isValid = this.#isValid;
-    return {
-      reply: isRefused && isValid ? { err: WRITES_IN_READ_ONLY } : reply,
-      next: this.#view.next,
-      logs: this.#logs,
-      isValid,
-    };
+  /** What the last run has left of its steps. */
+  get stepsLeft(): number {
+    return this.#lua.stepsLeft();
   }
 
-  #runLua(): ScriptValue {
-    const lua = this.#lua;
-    const memory = new Uint8Array(lua.memory.buffer);
-    for (const { start, bytes } of this.#start) memory.set(bytes, start);
-    lua.stackRestore(this.#stack);
-    this.#isValid = false;
-    this.#reply = null;
-    this.#logs = [];
-    // The prelude has left its error handler at stack index 2, and the function that runs a script on top.
-    const status = lua.lua_pcall(this.#state, 0, 0, 2);
-    // Other errors, such as lack of memory, bypass the handler and so lack the prefix.
-    return status === 0 ? this.#reply : { err: `${status === ERROR_RUN ? '' : 'ERR '}${this.#problem()}` };
+  /** Counts the work of a command against the running script. */
+  spend(steps: number): void {
+    this.#lua.spend(steps);
+  }
+
+  /** Throws if the script takes more than `steps`, or if it overflows the stack. The machine remains usable. */
+  run(request: ScriptRequest, command: RunCommand, steps: number): ScriptResult {
+    this.#lua.allow(steps);
+    try {
+      return this.#run(request, command);
+    } catch (error) {
+      this.#snapshots.repair();
+      throw error;
+    } finally {
+      this.#running = undefined;
+      this.#reply = null;
+      this.#logs = NO_LOGS;
+    }
+  }
+
+  #run({ script, call, seed }: ScriptRequest, command: RunCommand): ScriptResult {
+    const isCompiled = 'snapshot' in script;
+    this.#snapshots.restore(isCompiled ? script.snapshot : this.#start);
+    const loaded = isCompiled ? script : this.#compile(script);
+    if ('err' in loaded) return { reply: loaded, logs: NO_LOGS, isValid: false, compiled: undefined };
+    const compiled = isCompiled ? undefined : this.#saved(script.sha, loaded.writes);
+    if (call !== undefined && loaded.writes === true && call.isReadOnly) this.#reply = { err: WRITES_IN_READ_ONLY };
+    else if (call !== undefined) {
+      this.#running = {
+        sha: script.sha,
+        call,
+        isReadOnly: call.isReadOnly || loaded.writes === false,
+        command,
+        version: 2,
+      };
+      this.#random.start(seed);
+      const status = this.#lua.lua_pcall(this.#state, 1, 0, HANDLER);
+      // Other errors, such as lack of memory, bypass the handler and so lack the prefix.
+      if (status !== 0) this.#reply = { err: `${status === ERROR_RUN ? '' : 'ERR '}${this.#problem()}` };
+    }
+    return { reply: this.#reply, logs: this.#logs, isValid: true, compiled };
+  }
+
+  /** Pushes the script as a function. */
+  #compile({ source }: Script): Pick<CompiledScript, 'writes'> | { readonly err: string } {
+    const parts = splitShebang(source);
+    if (parts instanceof RedisError) return { err: parts.message };
+    // Bytecode could do things that no source code can.
+    if (parts.code[0] === ESCAPE) return { err: 'ERR a script is text' };
+    const problem = this.#mainStack().load(parts.code, this.#names.chunk);
+    return problem === undefined ? parts : { err: `ERR Error compiling script (new function): ${problem}` };
+  }
+
+  #saved(sha: string, writes: boolean | undefined): CompiledScript | undefined {
+    if (this.#snapshots.heapBytes > COMPILED_BYTES_MAX) return undefined;
+    // Otherwise each run might begin just before the same collection.
+    this.#lua.lua_gc(this.#state, COLLECT, 0);
+    return { sha, writes, snapshot: this.#snapshots.take() };
+  }
+
+  /** For the callbacks, which only a running script calls. */
+  get #now(): Running {
+    return this.#running as Running;
   }
 
   #mainStack(): LuaStack {
-    return new LuaStack(this.#lua, this.#state, this.#length);
+    return new LuaStack(this.#lua, this.#state, this.#scratch);
   }
 
   #problem(): string {
     return this.#mainStack().textAt(-1, 'utf8');
   }
 
-  #openPrelude(): void {
+  #openPrelude(name: Pointer): void {
     const lua = this.#lua;
-    const source = Buffer.from(`${PRELUDE}\0`);
-    const at = lua.lua_newuserdata(this.#state, source.length);
-    new Uint8Array(lua.memory.buffer).set(source, at);
-    const problem = lua.luaL_loadbuffer(this.#state, at, source.length - 1, at);
-    lua.lua_remove(this.#state, -2);
-    const callbacks = [this.#fetch, this.#compiled, this.#command, this.#hash, this.#log, this.#answer];
-    for (const callback of callbacks) this.#mainStack().pushFunction(callback);
-    if (problem !== 0 || lua.lua_pcall(this.#state, callbacks.length, 2, 0) !== 0) throw new Error(this.#problem());
+    const main = this.#mainStack();
+    const problem = main.load(Buffer.from(PRELUDE), name);
+    if (problem !== undefined) throw new Error(problem);
+    // In this order the libraries fill the gaps that compiling has left, and snapshots are smaller.
+    lua.lua_gc(main.state, COLLECT, 0);
+    openLibraries(lua, main, this.#random);
+    lua.lua_settop(main.state, 1);
+    for (const raises of [true, false]) {
+      main.push('string');
+      lua.lua_rawget(main.state, GLOBALS);
+      main.pushField('format');
+      lua.lua_remove(main.state, -2);
+      main.pushFunction((stack) => this.#call(stack, raises), 1);
+    }
+    for (const callback of [hash, this.#log, this.#setVersion, this.#pushSha]) main.pushFunction(callback);
+    if (lua.lua_pcall(main.state, main.size - 1, 1, 0) !== 0) throw new Error(this.#problem());
+    main.pushFunction(this.#enter);
+    lua.lua_gc(main.state, COLLECT, 0);
   }
 
-  /** Pushes the script's code and SHA-1. */
-  readonly #fetch = (stack: LuaStack): number => {
-    stack.push(this.#code);
-    stack.push(this.#sha);
-    return 2;
-  };
-
-  /** Notes that the script has compiled. Pushes KEYS and ARGV if it is to run. */
-  readonly #compiled = (stack: LuaStack): number => {
-    const call = this.#call;
-    this.#isValid = true;
-    if (call === undefined) return 0;
-    stack.push(call.key === undefined ? [] : [call.key]);
+  /** Takes the compiled script. All that can raise an error in Lua happens here, within `lua_pcall`. */
+  readonly #enter = (stack: LuaStack): number => {
+    const { lua, state } = stack;
+    const { call } = this.#now;
+    stack.push(call.keys);
+    lua.lua_setfield(state, GLOBALS, this.#names.keys);
     stack.push(call.arguments);
-    return 2;
+    lua.lua_setfield(state, GLOBALS, this.#names.arguments);
+    lua.lua_call(state, 0, 1);
+    this.#reply = new ReplyReader(stack, this.#now.version).pop();
+    return 0;
   };
 
-  /** Takes the version of RESP, and the words of a command. */
-  readonly #command = (stack: LuaStack): number => {
-    const given = Array.from({ length: stack.size - 1 }, (_, index) => stack.bytesAt(index + 2));
-    const call = this.#call;
-    stack.push(call === undefined ? null : toScript(redisCall(given, call, this.#view), stack.numberAt(1)));
-    return 1;
-  };
-
-  readonly #hash = (stack: LuaStack): number => {
-    stack.push(createHash('sha1').update(stack.bytesAt(1)).digest('hex'));
-    return 1;
-  };
+  /** `redis.call` if it `raises` the errors of commands, otherwise `redis.pcall`. */
+  #call(stack: LuaStack, raises: boolean): number {
+    const { isReadOnly, command, version } = this.#now;
+    const words = this.#words.read(stack);
+    const reply = Array.isArray(words) ? command({ words, isReadOnly, version }) : words;
+    stack.push(reply);
+    if (typeof reply !== 'object' || reply === null || !('err' in reply)) return 1;
+    stack.lua.spend(STEPS.failedCommand);
+    return raises ? stack.lua.lua_error(stack.state) : 1;
+  }
 
   readonly #log = (stack: LuaStack): number => {
+    if (this.#logs.length === LOG_LINES_MAX) return 0;
+    stack.lua.spend(STEPS.logLine);
     const message = Buffer.from(stack.bytesAt(2).subarray(0, LOG_BYTES_MAX)).toString();
-    if (this.#logs.length < LOG_LINES_MAX) this.#logs.push({ level: stack.numberAt(1), message });
+    this.#logs = [...this.#logs, { level: stack.numberAt(1), message }];
     return 0;
   };
 
-  /** Takes the version of RESP, and what the script has returned. */
-  readonly #answer = (stack: LuaStack): number => {
-    this.#reply = new ReplyReader(stack, stack.numberAt(1)).pop();
+  readonly #setVersion = (stack: LuaStack): number => {
+    this.#now.version = stack.numberAt(1);
     return 0;
+  };
+
+  readonly #pushSha = (stack: LuaStack): number => {
+    stack.push(this.#now.sha);
+    return 1;
   };
 }
 
-interface MemoryPart {
-  readonly start: number;
-  readonly bytes: Uint8Array;
-}
-
-/** A snapshot of the memory in use, without the C stack and the zeroed pages at the end. */
-function memoryParts(lua: LuaProgram): MemoryPart[] {
-  const memory = new Uint8Array(lua.memory.buffer);
-  const above = lua.emscripten_stack_get_base();
-  const zeros = new Uint8Array(PAGE_BYTES);
-  let end = memory.length;
-  while (Buffer.compare(memory.subarray(end - PAGE_BYTES, end), zeros) === 0) end -= PAGE_BYTES;
-  return [
-    { start: 0, bytes: memory.slice(0, lua.emscripten_stack_get_end()) },
-    { start: above, bytes: memory.slice(above, end) },
-  ];
+function hash(stack: LuaStack): number {
+  const bytes = stack.bytesAt(1);
+  stack.lua.spend(STEPS.hash + bytes.length * STEPS.hashedByte);
+  stack.push(createHash('sha1').update(bytes).digest('hex'));
+  return 1;
 }

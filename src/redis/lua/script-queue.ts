@@ -1,45 +1,63 @@
-import type { StartThread, Thread } from '../../ports/thread.js';
+import { ownCopy } from '@memdb/protocol';
+import type { Thread } from '../../ports/thread.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { RedisError } from '../commands/reply.js';
-import type { ScriptRequest, ScriptResult } from './script.js';
+import { RedisError, type Reply } from '../commands/reply.js';
+import { bytesIn } from '../commands/reply-size.js';
+import type { ScriptView } from '../commands/scripts.js';
+import { STRING_BYTES_MAX } from '../commands/strings.js';
+import { type CallValue, type Lua, type RedisCall, type ScriptRequest, type ScriptResult, toScript } from './script.js';
 
 /** Interval of the watchdog. A script that is running at two consecutive checks has taken too long. */
 const LOOK_MS = 1000;
+/**
+ * A command takes as long as the main thread is busy, which is not the script's fault. So for each so many commands a
+ * script may run for one more check, up to a limit.
+ */
+const [COMMANDS_PER_LOOK, MORE_LOOKS_MAX] = [100, 4];
 /** The thread ends after this many consecutive checks without a script. */
 const IDLE_LOOKS_MAX = 60;
+/** Limit for the reply to one `redis.call`. Lua's memory could not hold much more. */
+const CALL_BYTES_MAX: number = 2 * STRING_BYTES_MAX;
+
+/** What a script has given, and the view that it ran on. */
+export interface Attempt<View> {
+  readonly result: ScriptResult;
+  readonly view: View;
+}
 
 interface Waiting {
   readonly request: ScriptRequest;
-  readonly resolve: (result: ScriptResult) => void;
+  readonly open: () => ScriptView;
+  readonly resolve: (attempt: Attempt<never>) => void;
   readonly reject: (error: RedisError) => void;
 }
 
 /**
- * The queue of the thread that runs scripts, which starts with the first script. If a script crashes the thread or
+ * The queue of the thread that runs slow scripts, which starts with the first of them. If a script crashes the thread or
  * runs too long, only that script fails; the ones behind it go to a new thread.
  */
 export class ScriptQueue {
-  readonly #startThread: StartThread<ScriptRequest, ScriptResult>;
+  readonly #lua: Lua;
   readonly #timers: Timers;
-  /** The first one is under way. */
+  /** The first one is under way. The thread has no other, so its commands are that script's. */
   #waiting: Waiting[] = [];
+  #view: ScriptView | undefined;
   #thread: Thread<ScriptRequest> | undefined;
   #isReady = false;
   #timer: Timer | undefined;
-  /** The script that was running at the last check. */
-  #seen: Waiting | undefined;
+  /** The checks that have found the first script running, and its commands so far. */
+  #looks = 0;
+  #commands = 0;
   #idleLooks = 0;
 
-  constructor(startThread: StartThread<ScriptRequest, ScriptResult>, timers: Timers) {
-    this.#startThread = startThread;
+  constructor(lua: Lua, timers: Timers) {
+    this.#lua = lua;
     this.#timers = timers;
   }
 
-  run(request: ScriptRequest): Promise<ScriptResult> {
+  run<View extends ScriptView>(request: ScriptRequest, open: () => View): Promise<Attempt<View>> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ request, resolve, reject });
-      if (this.#thread === undefined) this.#start();
-      else this.#thread.post(request);
+      if (this.#waiting.push({ request, open, resolve, reject }) === 1) this.#sendFirst();
     });
   }
 
@@ -49,18 +67,43 @@ export class ScriptQueue {
     this.#end();
   }
 
-  /** Starts a thread and sends it all waiting scripts. */
-  #start(): void {
-    const thread = this.#startThread({
+  #sendFirst(): void {
+    const first = this.#waiting.at(0);
+    this.#view = undefined;
+    this.#looks = 0;
+    this.#commands = 0;
+    if (first === undefined) return;
+    try {
+      this.#view = first.open();
+      this.#thread ??= this.#start();
+      this.#thread.post(first.request);
+    } catch (error) {
+      // Not at once, since all that wait may fail alike.
+      this.#timers.endOfTurn(() => this.#waiting[0] === first && this.#fail(error as Error));
+    }
+  }
+
+  #start(): Thread<ScriptRequest> {
+    const thread = this.#lua.startThread({
       onReady: () => {
         this.#isReady = true;
       },
-      onReply: (result) => this.#waiting.shift()?.resolve(result),
-      onFailed: ({ message }) => this.#giveUp(`ERR the script ended its thread, and nothing was changed: ${message}`),
+      onQuestion: (command) => this.#answer(command),
+      onReply: (result) => {
+        this.#idleLooks = 0;
+        this.#waiting.shift()?.resolve({ result, view: this.#view as never });
+        this.#sendFirst();
+      },
+      onFailed: (error) => this.#fail(error),
     });
-    this.#thread = thread;
-    for (const { request } of this.#waiting) thread.post(request);
     this.#lookLater();
+    return thread;
+  }
+
+  #answer({ words, isReadOnly, version }: RedisCall): CallValue {
+    this.#commands++;
+    const reply = (this.#view as ScriptView).call(words, isReadOnly);
+    return bytesIn(reply) > CALL_BYTES_MAX ? { err: 'ERR this value is too long' } : toScript(compact(reply), version);
   }
 
   #end(): void {
@@ -68,15 +111,18 @@ export class ScriptQueue {
     this.#thread?.end();
     this.#thread = undefined;
     this.#isReady = false;
-    this.#seen = undefined;
     this.#idleLooks = 0;
+  }
+
+  #fail({ message }: Error): void {
+    this.#giveUp(`ERR the script ended its thread, and nothing was changed: ${message}`);
   }
 
   /** Fails the running script and replaces the thread. */
   #giveUp(message: string): void {
     this.#end();
     this.#waiting.shift()?.reject(new RedisError(message));
-    if (this.#waiting.length > 0) this.#start();
+    this.#sendFirst();
   }
 
   #lookLater(): void {
@@ -85,13 +131,20 @@ export class ScriptQueue {
 
   #look(): void {
     const [first] = this.#waiting;
-    if (this.#isReady && first !== undefined && first === this.#seen) {
+    const looksMax = 1 + Math.min(Math.floor(this.#commands / COMMANDS_PER_LOOK), MORE_LOOKS_MAX);
+    if (this.#isReady && first !== undefined && ++this.#looks > looksMax) {
       this.#giveUp('ERR the script took longer than a second, and nothing was changed');
       return;
     }
-    this.#seen = this.#isReady ? first : undefined;
     this.#idleLooks = first === undefined ? this.#idleLooks + 1 : 0;
     if (this.#idleLooks === IDLE_LOOKS_MAX) this.#end();
     else this.#lookLater();
   }
+}
+
+/** A message to a thread copies the whole buffer of which a value is a part, however small the part. */
+function compact(reply: Reply): Reply {
+  if (Array.isArray(reply)) return reply.map(compact);
+  const isSmallPart = reply instanceof Uint8Array && reply.length < reply.buffer.byteLength / 2;
+  return isSmallPart ? ownCopy(reply, 0, reply.length) : reply;
 }

@@ -1,5 +1,5 @@
-import type { KeyContent } from '../../model/apply-change.js';
-import type { NextContent } from '../commands/plan.js';
+import type { LuaPort } from '../../ports/lua.js';
+import type { Arguments } from '../commands/arguments.js';
 import { Fraction, oneLine, RedisError, type Reply, type Resp3, Resp3Reply, Status } from '../commands/reply.js';
 import type { Script, ScriptCall } from '../commands/scripts.js';
 
@@ -26,24 +26,50 @@ export type CallValue =
   | readonly CallValue[]
   | { readonly [field: string]: CallValue };
 
-/** A request to the script thread. */
+/** What the platform provides for scripts. */
+export interface Lua extends LuaPort<ScriptRequest, ScriptResult, RedisCall, CallValue> {
+  /** In place of `STEPS_AT_ONCE`. */
+  readonly stepsAtOnce?: number;
+}
+
+/** Lua's memory when it has compiled a script. Each run of the script begins with a copy, in any thread. */
+export interface CompiledScript {
+  readonly sha: string;
+  /** What the first line declares; undefined for a script without `#!lua`. */
+  readonly writes: boolean | undefined;
+  readonly snapshot: Snapshot;
+}
+
+/** All of Lua's memory that a script can change. */
+export interface Snapshot {
+  readonly variables: Uint8Array;
+  readonly heap: Uint8Array;
+}
+
+/** A request to a `ScriptMachine`. */
 export interface ScriptRequest {
-  readonly script: Script;
+  readonly script: Script | CompiledScript;
   /** Undefined if the script is only to be compiled. */
   readonly call: ScriptCall | undefined;
-  /** The content of the script's key; undefined if it has no key. */
-  readonly content: KeyContent | undefined;
   /** The first state of `math.random`: 48 random bits. */
   readonly seed: number;
 }
 
 export interface ScriptResult {
   readonly reply: ScriptValue;
-  /** The new content of the key; undefined if the script did not write. */
-  readonly next: NextContent | undefined;
   readonly logs: readonly ScriptLog[];
   /** Whether the script has compiled. If not, `reply` says why. */
   readonly isValid: boolean;
+  /** Set if the script was compiled for this request, and is not too large to keep. */
+  readonly compiled: CompiledScript | undefined;
+}
+
+/** What a script passes to `redis.call`. */
+export interface RedisCall {
+  readonly words: Arguments;
+  readonly isReadOnly: boolean;
+  /** The one that the script has chosen with `redis.setresp`. */
+  readonly version: number;
 }
 
 /** A line that a script wrote by `redis.log`. */

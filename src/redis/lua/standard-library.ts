@@ -2,6 +2,7 @@ import { INTEGER_BASES, parseUnsigned, printInteger, toInt, toLong } from './c-i
 import type { LuaProgram } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
 import type { Rand48 } from './rand48.js';
+import { STEPS } from './steps.js';
 
 /**
  * Runs in place of a function of Lua's library. It may change the arguments before it calls `original`, and the results
@@ -87,12 +88,19 @@ function positions(...indexes: number[]): Adapter {
 }
 
 function toNumber(stack: LuaStack, original: () => number): number {
+  // The C library takes a microsecond even for a small integer.
+  const plain = stack.size === 1 && stack.isStringAt(1) ? stack.digitsAt(1) : undefined;
+  if (plain !== undefined) {
+    stack.push(plain);
+    return 1;
+  }
   narrow(stack, 2, toInt);
   const base = stack.isNumberAt(2) ? toInt(stack.numberAt(2)) : 10;
   const results = original();
   if (!stack.isNumberAt(-1) || (base === 10 && stack.numberAt(-1) !== 0)) return results;
   // Lua reads up to the first zero byte.
   const [text] = stack.textAt(1).split('\0', 1);
+  stack.lua.spend(base === 10 ? STEPS.wideInteger : STEPS.otherBase);
   if (base <= 16 && NO_DIGITS.test(text)) stack.push(null);
   else if (base !== 10) stack.push(parseUnsigned(text, base));
   return results;
@@ -109,6 +117,7 @@ function format(stack: LuaStack, original: () => number): number {
   const { size } = stack;
   let index = 1;
   const rewritten = stack.textAt(1).replace(DIRECTIVE, (directive, flags, width, precision, conversion) => {
+    stack.lua.spend(STEPS.wideInteger);
     if (directive === '%%' || ++index > size) return directive;
     const isValid = flags.length <= FLAGS_MAX && width.length <= DIGITS_MAX && (precision ?? '').length <= DIGITS_MAX;
     if (!isValid || !INTEGER_BASES.has(conversion) || !stack.isNumberAt(index)) return directive;
@@ -126,6 +135,7 @@ function format(stack: LuaStack, original: () => number): number {
 }
 
 function draw(stack: LuaStack, original: () => number, random: Rand48): number {
+  stack.lua.spend(STEPS.wideInteger);
   const fraction = random.fraction();
   const { size } = stack;
   for (const index of [1, 2]) narrow(stack, index, toInt);

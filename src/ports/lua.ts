@@ -1,0 +1,23 @@
+import type { Thread, ThreadEvents } from './thread.js';
+
+/** The interpreter of Lua, and a thread to run it in. Neither costs anything until it is asked for. */
+export interface LuaPort<Request, Reply, Question, Answer> {
+  /** Lua 5.1 as a WebAssembly module that exports a `Meter`. */
+  read(): Uint8Array;
+  startThread(events: LuaThreadEvents<Reply, Question, Answer>): Thread<Request>;
+}
+
+export interface LuaThreadEvents<Reply, Question, Answer> extends ThreadEvents<Reply> {
+  /** The thread waits for the answer in the middle of a request. If this throws, the thread fails. */
+  readonly onQuestion: (question: Question) => Answer;
+}
+
+/** Counts the steps of a WebAssembly module, which traps as soon as it has taken more than it was allowed. */
+export interface Meter {
+  /** Sets the number of steps that are left. At first it is 0. */
+  allow(steps: number): void;
+  /** Counts work that was done outside the module. A fraction is dropped. */
+  spend(steps: number): void;
+  /** Negative after the trap. */
+  stepsLeft(): number;
+}

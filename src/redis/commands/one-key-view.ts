@@ -1,0 +1,85 @@
+import { byteText } from '@memdb/protocol';
+import type { KeyContent } from '../../model/apply-change.js';
+import type { Arguments } from './arguments.js';
+import { type Command, type CommandContext, checkArity, type KeyCommand } from './command.js';
+import { KeyView } from './key-view.js';
+import type { NextContent, Plan } from './plan.js';
+import { isWord } from './recent-words.js';
+import { RedisError, type Reply } from './reply.js';
+import type { ScriptView } from './scripts.js';
+
+const OTHER_KEY =
+  'CROSSSLOT a script works on one key, which has to be the one that its caller names; this is another key: ';
+/** A `look` plan may parse the value as a decimal, and compute with hundreds of digits. */
+const LOOK_WORK: number = 32 * 1024;
+const LOOK_WORK_PER_BYTE = 12;
+
+/** Finds a command by its name, in any case. */
+export type FindCommand = (name: Uint8Array) => Command | undefined;
+
+/** The view of a script that may use one key, or none. */
+export class OneKeyView implements ScriptView {
+  work = 0;
+  readonly #find: FindCommand;
+  readonly #key: Uint8Array | undefined;
+  readonly #content: KeyContent | undefined;
+  readonly #context: CommandContext;
+  readonly #view: KeyView;
+
+  /** Time stands still at that of `context` while the script runs. */
+  constructor(
+    find: FindCommand,
+    key: Uint8Array | undefined,
+    content: KeyContent | undefined,
+    context: CommandContext,
+  ) {
+    this.#find = find;
+    this.#key = key;
+    this.#content = content;
+    this.#context = context;
+    this.#view = new KeyView(content);
+  }
+
+  /** The content to store; undefined if nothing was written. */
+  get next(): NextContent | undefined {
+    return this.#view.next;
+  }
+
+  call(words: Arguments, isReadOnly: boolean): Reply {
+    try {
+      const given = words.slice(1);
+      const command = this.#commandOf(words[0], isReadOnly);
+      checkArity(command, given);
+      const { plans, join } = command.step(given, this.#context);
+      for (const { key } of plans) {
+        if (!isWord(this.#key, key)) throw new RedisError(`${OTHER_KEY}${byteText(key.subarray(0, 64))}`);
+      }
+      const replies = new Array<Reply>(plans.length);
+      for (let at = 0; at < plans.length; at++) replies[at] = this.#run(plans[at].plan);
+      return join(replies);
+    } catch (error) {
+      if (error instanceof RedisError) return error;
+      throw error;
+    }
+  }
+
+  #commandOf(name: Uint8Array, isReadOnly: boolean): KeyCommand {
+    const command = this.#find(name);
+    if (command === undefined) throw new RedisError('ERR Unknown Redis command called from script');
+    if (command.kind !== 'keys') throw new RedisError('ERR This Redis command is not allowed from script');
+    if (isReadOnly && command.flags.includes('write')) {
+      throw new RedisError('ERR Write commands are not allowed from read-only scripts.');
+    }
+    return command;
+  }
+
+  /** Any plan may compare, parse or copy the whole value, also if it fails. */
+  #run(plan: Plan): Reply {
+    try {
+      return this.#view.run(plan);
+    } finally {
+      const bytes = (this.next ?? this.#content)?.value?.length ?? 0;
+      this.work += plan.kind === 'look' ? LOOK_WORK + bytes * LOOK_WORK_PER_BYTE : bytes;
+    }
+  }
+}

@@ -1,0 +1,53 @@
+const SLOTS = 256;
+/** A word's slot depends on its length and on so many of its last bytes. */
+const HASHED_BYTES = 8;
+/** Up to this length a loop compares faster than the runtime does. */
+const SHORT_BYTES = 64;
+
+/**
+ * A small cache by the content of a word, whose lookup makes no string and no garbage. Words that share a slot displace
+ * each other.
+ */
+export class RecentWords<Value> {
+  readonly #words: (Uint8Array | undefined)[] = new Array(SLOTS).fill(undefined);
+  readonly #values: (Value | undefined)[] = new Array(SLOTS).fill(undefined);
+
+  /** Looks for the word `bytes[start, start + length)`. **Hot** */
+  get(bytes: Uint8Array, start = 0, length: number = bytes.length): Value | undefined {
+    const slot = slotOf(bytes, start, length);
+    return isWord(this.#words[slot], bytes, start, length) ? this.#values[slot] : undefined;
+  }
+
+  /** `word` must not change afterwards. */
+  set(word: Uint8Array, value: Value): void {
+    const slot = slotOf(word, 0, word.length);
+    this.#words[slot] = word;
+    this.#values[slot] = value;
+  }
+
+  clear(): void {
+    this.#words.fill(undefined);
+    this.#values.fill(undefined);
+  }
+}
+
+/** Whether `word` equals `bytes[start, start + length)`. **Hot** */
+export function isWord(
+  word: Uint8Array | undefined,
+  bytes: Uint8Array,
+  start = 0,
+  length: number = bytes.length,
+): boolean {
+  if (word === undefined || word.length !== length) return false;
+  if (length > SHORT_BYTES && length === bytes.length) return Buffer.compare(word, bytes) === 0;
+  for (let at = 0; at < length; at++) if (word[at] !== bytes[start + at]) return false;
+  return true;
+}
+
+function slotOf(bytes: Uint8Array, start: number, length: number): number {
+  let hash = length;
+  for (let at = Math.max(0, length - HASHED_BYTES); at < length; at++) {
+    hash = Math.imul(hash ^ bytes[start + at], 0x9e3779b1);
+  }
+  return hash >>> 24;
+}

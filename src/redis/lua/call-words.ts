@@ -1,0 +1,42 @@
+import { RecentWords } from '../commands/recent-words.js';
+import { GLOBALS, LuaType } from './lua-program.js';
+import type { LuaStack } from './lua-stack.js';
+import { STEPS } from './steps.js';
+
+/** The stack index of the first upvalue of a C function (lua.h). */
+const UPVALUE: number = GLOBALS - 1;
+const NO_WORDS = { err: 'ERR Please specify at least one argument for this redis lib call' };
+const WRONG_WORD = { err: 'ERR Lua redis lib command arguments must be strings or integers' };
+
+/** Reads the arguments of `redis.call`. */
+export class CallWords {
+  /** Names of commands, options and keys come again and again, and need not be copied each time. */
+  readonly #recent: RecentWords<Uint8Array> = new RecentWords();
+
+  /** The running function has `string.format` as its upvalue. Later calls may return the same words: change none. */
+  read(stack: LuaStack): Uint8Array[] | { readonly err: string } {
+    const { size } = stack;
+    if (size === 0) return NO_WORDS;
+    stack.lua.spend(STEPS.command + size * STEPS.commandWord);
+    const words = new Array<Uint8Array>(size);
+    for (let index = 1; index <= size; index++) {
+      const type = stack.typeAt(index);
+      if (type === LuaType.string) words[index - 1] = stack.bytesAt(index, this.#recent);
+      else if (type === LuaType.number) words[index - 1] = wordOf(stack.numberAt(index), stack);
+      else return WRONG_WORD;
+    }
+    return words;
+  }
+}
+
+/** A number with all its digits, where Lua's own conversion has 14. */
+function wordOf(number: number, stack: LuaStack): Uint8Array {
+  if (Number.isSafeInteger(number) && !Object.is(number, -0)) return Buffer.from(`${number}`, 'latin1');
+  stack.lua.lua_pushvalue(stack.state, UPVALUE);
+  stack.push('%.17g');
+  stack.push(number);
+  stack.lua.lua_call(stack.state, 2, 1);
+  const word = stack.bytesAt(-1);
+  stack.pop();
+  return word;
+}

@@ -1,0 +1,50 @@
+import type { LuaProgram, Pointer } from './lua-program.js';
+import type { Snapshot } from './script.js';
+import { STEPS } from './steps.js';
+
+/**
+ * Saves and restores Lua's state. Its memory has four parts: constants, variables, the C stack, and the heap. The stack
+ * is empty between two calls, so a snapshot holds the variables and what is in use of the heap.
+ */
+export class LuaSnapshots {
+  readonly #lua: LuaProgram;
+  readonly #constants: Uint8Array;
+  readonly #variablesEnd: Pointer;
+  readonly #heapStart: Pointer;
+  readonly #stack: Pointer;
+
+  constructor(lua: LuaProgram) {
+    this.#lua = lua;
+    this.#constants = new Uint8Array(lua.bytes.subarray(0, lua.constantsEnd));
+    this.#variablesEnd = lua.emscripten_stack_get_end();
+    this.#heapStart = lua.emscripten_stack_get_base();
+    this.#stack = lua.stackSave();
+  }
+
+  get heapBytes(): number {
+    return this.#lua.heapEnd() - this.#heapStart;
+  }
+
+  take(): Snapshot {
+    const { bytes, constantsEnd, spend } = this.#lua;
+    spend((this.#variablesEnd - constantsEnd + this.heapBytes) * STEPS.copiedByte);
+    return {
+      variables: new Uint8Array(bytes.subarray(constantsEnd, this.#variablesEnd)),
+      heap: new Uint8Array(bytes.subarray(this.#heapStart, this.#heapStart + this.heapBytes)),
+    };
+  }
+
+  /** Also takes the snapshot of another instance that was set up alike. */
+  restore({ variables, heap }: Snapshot): void {
+    const lua = this.#lua;
+    lua.spend((variables.length + heap.length) * STEPS.restoredByte);
+    lua.bytes.set(variables, lua.constantsEnd);
+    lua.bytes.set(heap, this.#heapStart);
+  }
+
+  /** After a trap the C stack is not empty, and may have overflowed into the constants. */
+  repair(): void {
+    this.#lua.bytes.set(this.#constants);
+    this.#lua.stackRestore(this.#stack);
+  }
+}

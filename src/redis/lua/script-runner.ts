@@ -1,0 +1,163 @@
+import type { Random } from '../../ports/random.js';
+import type { Counter, Telemetry } from '../../ports/telemetry.js';
+import type { Timers } from '../../ports/timers.js';
+import type { Script, ScriptCall, ScriptView } from '../commands/scripts.js';
+import { compileLua } from './lua-program.js';
+import { type CompiledScript, type Lua, type RedisCall, type ScriptRequest, toScript } from './script.js';
+import { ScriptMachine } from './script-machine.js';
+import { type Attempt, ScriptQueue } from './script-queue.js';
+import { STEPS, STEPS_AT_ONCE } from './steps.js';
+
+/** Limit for all compiled scripts together. A short one takes 40 kB. */
+const COMPILED_BYTES_MAX: number = 16 * 1024 * 1024;
+/** The most calls of a slow script that go straight to the thread before it is tried at once again. */
+const SKIPS_MAX = 256;
+
+export interface RunnerOptions {
+  readonly lua: Lua;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly telemetry: Telemetry;
+}
+
+/** Of a script whose last attempt in the main thread was abandoned. */
+interface Slowness {
+  /** The calls that are still to go straight to the thread. */
+  skipsLeft: number;
+  /** Their number after the next abandoned attempt. */
+  readonly skipsNext: number;
+}
+
+/** The machine of the main thread. A script leaves nothing in it, so all nodes of a process share it. */
+let machine: ScriptMachine | undefined;
+
+/** The memory that Lua starts with is all that the main thread gives it. */
+function refuseGrowth(): never {
+  throw new RangeError('the script needs more memory');
+}
+
+/**
+ * Decides where and when a script runs. It is first tried at once, in the main thread, with a budget of steps. If it
+ * needs more, or fails in any way but a Lua error, that attempt is abandoned and the script begins anew in a thread.
+ */
+export class ScriptRunner {
+  readonly #options: RunnerOptions;
+  readonly #queue: ScriptQueue;
+  readonly #inThread: Counter;
+  /** By SHA-1, oldest first. */
+  readonly #compiled: Map<string, CompiledScript> = new Map();
+  readonly #slow: WeakMap<Script, Slowness> = new WeakMap();
+  #compiledBytes = 0;
+  /** The steps of all scripts since the last pause. */
+  #steps = 0;
+  /** Scripts that wait for the end of a pause, which lasts until the event loop has had a turn. */
+  #paused: (() => void)[] = [];
+
+  constructor(options: RunnerOptions) {
+    this.#options = options;
+    this.#queue = new ScriptQueue(options.lua, options.timers);
+    this.#inThread = options.telemetry.counter('redis_slow_scripts_total', 'Lua scripts that needed a thread.');
+  }
+
+  /** Without a `call` the script is only compiled. */
+  run<View extends ScriptView>(
+    script: Script,
+    call: ScriptCall | undefined,
+    open: () => View,
+  ): Attempt<View> | Promise<Attempt<View>> {
+    if (this.#steps >= STEPS_AT_ONCE) return this.#afterPause(script, call, open);
+    const { random } = this.#options;
+    const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
+    const request = { script: this.#compiled.get(script.sha) ?? script, call, seed };
+    const slowness = this.#slow.get(script);
+    if (slowness !== undefined && slowness.skipsLeft-- > 0) return this.#runInThread(request, open);
+    const attempt = this.#tryAtOnce(request, open());
+    if (attempt === undefined) {
+      // One call with unusual data should not slow down the next.
+      const skipsLeft = slowness?.skipsNext ?? 0;
+      this.#slow.set(script, { skipsLeft, skipsNext: Math.min(2 * skipsLeft + 1, SKIPS_MAX) });
+      return this.#runInThread(request, open);
+    }
+    if (slowness !== undefined) this.#slow.delete(script);
+    this.#keep(attempt.result.compiled);
+    return attempt;
+  }
+
+  forgetAll(): void {
+    this.#compiled.clear();
+    this.#compiledBytes = 0;
+  }
+
+  /** Ends the thread. Waiting scripts are never answered. */
+  stop(): void {
+    this.#paused = [];
+    this.#queue.stop();
+  }
+
+  #tryAtOnce<View extends ScriptView>(request: ScriptRequest, view: View): Attempt<View> | undefined {
+    const { lua } = this.#options;
+    const allowed = lua.stepsAtOnce ?? STEPS_AT_ONCE;
+    try {
+      machine ??= new ScriptMachine(compileLua(lua.read()), refuseGrowth);
+      const running = machine;
+      const command = ({ words, isReadOnly, version }: RedisCall) => {
+        const { work } = view;
+        const reply = view.call(words, isReadOnly);
+        running.spend((view.work - work) * STEPS.copiedByte);
+        return toScript(reply, version);
+      };
+      const result = running.run(request, command, allowed);
+      this.#count(allowed - running.stepsLeft);
+      return { result, view };
+    } catch {
+      // If the cause is not the budget, the thread meets it too, and reports it.
+      this.#count(allowed);
+      return undefined;
+    }
+  }
+
+  async #runInThread<View extends ScriptView>(request: ScriptRequest, open: () => View): Promise<Attempt<View>> {
+    this.#inThread.value++;
+    const attempt = await this.#queue.run(request, open);
+    this.#keep(attempt.result.compiled);
+    return attempt;
+  }
+
+  /** Many scripts in one pipeline or transaction must not hold up the node any more than one does. */
+  #count(steps: number): void {
+    this.#steps += steps;
+    if (this.#steps >= STEPS_AT_ONCE) this.#options.timers.endOfTurn(this.#endPause);
+  }
+
+  #afterPause<View extends ScriptView>(
+    script: Script,
+    call: ScriptCall | undefined,
+    open: () => View,
+  ): Promise<Attempt<View>> {
+    return new Promise((resolve) => {
+      this.#paused.push(() => resolve((async () => this.run(script, call, open))()));
+    });
+  }
+
+  readonly #endPause = (): void => {
+    this.#steps = 0;
+    let begun = 0;
+    while (begun < this.#paused.length && this.#steps < STEPS_AT_ONCE) this.#paused[begun++]();
+    this.#paused.splice(0, begun);
+  };
+
+  #keep(compiled: CompiledScript | undefined): void {
+    if (compiled === undefined || this.#compiled.has(compiled.sha)) return;
+    this.#compiled.set(compiled.sha, compiled);
+    this.#compiledBytes += bytesOf(compiled);
+    for (const oldest of this.#compiled.values()) {
+      if (this.#compiledBytes <= COMPILED_BYTES_MAX) break;
+      this.#compiled.delete(oldest.sha);
+      this.#compiledBytes -= bytesOf(oldest);
+    }
+  }
+}
+
+function bytesOf({ snapshot }: CompiledScript): number {
+  return snapshot.variables.length + snapshot.heap.length;
+}
