@@ -9,6 +9,7 @@ import { type Results, reportText } from './report.js';
 import { backgroundRows } from './rows/background.js';
 import { casRows } from './rows/cas.js';
 import { measureCeiling } from './rows/ceiling.js';
+import { churnRows } from './rows/churn.js';
 import { clientRows } from './rows/client.js';
 import { clusterRows } from './rows/cluster.js';
 import { durableRows } from './rows/durable.js';
@@ -22,6 +23,7 @@ import { redisRows } from './rows/redis.js';
 import { restartRows } from './rows/restart.js';
 import { scaleRows } from './rows/scale.js';
 import { scanRows } from './rows/scan.js';
+import { serialRows } from './rows/serial.js';
 import { sizeRows } from './rows/sizes.js';
 import { speedRows } from './rows/speed.js';
 import { versusRows } from './rows/versus.js';
@@ -30,6 +32,8 @@ import { workloadRows } from './rows/workloads.js';
 
 const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   workloads: workloadRows,
+  serial: serialRows,
+  churn: churnRows,
   speed: speedRows,
   processes: processRows,
   durable: durableRows,

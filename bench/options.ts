@@ -3,10 +3,14 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Choices, parseChoices } from './choices.js';
+import { CHURN_CHOICES } from './rows/churn-loads.js';
+import { SERIAL_CHOICES } from './rows/serial-loads.js';
 import { WORKLOAD_CHOICES } from './rows/workload-loads.js';
 
 export const PARTS = [
   'workloads',
+  'serial',
+  'churn',
   'speed',
   'processes',
   'durable',
@@ -31,9 +35,22 @@ export type Part = (typeof PARTS)[number];
 
 const OF_ALL: readonly Part[] = PARTS.filter((part) => part !== 'versus');
 /** What is left out of `node`: latency beside the work of others or none, and what takes many minutes. */
-const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>(['latency', 'scan', 'join', 'watch', 'scale', 'workloads']);
+const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>([
+  'latency',
+  'scan',
+  'join',
+  'watch',
+  'scale',
+  'workloads',
+  'serial',
+  'churn',
+]);
 /** The parts whose rows can be chosen. */
-const OFFERED: { readonly [Name in Part]?: Choices } = { workloads: WORKLOAD_CHOICES };
+const OFFERED: { readonly [Name in Part]?: Choices } = {
+  workloads: WORKLOAD_CHOICES,
+  serial: SERIAL_CHOICES,
+  churn: CHURN_CHOICES,
+};
 
 export interface Options {
   readonly parts: readonly Part[];
@@ -45,6 +62,8 @@ export interface Options {
   readonly choices: Choices;
   /** Load before the first round, if not as long as the part has it. */
   readonly warmSeconds: number | undefined;
+  /** Length of each load of `churn`. */
+  readonly minutes: number;
   /** The sizes of `scale`, in millions of keys. */
   readonly millions: readonly number[];
   /** The built checkout that `versus` and `workloads` compare this one with. */
@@ -61,16 +80,18 @@ export const USAGE: string = `npm run bench -- WHAT [options]
 
   node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client, background work
   all       the same, and latency under a set rate, without and with scans, while nodes join, beside watchers; many millions of keys;
-            what people use Redis for
+            what people use Redis for; serial operations beside plain ones; keys that live for a second
   ${OF_ALL.join(' | ')}
             one part of it
   versus    the main rows of node, beside another checkout of MemDB
 
   --rounds N       rounds of each side, in alternation (5)
   --seconds S      length of a round (1)
-  --loads LIST     only these loads of workloads (${WORKLOAD_CHOICES.loads})
-  --depths LIST    only these depths of workloads (${WORKLOAD_CHOICES.depths})
-  --warm S         load before the rounds of workloads (40)
+  --loads LIST     only these of workloads (${WORKLOAD_CHOICES.loads}), serial (${SERIAL_CHOICES.loads}) or churn (${CHURN_CHOICES.loads})
+  --depths LIST    only these of workloads (${WORKLOAD_CHOICES.depths}) or serial (${SERIAL_CHOICES.depths}; 64 is one node, the others are three)
+  --keys LIST      only these of serial (${SERIAL_CHOICES.keys})
+  --warm S         load before the rounds of workloads (40) or serial (5 for one node, 20 for three)
+  --minutes N      length of each load of churn (10)
   --millions LIST  the keys of a node in scale (10,50)
   --other DIR      the other checkout of versus or workloads, built
   --json FILE      the results, for programs
@@ -88,6 +109,8 @@ export function parseOptions(args: readonly string[]): Options {
       seconds: { type: 'string', default: '1' },
       loads: { type: 'string' },
       depths: { type: 'string' },
+      keys: { type: 'string' },
+      minutes: { type: 'string', default: '10' },
       warm: { type: 'string' },
       millions: { type: 'string', default: '10,50' },
       other: { type: 'string' },
@@ -106,6 +129,7 @@ export function parseOptions(args: readonly string[]): Options {
       parts.map((part) => [part, OFFERED[part]]),
     ),
     warmSeconds: values.warm === undefined ? undefined : positive('--warm', values.warm, Number.isFinite),
+    minutes: positive('--minutes', values.minutes, Number.isFinite),
     millions: values.millions.split(',').map((text) => positive('--millions', text, Number.isInteger)),
     otherCheckout: otherCheckout(values.other, parts),
     jsonFile: values.json,

@@ -92,7 +92,9 @@ const CELLS_PER_DOUBLING = 6;
 const CHART_FROM = 0.125;
 
 /** Ratios on a logarithmic axis: `:` marks equality, `|` the target. */
-function chart(rows: readonly Row[]): string[] {
+function chart(all: readonly Row[]): string[] {
+  const rows = all.filter((row) => Number.isFinite(row.ratio.median) && row.targets.target?.of !== 'excess');
+  if (rows.length === 0) return [];
   const cell = (ratio: number): number => Math.round(Math.log2(ratio / CHART_FROM) * CELLS_PER_DOUBLING);
   const width = Math.max(...rows.map((row) => row.title.length));
   const bars = rows.map((row) => {
@@ -118,7 +120,7 @@ function verdict(row: Row): string {
 function bound(limit: Bound | undefined, row: Row): string {
   if (limit === undefined) return '';
   const value = limit.of === 'ratio' ? `${limit.value} ×` : figure(limit.value, row.unit);
-  return `${limit.kind === 'at least' ? '≥' : '≤'} ${value}`;
+  return `${limit.kind === 'at least' ? '≥' : '≤'} ${value}${limit.of === 'excess' ? ' more' : ''}`;
 }
 
 function figure(value: number, unit: Row['unit']): string {
@@ -128,6 +130,8 @@ function figure(value: number, unit: Row['unit']): string {
       return `${Math.round(value).toLocaleString('en')}/s`;
     case 'bytes/key':
       return `${value.toFixed(1)} B`;
+    case 'MiB':
+      return `${value.toFixed(1)} MiB`;
     case 'seconds':
       return `${value.toFixed(3)} s`;
     case 'milliseconds':
@@ -152,7 +156,7 @@ function range(value: Spread): string {
 }
 
 /** Columns padded to their widest cell; the first is text, the others are figures. */
-function aligned(table: readonly (readonly string[])[]): string[] {
+export function aligned(table: readonly (readonly string[])[]): string[] {
   const widths = table[0].map((_, column) => Math.max(...table.map((line) => line[column].length)));
   return table.map((line) =>
     line

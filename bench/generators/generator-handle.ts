@@ -20,7 +20,7 @@ const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url
  */
 export function startGenerator(
   children: Children,
-  wire: 'memdb' | 'memdb-one' | 'memdb-serial' | 'redis' | 'memcached' | 'etcd' | 'http',
+  wire: `${'memdb' | 'memdb-serial'}${'' | '-fresh'}` | 'memdb-one' | 'redis' | 'memcached' | 'etcd' | 'http',
   core: number | undefined,
   credentials?: Credentials,
   token?: string,

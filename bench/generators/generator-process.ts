@@ -5,6 +5,7 @@
 
 import { Consistency } from '@memdb/protocol';
 import { etcdWire } from './etcd-wire.js';
+import { withFreshKeys } from './fresh-keys.js';
 import { Generator } from './generator.js';
 import { httpWire } from './http-wire.js';
 import type { Credentials } from './jobs.js';
@@ -27,6 +28,10 @@ function wireNamed(name: string | undefined, credentials: Credentials | undefine
       );
     case 'memdb-serial':
       return memdbSerialWire(() => (credentials === undefined ? undefined : new MemdbOpening(credentials)));
+    case 'memdb-fresh':
+      return withFreshKeys(wireNamed('memdb', credentials));
+    case 'memdb-serial-fresh':
+      return withFreshKeys(wireNamed('memdb-serial', credentials));
     case 'redis':
       return redisWire(() => (credentials === undefined ? undefined : new RedisOpening(credentials)));
     case 'memcached':

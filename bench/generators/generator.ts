@@ -56,7 +56,7 @@ export class Generator {
         await this.connect(job.ports, job.connections);
         return undefined;
       case 'fill':
-        await this.fill(job.first, job.count, job.depth, job.among);
+        await this.fill(job);
         return undefined;
       case 'prepare':
         this.prepare(job.operation, job.keyCount, job.seed, job.placement);
@@ -125,15 +125,15 @@ export class Generator {
     return this.readers.reduce((sum, reader) => sum + reader[what], 0);
   }
 
-  private async fill(first: number, count: number, depth: number, among: number | undefined): Promise<void> {
+  private async fill({ first, count, depth, among, operation = 'set' }: Job & { kind: 'fill' }): Promise<void> {
     for (let done = 0; done < count; done += FILL_PIECE) {
       const piece = Math.min(FILL_PIECE, count - done);
       this.readers = [];
       const seed = Math.imul(first + done + 1, 0x9e3779b1);
       const order = among === undefined ? sequentialOrder(first + done, piece) : randomOrder(piece, among, seed);
-      this.usePool(this.wire.pool('set', order), this.connections);
+      this.usePool(this.wire.pool(operation, order), this.connections);
       await this.sendOnce(piece, depth);
-      const errors = this.counted('errors');
+      const errors = this.counted('errors') + this.counted('mismatches');
       if (errors > 0) throw new Error(`${errors} of ${piece} values were not stored`);
     }
   }

@@ -42,6 +42,8 @@ export type Job =
       readonly count: number;
       readonly depth: number;
       readonly among?: number;
+      /** By default `set`. */
+      readonly operation?: Operation;
     }
   /** Of a client library: from now on values have so many bytes, and a few keys get most requests. */
   | { readonly kind: 'skew'; readonly valueBytes: number }

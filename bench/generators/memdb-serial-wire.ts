@@ -130,11 +130,11 @@ class SerialReader implements ReplyReader {
 
   /**
    * The first requests of all connections leave before any reply has told the servers' clock: their ids may be older than all
-   * that a contended key remembers. The client library, which knows it from the topology, would ask again with a new id.
+   * that the contended counter remembers. The client library, which knows it from the topology, would ask again with a new id.
    */
   private onError(bytes: Buffer, view: DataView, start: number, end: number): void {
     const { code, outcome } = decodeErrorBody(bytes, view, start, end);
-    if (code === 'operation-forgotten' && outcome === 'not-applied') return;
+    if (!this.isCas && code === 'operation-forgotten' && outcome === 'not-applied') return;
     if (this.errors++ === 0) process.stderr.write(`error reply: ${code}, ${outcome}\n`);
   }
 }

@@ -37,6 +37,7 @@ export interface MemdbPeer extends Peer {
   readonly httpPorts: readonly number[];
   /** Where clients of Redis connect. */
   readonly redisPorts: readonly number[];
+  readonly dataDirectories: readonly string[];
   readonly credentials: Credentials;
   /** Keys of all roles. */
   readonly keysFile: string;
@@ -44,8 +45,6 @@ export interface MemdbPeer extends Peer {
   readonly url: string;
   /** Starts the process of a node that was stopped, on its directory, or of one that is to join; does not wait. */
   launch(node: number): Child;
-  /** Stops the nodes and removes their files. */
-  discard(): Promise<void>;
 }
 
 /** Nodes with fresh directories and a keys file made for the run; resolves when each says that it is ready. */
@@ -65,8 +64,9 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     httpPorts.push(await freePort());
     redisPorts.push(await freePort());
   }
+  const dataDirectories = httpPorts.map((_, index) => join(directory, `node${index}`));
   const launch = (index: number): Child => {
-    const args = ['server', '--data', join(directory, `node${index}`)];
+    const args = ['server', '--data', dataDirectories[index]];
     args.push('--listen', `127.0.0.1:${ports[index]}`, '--http', `127.0.0.1:${httpPorts[index]}`);
     args.push(
       '--seeds',
@@ -91,34 +91,46 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   for (let index = 0; index < running.length; index++) {
     await untilReady(running[index], () => isReady(httpPorts[index]));
   }
-  const stop = async (): Promise<void> => {
-    await Promise.all(running.map((child) => children.stop(child)));
-  };
   return {
     ports,
     httpPorts,
     redisPorts,
+    dataDirectories,
     pids: running.flatMap(({ pid }) => (processes === 1 ? [pid] : [pid, ...childrenOf(pid)])),
     credentials: client,
     keysFile,
     url: `memdb://${client.keyId}:${client.secret}@${ports.map((port) => `127.0.0.1:${port}`).join(',')}/`,
     launch,
-    stop,
-    discard: async () => {
-      await stop();
-      rmSync(directory, { recursive: true });
+    stop: async () => {
+      await Promise.all(running.map((child) => children.stop(child)));
     },
   };
 }
 
-/** A figure of a node's `/metrics`, or not-a-number when it has none of that name. */
+/** Nodes for the length of `use`. They stop in order also when it fails, which writes their profiles; then their data is removed. */
+export async function withMemdb<Result>(
+  children: Children,
+  options: MemdbOptions,
+  use: (memdb: MemdbPeer) => Promise<Result>,
+): Promise<Result> {
+  const memdb = await startMemdb(children, options);
+  try {
+    return await use(memdb);
+  } finally {
+    await memdb.stop();
+    for (const directory of memdb.dataDirectories) rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** A figure of a node's `/metrics`. @throws Error when it has none of that name. */
 export async function memdbMetric(httpPort: number, name: string): Promise<number> {
   const response = await fetch(`http://127.0.0.1:${httpPort}/metrics`, { headers: { connection: 'close' } });
   const lines = (await response.text()).split('\n').filter((line) => line.startsWith(name));
   const values = lines
     .filter((line) => /^[\s{]/.test(line.slice(name.length)))
     .map((line) => Number(line.split(' ').pop()));
-  return values.length === 0 ? Number.NaN : values.reduce((sum, value) => sum + value, 0);
+  if (values.length === 0) throw new Error(`the node has no metric ${name}`);
+  return values.reduce((sum, value) => sum + value, 0);
 }
 
 async function isReady(httpPort: number): Promise<boolean> {

@@ -7,7 +7,6 @@ import type { Side } from './rounds.js';
 
 /** A third of them for each of three nodes. */
 export const CLIENTS = 51;
-const FILL_DEPTH = 16;
 
 /** A generator of Redis commands whose connections are spread over all nodes. Beside a single node it has its own core. */
 export async function pipelinesTo({ children }: Context, memdb: MemdbPeer): Promise<Side> {
@@ -17,7 +16,7 @@ export async function pipelinesTo({ children }: Context, memdb: MemdbPeer): Prom
 }
 
 /** Sends the command once for each of the first `count` keys. */
-export async function fillWith({ generator }: Side, count: number, command: Command): Promise<void> {
+export async function fillWith({ generator }: Side, count: number, command: Command, depth: number): Promise<void> {
   const load = repeat(FRESH, command);
-  await generator.measure({ kind: 'load', load, depth: FILL_DEPTH, firstAction: 0, actions: count, serverPids: [] });
+  await generator.measure({ kind: 'load', load, depth, firstAction: 0, actions: count, serverPids: [] });
 }

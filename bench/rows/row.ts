@@ -6,8 +6,8 @@ import { ratios, type Spread, spread } from '../statistics.js';
 export interface Bound {
   readonly kind: 'at least' | 'at most';
   readonly value: number;
-  /** What it bounds: MemDB's figure over the peer's, or MemDB's figure itself. */
-  readonly of: 'ratio' | 'figure';
+  /** What it bounds: MemDB's figure over the peer's, MemDB's figure itself, or by how much it exceeds the peer's. */
+  readonly of: 'ratio' | 'figure' | 'excess';
 }
 
 /** What a row is held to (docs/benchmarks.md), and the least that a release may show. */
@@ -26,7 +26,7 @@ export interface CpuPerOperation {
 /** One line of the table: a figure of MemDB's beside the same figure of a peer. */
 export interface Row {
   readonly title: string;
-  readonly unit: 'ops/s' | 'bytes/key' | 'seconds' | 'milliseconds' | 'nanoseconds';
+  readonly unit: 'ops/s' | 'bytes/key' | 'MiB' | 'seconds' | 'milliseconds' | 'nanoseconds';
   readonly peer: string;
   readonly memdb: Spread;
   readonly theirs: Spread;
@@ -105,8 +105,20 @@ export function rowOfP99(
 
 /** Bytes for each key, which are measured once. */
 export function rowOfBytes(title: string, peer: string, ours: number, theirs: number, targets: Targets): Row {
+  return rowOfFigures(title, 'bytes/key', peer, ours, theirs, targets);
+}
+
+/** Two figures that were measured once. */
+export function rowOfFigures(
+  title: string,
+  unit: Row['unit'],
+  peer: string,
+  ours: number,
+  theirs: number,
+  targets: Targets,
+): Row {
   const figures = { memdb: spread([ours]), theirs: spread([theirs]), ratio: spread([ours / theirs]) };
-  return { title, unit: 'bytes/key', peer, ...figures, targets };
+  return { title, unit, peer, ...figures, targets };
 }
 
 export function atLeast(ratio: number): Bound {
@@ -116,10 +128,16 @@ export function atMost(value: number, of: Bound['of']): Bound {
   return { kind: 'at most', value, of };
 }
 
+/** The number of a row that a bound of this kind applies to. */
+export function bounded(row: Row, of: Bound['of']): number {
+  if (of === 'ratio') return row.ratio.median;
+  return row.memdb.median - (of === 'excess' ? row.theirs.median : 0);
+}
+
 /** Whether the row's median keeps the bound; undefined without one. */
 export function keeps(row: Row, bound: Bound | undefined): boolean | undefined {
   if (bound === undefined) return undefined;
-  const value = bound.of === 'ratio' ? row.ratio.median : row.memdb.median;
+  const value = bounded(row, bound.of);
   return bound.kind === 'at least' ? value >= bound.value : value <= bound.value;
 }
 

@@ -14,6 +14,13 @@ type TargetName =
   | 'casFresh'
   | 'serialAdds'
   | 'serialWorkload'
+  | 'serialOneNode'
+  | 'serialThreeNodes'
+  | 'serialScript'
+  | 'serialBytes'
+  | 'churnFlat'
+  | 'churnBack'
+  | 'churnResidentBack'
   | 'accountedBytes'
   | 'residentBytes'
   | 'restart'
@@ -44,6 +51,14 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   casFresh: { target: atLeast(3) },
   serialAdds: { target: atLeast(100) },
   serialWorkload: { target: atLeast(0.3) },
+  serialOneNode: { target: atMost(2, 'ratio') },
+  serialThreeNodes: { target: atMost(2.5, 'ratio') },
+  serialScript: { target: atMost(6, 'ratio') },
+  serialBytes: { target: atMost(32, 'excess') },
+  churnFlat: { target: atMost(1.1, 'ratio') },
+  // Two segments of the log; a process also keeps its compiled code and a larger heap.
+  churnBack: { target: atMost(32, 'excess') },
+  churnResidentBack: { target: atMost(128, 'excess') },
   accountedBytes: { target: atMost(0.7, 'ratio'), floor: atMost(165, 'figure') },
   residentBytes: { target: atMost(0.95, 'ratio') },
   restart: { target: atMost(0.45, 'ratio'), floor: atMost(0.8, 'figure') },

@@ -30,9 +30,9 @@ const GET = read(['GET', KEY], VALUE);
 const SET = write(['SET', KEY, VALUE, 'EX', '3600'], OK);
 const STORED = { fill: { count: STORED_KEYS, command: SET }, keys: { order: 'uniform', count: STORED_KEYS } } as const;
 
-const TOKEN_BYTES = 32;
-const ACQUIRE: Command = write(['SET', KEY, value(TOKEN_BYTES), 'NX', 'PX', '600000'], OK);
-const RELEASE: Command = script(
+export const TOKEN_BYTES = 32;
+export const ACQUIRE: Command = write(['SET', KEY, value(TOKEN_BYTES), 'NX', 'PX', '600000'], OK);
+export const RELEASE: Command = script(
   'if redis.call("get", KEYS[1]) == ARGV[1] then return redis.call("del", KEYS[1]) else return 0 end',
   [value(TOKEN_BYTES)],
   integer(1),

@@ -2,7 +2,7 @@ import { chosen } from '../choices.js';
 import { attempt, type Context, profileFolder, skip } from '../context.js';
 import { startPipelines } from '../generators/generator-handle.js';
 import type { RunResult } from '../generators/jobs.js';
-import { startMemdb } from '../peers/memdb.js';
+import { withMemdb } from '../peers/memdb.js';
 import { startReplicatedValkey, VALKEY_INSTALL, valkeyVersion } from '../peers/redis.js';
 import { CLIENTS, fillWith, pipelinesTo } from './pipelines.js';
 import type { Side } from './rounds.js';
@@ -72,13 +72,9 @@ async function onMemdb(trial: Trial, checkout: string | undefined): Promise<Phas
   const { context, name, depth } = trial;
   const profileDirectory = profileFolder(context, `${name}-${depth}${checkout === undefined ? '' : '-other'}`);
   const options = { durability: 'sync', nodes: 3, checkout, hasRedis: true, profileDirectory } as const;
-  const memdb = await startMemdb(context.children, options);
-  try {
-    return await phasesOf(trial, await pipelinesTo(context, memdb), false);
-  } finally {
-    // Also after a failure, since only a node that stops in order writes its profile.
-    await memdb.discard();
-  }
+  return await withMemdb(context.children, options, async (memdb) =>
+    phasesOf(trial, await pipelinesTo(context, memdb), false),
+  );
 }
 
 async function onValkey(trial: Trial): Promise<Phases> {
@@ -96,7 +92,7 @@ async function phasesOf(trial: Trial, side: Side, waitsForDisks: boolean): Promi
   const { rounds, seconds } = trial.context.options;
   const run = (seconds: number): Promise<RunResult> =>
     side.generator.measure({ kind: 'load', load, depth, seconds, waitsForDisks, serverPids: side.pids });
-  if (load.fill !== undefined) await fillWith(side, load.fill.count, load.fill.command);
+  if (load.fill !== undefined) await fillWith(side, load.fill.count, load.fill.command, depth);
   const first = [await run(firstSeconds)];
   if (warmSeconds > firstSeconds) await run(warmSeconds - firstSeconds);
   const later: RunResult[] = [];

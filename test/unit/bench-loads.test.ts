@@ -2,11 +2,17 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { CommandTemplate, replyEnd } from '../../bench/generators/command-template.js';
+import { withFreshKeys } from '../../bench/generators/fresh-keys.js';
+import { Generator } from '../../bench/generators/generator.js';
 import type { LoadJob } from '../../bench/generators/jobs.js';
 import { keyText } from '../../bench/generators/key-space.js';
 import { FRESH, integer, KEY, NIL, OK, type Reply, read, repeat, value, write } from '../../bench/generators/load.js';
+import { MemdbOpening } from '../../bench/generators/memdb-opening.js';
+import { memdbSerialWire } from '../../bench/generators/memdb-serial-wire.js';
 import { PipelineGenerator } from '../../bench/generators/pipeline-generator.js';
 import { redisPassword } from '../../bench/generators/redis-opening.js';
+import { CHURN_LOADS } from '../../bench/rows/churn-loads.js';
+import { SERIAL_LOADS } from '../../bench/rows/serial-loads.js';
 import { WORKLOADS } from '../../bench/rows/workload-loads.js';
 import { RealNode } from '../support/real-node.js';
 import { TEST_KEYS } from '../support/test-keys.js';
@@ -36,6 +42,35 @@ for (const [name, workload] of Object.entries(WORKLOADS)) {
     t.is(result?.operations, 50 * workload.actions[0].commands.length);
   });
 }
+
+test('bench: a node answers the commands of serial and churn as the generator expects', async (t) => {
+  const run = await generatorAtNode(t);
+  const actions = [
+    ...Object.values(SERIAL_LOADS).flatMap(({ fill, known, fresh }) => [
+      [fill, known.before, known.command, known.before, known.command],
+      [fresh.before, fresh.command],
+    ]),
+    ...Object.values(CHURN_LOADS).map((load) => load.actions[0].commands),
+  ];
+  for (const [firstAction, action] of actions.entries()) {
+    const commands = action.filter((command) => command !== undefined);
+    t.is((await run(repeat(FRESH, ...commands), 1, { firstAction }))?.operations, commands.length);
+  }
+});
+
+test('bench: a pool of cas that is sent twice creates other keys only with fresh keys', async (t) => {
+  const node = await RealNode.start();
+  t.teardown(() => node.stop());
+  const wire = memdbSerialWire(() => new MemdbOpening(CREDENTIALS));
+  const fillTwice = async (generator: Generator) => {
+    t.teardown(async () => void (await generator.run({ kind: 'disconnect' })));
+    await generator.run({ kind: 'connect', ports: [node.node.address.port], connections: 2 });
+    const fill = { kind: 'fill', operation: 'create', first: 1000, count: 10, depth: 4 } as const;
+    for (const job of [fill, fill]) await generator.run(job);
+  };
+  await fillTwice(new Generator(withFreshKeys(wire)));
+  await t.throwsAsync(fillTwice(new Generator(wire)), { message: '10 of 10 values were not stored' });
+});
 
 test('bench: an error reply fails the load, with the command and the reply', async (t) => {
   const run = await generatorAtNode(t);
