@@ -39,7 +39,7 @@ export function runScript(text: string, setting: ScriptSetting = {}): ScriptOutc
     nowMs: 1_700_000_000_250,
   });
   const { reply } = machine.run(
-    { script, call, seed },
+    { script, call, seed, wantsCompiled: false },
     (command) => toScript(view.call(command.words, command.isReadOnly), command.version),
     STEPS_UNLIMITED,
   );

@@ -66,6 +66,15 @@ test.serial('the work of its commands counts against a script', async (t) => {
   t.is(sent.length, 1);
 });
 
+test.serial('an error that ends thousands of calls counts for more than the calls did', async (t) => {
+  const { scripts, sent } = withIdleThread(t);
+  const script = 'for _ = 1, 10 do pcall(string.find, ARGV[1], ARGV[2]) end return 1';
+  const [text, pattern] = ['a'.repeat(2000), 'a?'.repeat(2000)];
+  t.like(evaluate(scripts, script, undefined, [text, pattern]), { reply: 1 });
+  await evaluate(scripts, script, undefined, [text, `${pattern}%`]);
+  t.is(sent.length, 1);
+});
+
 test.serial('a script that is slow again and again is seldom tried at once, until it is quick', async (t) => {
   const { scripts } = withIdleThread(t);
   const script = scripts.add(Buffer.from(LOOP));
@@ -136,16 +145,17 @@ test.serial('a script in the thread gets more time for its commands, but not for
   t.deepEqual([await secondsOf(10), await secondsOf(1000)], [2, 6]);
 });
 
-test.serial('a script is compiled once, as long as it is among the last few hundred', async (t) => {
+test.serial('the last few hundred scripts that were loaded, or called twice, stay compiled', async (t) => {
   const { scripts, sent } = withIdleThread(t);
-  const isCompiled = async (others: number): Promise<boolean> => {
-    await evaluate(scripts, LOOP, undefined, ['1']);
-    for (let other = 0; other < others; other++) await evaluate(scripts, `return ${other}`);
+  const isCompiledAfter = async (others: number, calls: number): Promise<boolean> => {
+    await scripts.compile(scripts.add(Buffer.from(LOOP)));
+    for (let call = 0; call < others * calls; call++) await evaluate(scripts, `return ${calls}, ${call % others}`);
     await evaluate(scripts, LOOP, undefined, ['1e9']);
     return 'snapshot' in (sent.at(-1) as ScriptRequest).script;
   };
-  t.true(await isCompiled(300));
-  t.false(await isCompiled(500));
+  t.true(await isCompiledAfter(500, 1));
+  t.true(await isCompiledAfter(300, 2));
+  t.false(await isCompiledAfter(500, 2));
 });
 
 test.serial('a compiled script sees nothing of its earlier runs', async (t) => {

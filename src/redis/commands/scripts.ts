@@ -17,7 +17,8 @@ export interface ScriptCall {
 export interface ScriptView {
   /**
    * Runs a command that the script passes to `redis.call`, always in the main thread. A failure is a RedisError
-   * reply. The words may be kept, but not changed.
+   * reply. The words may be kept, but not changed. A script can make the stack overflow anywhere in here, so change
+   * nothing but the view.
    */
   call(words: Arguments, isReadOnly: boolean): Reply;
   /**

@@ -119,12 +119,12 @@ export class ScriptMachine {
     }
   }
 
-  #run({ script, call, seed }: ScriptRequest, command: RunCommand): ScriptResult {
+  #run({ script, call, seed, wantsCompiled }: ScriptRequest, command: RunCommand): ScriptResult {
     const isCompiled = 'snapshot' in script;
     this.#snapshots.restore(isCompiled ? script.snapshot : this.#start);
     const loaded = isCompiled ? script : this.#compile(script);
     if ('err' in loaded) return { reply: loaded, logs: NO_LOGS, isValid: false, compiled: undefined };
-    const compiled = isCompiled ? undefined : this.#saved(script.sha, loaded.writes);
+    const compiled = isCompiled || !wantsCompiled ? undefined : this.#saved(script.sha, loaded.writes);
     if (call !== undefined && loaded.writes === true && call.isReadOnly) this.#reply = { err: WRITES_IN_READ_ONLY };
     else if (call !== undefined) {
       this.#running = {

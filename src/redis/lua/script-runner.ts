@@ -46,6 +46,7 @@ export class ScriptRunner {
   readonly #inThread: Counter;
   /** By SHA-1, oldest first. */
   readonly #compiled: Map<string, CompiledScript> = new Map();
+  readonly #called: WeakSet<Script> = new WeakSet();
   readonly #slow: WeakMap<Script, Slowness> = new WeakMap();
   #compiledBytes = 0;
   /** The steps of all scripts since the last pause. */
@@ -68,7 +69,11 @@ export class ScriptRunner {
     if (this.#steps >= STEPS_AT_ONCE) return this.#afterPause(script, call, open);
     const { random } = this.#options;
     const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
-    const request = { script: this.#compiled.get(script.sha) ?? script, call, seed };
+    const compiled = this.#compiled.get(script.sha);
+    // Some programs write their data into each script, and never send one twice.
+    const wantsCompiled = compiled === undefined && (call === undefined || this.#called.has(script));
+    if (compiled === undefined) this.#called.add(script);
+    const request = { script: compiled ?? script, call, seed, wantsCompiled };
     const slowness = this.#slow.get(script);
     if (slowness !== undefined && slowness.skipsLeft-- > 0) return this.#runInThread(request, open);
     const attempt = this.#tryAtOnce(request, open());
@@ -118,7 +123,7 @@ export class ScriptRunner {
 
   async #runInThread<View extends ScriptView>(request: ScriptRequest, open: () => View): Promise<Attempt<View>> {
     this.#inThread.value++;
-    const attempt = await this.#queue.run(request, open);
+    const attempt = await this.#queue.run({ ...request, wantsCompiled: true }, open);
     this.#keep(attempt.result.compiled);
     return attempt;
   }

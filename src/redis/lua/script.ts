@@ -53,6 +53,8 @@ export interface ScriptRequest {
   readonly call: ScriptCall | undefined;
   /** The first state of `math.random`: 48 random bits. */
   readonly seed: number;
+  /** Whether the result should have the compiled script. */
+  readonly wantsCompiled: boolean;
 }
 
 export interface ScriptResult {
@@ -60,7 +62,7 @@ export interface ScriptResult {
   readonly logs: readonly ScriptLog[];
   /** Whether the script has compiled. If not, `reply` says why. */
   readonly isValid: boolean;
-  /** Set if the script was compiled for this request, and is not too large to keep. */
+  /** Set if it was wanted, unless the request had it already or it is too large to keep. */
   readonly compiled: CompiledScript | undefined;
 }
 
