@@ -49,7 +49,7 @@ class Reading {
   constructor() {
     this.storage.untilRoom();
     const owners = new Uint16Array(3 * PARTITIONS).map((_, place) => 1 + (place % 3));
-    const topology = { epoch: 1, partitions: PARTITIONS, replicas: 3, owners } as unknown as WireTopology;
+    const topology = { epoch: 1, partitions: PARTITIONS, replicas: 3, owners, settings: [] } as unknown as WireTopology;
     const options = {
       sets: new ReplicaSets(topology, 1),
       links: [undefined, undefined, ...this.owners],

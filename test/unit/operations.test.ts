@@ -8,7 +8,8 @@ import { NullTelemetry } from '../support/null-telemetry.js';
 import { ReplySink, testReplies } from '../support/reply-sink.js';
 
 test('a forwarded write to a node that has just lost the partition is told so, though earlier ones wait there', (t) => {
-  const topology = { epoch: 2, partitions: 1, replicas: 1, owners: Uint16Array.of(2) } as unknown as WireTopology;
+  const owners = Uint16Array.of(2);
+  const topology = { epoch: 2, partitions: 1, replicas: 1, owners, settings: [] } as unknown as WireTopology;
   const replication = { hashSeed: 7, sets: new ReplicaSets(topology, 1) };
   const clock = { monotonicMs: () => 1, wallMs: () => 1 };
   const options = {
