@@ -23,15 +23,14 @@ test('connections, subscriptions and watches end with their key, and those of ot
   const refused = new Promise((resolve) => db.on('error', resolve));
   const watch = db.watch({ from: 'now' }).batches();
   await watch.next();
-  const waiting = watch.next();
+  const ended = t.throwsAsync(watch.next(), { code: 'authentication-failed' });
 
   keys.replaceWith(new KeyRing([peers, kept, { ...renewed, secret: new Uint8Array(32).fill(6) }]));
   t.like(await refused, { code: 'authentication-failed' });
   while (node.node.server?.guests.length !== 0) await setTimeout(20);
   await Promise.all([idle, subscriber, ofRenewed].map((client) => client.closed));
   t.deepEqual(await ofKept.send([['set', 'k', 'v']]), ['+OK\r\n']);
-  await db.close();
-  t.like(await waiting, { done: true });
+  await ended;
 });
 
 test('FLUSHDB and FLUSHALL are logged with the key that asked', async (t) => {

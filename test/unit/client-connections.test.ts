@@ -309,6 +309,28 @@ test('idle connections stay open', async (t) => {
   t.is(db.stats.connections, 3);
 });
 
+test('a watch ends within seconds once no node takes its key, and goes on while one does', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  for (const server of fake.cluster.servers) {
+    server.script = ({ opcode }) => (opcode === Opcode.watch ? 'handled' : undefined);
+  }
+  const next = db.watch({ from: 'now' }).next();
+  let isEnded = false;
+  next.catch(() => {
+    isEnded = true;
+  });
+  for (const server of fake.cluster.servers) {
+    await fake.pass(1000);
+    t.false(isEnded);
+    server.refusesKeys = true;
+    for (const session of server.sessions) session.connection.destroy();
+  }
+  const removedMs = fake.world.nowMs;
+  t.like(await fake.failure(next), { code: 'authentication-failed', outcome: 'not-applied' });
+  t.true(fake.world.nowMs - removedMs < 3000);
+});
+
 test('a key that is revoked later is an error event, and without a listener nothing happens', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();

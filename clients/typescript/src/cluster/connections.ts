@@ -204,6 +204,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   onHopeless(error: MemDbError): void {
     if (this.#opening === 'searching') this.#open(error);
     else if (this.up === 0) this.#events.emit('error', error);
+    this.#endWatchesIfLockedOut(error);
   }
 
   /** Never called: a guest is ready before this class owns it. */
@@ -218,10 +219,11 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   onUp(node: NodeEntry, _link: Link, isFirst: boolean): void {
     if (!isFirst) this.#statistics.reconnects++;
+    // First, since a listener may make calls, which must not overtake these.
+    this.#dispatcher.unpark();
     if (node.ready.length === 1) this.#tell(node, 'up', undefined);
     this.#searchIfWanted();
     this.#dialError = undefined;
-    this.#dispatcher.unpark();
     this.#openIfSettled();
   }
 
@@ -231,9 +233,16 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (wasUp) this.#statistics.connectionsLost++;
     if (wasUp && node.ready.length === 0) this.#tell(node, 'down', error);
     if (isLasting(error)) this.#events.emit('error', error);
+    this.#endWatchesIfLockedOut(error);
     if (!wasUp) this.#refreshFromAny();
     this.#searchIfWanted();
     this.#openIfSettled();
+  }
+
+  /** A watch retries for ever, unless a node refuses the client's key and every other one was dialled in vain. */
+  #endWatchesIfLockedOut(error: MemDbError): void {
+    if (error.code !== 'authentication-failed') return;
+    if ([...this.#dialers.values()].flat().every(({ isRefused }) => isRefused)) this.#dispatcher.failHeld(error);
   }
 
   /** Ignores topologies of other clusters: one of their nodes may have taken over an address of this cluster. */

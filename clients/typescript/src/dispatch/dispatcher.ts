@@ -142,6 +142,14 @@ export class Dispatcher implements OperationHandler {
     this.operations.order.forget();
   }
 
+  /** Ends the long polls that wait for a connection. Other operations have short time limits, and go on waiting. */
+  failHeld(error: MemDbError): void {
+    for (const operation of this.operations.takeParked()) {
+      if (operation.prepared?.isHeld === true) this.operations.fail(operation, error);
+      else this.operations.park(operation);
+    }
+  }
+
   pump(link: Link): void {
     this.operations.pump(link);
   }

@@ -108,6 +108,7 @@ final class Connections implements Link.Owner {
   void onHopeless(MemDbException error) {
     if (topology == null) engine.onOpened(error);
     else if (up() == 0) engine.callbacks.tell(listener -> listener.onError(error));
+    endWatchesIfLockedOut(error);
   }
 
   /**
@@ -162,8 +163,15 @@ final class Connections implements Link.Owner {
       refreshFromAny();
     }
     if (Failures.isLasting(error)) engine.callbacks.tell(listener -> listener.onError(error));
+    endWatchesIfLockedOut(error);
     searchIfWanted();
     openIfSettled();
+  }
+
+  /** A watch retries for ever, unless a node refuses the client's key and every other one was dialed in vain. */
+  private void endWatchesIfLockedOut(MemDbException error) {
+    if (error.code() != ErrorCode.AUTHENTICATION_FAILED) return;
+    if (nodes.values().stream().allMatch(node -> node.isRefused)) engine.dispatcher.failHeld(error);
   }
 
   /** Ignores topologies of other clusters: one of their nodes may have taken over an address of this cluster. */

@@ -42,6 +42,14 @@ final class Dispatcher {
     operations.takeAll(operations.parked).forEach(this::dispatch);
   }
 
+  /** Ends the long polls that wait for a connection. Other operations have short time limits, and go on waiting. */
+  void failHeld(MemDbException error) {
+    for (Operation<?> operation : operations.takeAll(operations.parked)) {
+      if (operation.kind == Request.Kind.HELD) operations.fail(operation, error);
+      else operations.park(operation);
+    }
+  }
+
   void abort(Operation<?> operation) {
     boolean isSent = operation.state == Operation.State.SENT;
     if (isSent) operation.link.abandon(operation);

@@ -1,5 +1,6 @@
 package memdb.client;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static memdb.client.Checks.failure;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -160,6 +161,18 @@ class ConnectionsTest extends WithFakeNodes {
     cluster = new FakeCluster(1, 2);
     CompletableFuture<MemDb> opened = open(MemDb.builder(FakeCluster.url(cluster.nodes).replace("app:0", "app:1")));
     Checks.says("Check the key id, the secret", failure(ErrorCode.AUTHENTICATION_FAILED, Outcome.NOT_APPLIED, opened));
+  }
+
+  @Test
+  void aWatchEndsSoonOnceNoNodeTakesTheKey() {
+    connect(2);
+    CompletableFuture<?> next = Checks.beside(() -> db.watch("").iterator().hasNext());
+    FakeNode.Asked poll = Checks.next(cluster.requests, "the watch asks");
+    for (FakeNode node : cluster.nodes) node.secret = "another secret of 32 characters.".getBytes(US_ASCII);
+    poll.drop();
+    for (FakeNode node : cluster.nodes) node.sockets.forEach(FakeNode::close);
+    passUntil("the watch ends", next::isDone);
+    failure(ErrorCode.AUTHENTICATION_FAILED, Outcome.NOT_APPLIED, next);
   }
 
   @Test

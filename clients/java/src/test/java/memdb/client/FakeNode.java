@@ -21,6 +21,7 @@ final class FakeNode {
   final int number;
   final FakeCluster cluster;
   final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
+  volatile byte[] secret = SECRET;
   /** It answers no pings, and reads on. */
   volatile boolean isMute;
   /** Each request for data takes a permit before the next one is read. */
@@ -135,7 +136,7 @@ final class FakeNode {
         .bytes(Handshake.publicKey(scalar)).zeros(64)
         .finish();
     byte[] shared = Handshake.agree(scalar, Arrays.copyOfRange(hello, 52, 84));
-    System.arraycopy(Handshake.proofs(SECRET, shared, hello, welcome).server(), 0, welcome, 116, 32);
+    System.arraycopy(Handshake.proofs(secret, shared, hello, welcome).server(), 0, welcome, 116, 32);
     return welcome;
   }
 
