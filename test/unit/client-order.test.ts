@@ -66,7 +66,7 @@ test('a refused write is not sent again once a later one to its key was called',
   t.is(refusals, 1);
 });
 
-test('a write waits behind those to its key that their node still owes an answer to, also when that node is going away', async (t) => {
+test('reads and writes wait behind the writes to its key that their node still owes an answer to, also when that node is going away', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const order: string[] = [];
@@ -89,8 +89,10 @@ test('a write waits behind those to its key that their node still owes an answer
   }
   const first = db.set('a', 'first');
   await fake.pass(20);
+  const reads = Promise.all([db.get('a'), db.getMany(['a'])]);
   const second = db.set('a', 'second');
   await fake.settle(Promise.all([first, second]));
+  t.like(await fake.settle(reads), ['first', [{ value: 'first' }]]);
   t.deepEqual(order, ['first', 'second']);
 });
 

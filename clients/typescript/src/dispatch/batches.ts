@@ -129,7 +129,8 @@ export class Batches {
 
   #linkFor(operation: Operation, batch: Batch, index: number, routes: Routes): Link | undefined {
     const hash = batch.hashes[index] as number;
-    if (!operation.isWrite) return routes.pick(hash, operation.attempts);
+    if (!operation.isWrite)
+      return this.#order.linkForRead(hash, operation.attempts) ?? routes.pick(hash, operation.attempts);
     const link = this.#order.linkInUse(hash) ?? routes.pick(hash, operation.attempts);
     if (link !== undefined) this.#order.bind(hash, link);
     return link;

@@ -199,7 +199,7 @@ export class Dispatcher implements OperationHandler {
         return;
       }
       link = order.linkInUse(hash);
-    }
+    } else link = order.linkForRead(hash, operation.attempts);
     link ??= routes.pick(hash, operation.attempts);
     if (link === undefined) {
       operations.park(operation);

@@ -6,9 +6,9 @@ const BUCKETS = 16384;
 const LOG_LENGTH = 65536;
 
 /**
- * Keeps writes to one key in call order, even if the program does not await them. A write uses the same connection as
- * unfinished earlier writes to its key. A refused write is not resent once a later write to its key was called, because
- * it would overwrite that one. Hot: `bench -- client` watches it.
+ * Keeps writes to one key in call order, even if the program does not await them. Reads and writes use the
+ * connection of unfinished earlier writes to their key. A refused write is not resent once a later write to its key was
+ * called, because it would overwrite that one. Hot: `bench -- client` watches it.
  */
 export class WriteOrder {
   readonly #underWay: Uint32Array = new Uint32Array(BUCKETS);
@@ -48,6 +48,12 @@ export class WriteOrder {
   linkInUse(hash: number): Link | undefined {
     const bucket = hash & (BUCKETS - 1);
     return this.#underWay[bucket] === 0 ? undefined : this.#links[bucket];
+  }
+
+  /** The same for a read, which leaves those writes behind if it is repeated or their node is silent. */
+  linkForRead(hash: number, attempts: number): Link | undefined {
+    const link = this.linkInUse(hash);
+    return link === undefined || link.isSilent || attempts > 0 ? undefined : link;
   }
 
   /** The write was bound to `link`. */

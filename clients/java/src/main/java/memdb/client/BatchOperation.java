@@ -50,7 +50,9 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
         batch.failItem(item, lastError);
         continue;
       }
-      Link found = isWrite() ? operations.order.bind(item.hash, routes, attempts) : routes.pick(item.hash, attempts);
+      Link found = isWrite()
+          ? operations.order.bind(item.hash, routes, attempts)
+          : operations.order.linkForRead(item.hash, routes, attempts);
       if (found == null) unrouted.add(item);
       else gather(item, found, groups);
     }

@@ -25,6 +25,8 @@ final class SingleOperation<T> extends Operation<T> {
         return;
       }
       found = operations.order.bind(hash, routes, attempts);
+    } else if (kind == Request.Kind.READ) {
+      found = operations.order.linkForRead(routes.hashOf(request.target().name(), false), routes, attempts);
     } else {
       found = routes.find(request.target(), attempts);
     }

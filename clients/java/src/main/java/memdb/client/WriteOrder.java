@@ -52,6 +52,12 @@ final class WriteOrder {
     return links[bucket];
   }
 
+  /** The connection of a read: behind unfinished writes to its key, unless it is repeated or their node is silent. */
+  Link linkForRead(int hash, Routes routes, int attempts) {
+    Link inUse = links[bucket(hash)];
+    return inUse == null || inUse.isSilent || attempts > 0 ? routes.pick(hash, attempts) : inUse;
+  }
+
   /** A write that was bound was answered, was given up, or left its connection. */
   void unbind(int hash) {
     if (--underWay[bucket(hash)] == 0) links[bucket(hash)] = null;

@@ -53,6 +53,20 @@ class OrderTest extends WithFakeNodes {
   }
 
   @Test
+  void aReadFollowsTheUnfinishedWritesToItsKey() {
+    connect(2);
+    async.set("k", "1");
+    FakeNode.Asked owed = asked(1);
+    owed.goodbye();
+    untilStatistics("the goodbye is read", statistics -> statistics.connections() == 1);
+    CompletableFuture<Optional<String>> read = async.get("k");
+    assertEquals(1, db.statistics().queued());
+    owed.confirm();
+    asked(2).value("1");
+    assertEquals(Optional.of("1"), Checks.result(read));
+  }
+
+  @Test
   void whenAConnectionBreaksOnlyTheWritesThatWereNotSentGoElsewhere() {
     connect(2, builder -> builder.maxInFlight(1));
     CompletableFuture<Void> sent = async.set("k", "1");
