@@ -9,7 +9,7 @@ import { Program, repository, temporaryDirectory } from './memdb-process.js';
  * what is written over the files of this machine stays in memory.
  */
 const script = `set -e
-export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
+export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 mount --make-rprivate / && mount -t tmpfs tmpfs "$OVER" && cd "$OVER" && mkdir new work root
 mount -t overlay overlay -o lowerdir=/,upperdir=new,workdir=work root || exit 77
 mount -t proc proc root/proc && mount --rbind /dev root/dev && mount --bind "$PACKAGES" root/mnt && ip link set lo up
