@@ -1,5 +1,4 @@
 import type { LoadedConfig } from '../../config/load-config.js';
-import { allowLargerFunctions } from '../../platform/process/own-process.js';
 import { openParentChannel } from '../../platform/process/parent-channel.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { ExitCode } from '../context/cli-error.js';
@@ -33,7 +32,6 @@ export async function runServer(options: RunServerOptions): Promise<ExitCode> {
       version: options.context.version,
     });
     await server.start();
-    allowLargerFunctions();
     return await server.ended;
   } catch (error) {
     parent?.send({ kind: 'failed', message: describeFailure(error, options.context).message });

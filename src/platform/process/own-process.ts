@@ -1,4 +1,3 @@
-import { setFlagsFromString } from 'node:v8';
 import type { ContainerMemory, HostProcess, MetricsReading } from '../../ports/host-process.js';
 import type { JsonTelemetry } from '../telemetry/json-telemetry.js';
 import { containerMemory } from './container-memory.js';
@@ -66,23 +65,4 @@ export function onSignals(signals: readonly ProcessSignal[], received: (signal: 
 /** Whether this is pid 1 of a container, which gets no signal that it has no handler for, nor its own SIGKILL. */
 export function isFirstProcess(): boolean {
   return process.pid === 1;
-}
-
-/** V8's own values are 460, 920, 4600, 0.15 and 27. */
-const INLINING: readonly string[] = [
-  '--max-inlined-bytecode-size=2000',
-  '--max-inlined-bytecode-size-cumulative=12000',
-  '--max-inlined-bytecode-size-absolute=24000',
-  '--min-inlining-frequency=0.01',
-  // Accessors have no count of calls, and would come last.
-  '--max-inlined-bytecode-size-small=80',
-];
-
-/**
- * Lets V8 inline more from now on. A request passes some thirty small functions, and with the default limits half of
- * them stay calls (docs/decisions/larger-functions.md). Call it just before serving, because compiling then takes
- * longer, which would slow the start.
- */
-export function allowLargerFunctions(): void {
-  for (const option of INLINING) setFlagsFromString(option);
 }

@@ -1,5 +1,4 @@
 import { HandedConnections } from '../../../platform/network/tcp-listener.js';
-import { allowLargerFunctions } from '../../../platform/process/own-process.js';
 import type { ParentChannel } from '../../../platform/process/parent-channel.js';
 import { RemoteCalls } from '../../../platform/process/remote-calls.js';
 import type { CliContext } from '../../context/cli-context.js';
@@ -55,6 +54,5 @@ export async function runProcess(context: CliContext): Promise<ExitCode> {
     return exitCode;
   }
   parent.send({ kind: 'started' });
-  allowLargerFunctions();
   return await server.ended;
 }
