@@ -10,6 +10,8 @@ export class Turn {
   readonly #clock: Clock;
   readonly #stages: (() => void)[] = [];
   #awake = false;
+  /** The stages are running. A clock that they read must not wake the turn, or waiting work would spin. */
+  #isEnding = false;
   #nowMs = 0;
   #wallMs = 0;
 
@@ -26,7 +28,7 @@ export class Turn {
   get nowMs(): number {
     if (this.#nowMs === 0) {
       this.#nowMs = this.#clock.monotonicMs();
-      this.wake();
+      if (!this.#isEnding) this.wake();
     }
     return this.#nowMs;
   }
@@ -35,7 +37,7 @@ export class Turn {
   get wallMs(): number {
     if (this.#wallMs === 0) {
       this.#wallMs = this.#clock.wallMs();
-      this.wake();
+      if (!this.#isEnding) this.wake();
     }
     return this.#wallMs;
   }
@@ -56,6 +58,10 @@ export class Turn {
     this.#awake = false;
     this.#nowMs = 0;
     this.#wallMs = 0;
+    this.#isEnding = true;
     for (const stage of this.#stages) stage();
+    this.#isEnding = false;
+    this.#nowMs = 0;
+    this.#wallMs = 0;
   };
 }

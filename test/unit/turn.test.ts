@@ -1,0 +1,18 @@
+import test from 'ava';
+import type { Clock } from '../../src/ports/clock.js';
+import type { Timers } from '../../src/ports/timers.js';
+import { Turn } from '../../src/ports/turn.js';
+
+test('a stage that reads the clock does not begin another turn, and the next turn reads it anew', (t) => {
+  const due: (() => void)[] = [];
+  let nowMs = 1;
+  const timers = { endOfTurn: (end: () => void) => due.push(end) } as unknown as Timers;
+  const turn = new Turn(timers, { monotonicMs: () => nowMs, wallMs: () => nowMs } as Clock);
+  const seen: number[] = [];
+  turn.addStage(() => seen.push(turn.nowMs, turn.wallMs));
+  turn.wake();
+  due.pop()?.();
+  t.deepEqual([seen, due], [[1, 1], []]);
+  nowMs = 2;
+  t.deepEqual([turn.nowMs, turn.wallMs, due.length], [2, 2, 1]);
+});
