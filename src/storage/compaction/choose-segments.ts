@@ -23,6 +23,8 @@ export function chooseSegments(
 ): Segment[] {
   const shares = sharesOf(ordered, atRest);
   const seed = shares.indexOf(Math.min(...shares));
+  const blocker = blockerOf(ordered, atRest);
+  if (blocker !== undefined && blocker.share < Math.min(shareMax, shares[seed])) return [blocker.segment];
   if (seed === -1 || shares[seed] >= shareMax) return smallNeighbours(ordered, atRest, smallBytes);
   let first = seed;
   let last = seed;
@@ -38,6 +40,46 @@ export function chooseSegments(
     else last = next;
   }
   return ordered.slice(first, last + 1);
+}
+
+/**
+ * Purged records must stay while an older segment may hold what they hide, however few dead bytes that has. This is the
+ * next segment to copy in order to end that, with the share that copying all such segments would move.
+ */
+function blockerOf(
+  ordered: readonly Segment[],
+  atRest: readonly boolean[],
+): { readonly segment: Segment; readonly share: number } | undefined {
+  // Until that file is durable, every copy would keep all its purged records, and await a file in turn.
+  if (ordered.some(({ awaitsFile }) => awaitsFile)) return undefined;
+  const blockedFrom = blockedLsns(ordered);
+  const hasLate = ordered.some(({ late }) => late);
+  const isBlocked = (segment: Segment, index: number): boolean =>
+    atRest[index] && segment.mayHide && (hasLate || blockedFrom[index] <= segment.lastLsn);
+  const blockersOf = (blocked: number): Segment[] =>
+    ordered.filter((one, index) => one.late || (index < blocked && deadFromLsn(one) <= ordered[blocked].lastLsn));
+  const first = ordered.findIndex(isBlocked);
+  if (first === -1) return undefined;
+  const [segment] = blockersOf(first);
+  if (!atRest[ordered.indexOf(segment)]) return undefined;
+  const moved = blockersOf(ordered.findLastIndex(isBlocked)).reduce((sum, { liveBytes }) => sum + liveBytes, 0);
+  const freed = ordered.filter(isBlocked).reduce((sum, { keptBytes, liveBytes }) => sum + keptBytes - liveBytes, 0);
+  return { segment, share: moved / (moved + freed) };
+}
+
+/** No record below this LSN has replaced a version that lies in the segment. */
+function deadFromLsn(segment: Segment): number {
+  return segment.deadBytes === 0 ? Number.POSITIVE_INFINITY : segment.cleanLsn + 1;
+}
+
+/** For each segment, the lowest `deadFromLsn` of the older ones. */
+function blockedLsns(ordered: readonly Segment[]): number[] {
+  let lowest = Number.POSITIVE_INFINITY;
+  return ordered.map((segment) => {
+    const before = lowest;
+    lowest = Math.min(lowest, deadFromLsn(segment));
+    return before;
+  });
 }
 
 /** The first two neighbours that are both small. */
@@ -60,9 +102,10 @@ function spanFits(first: Segment, last: Segment): boolean {
  */
 export function hidesNothing(ordered: readonly Segment[], group: readonly Segment[]): boolean {
   const first = ordered.indexOf(group[0]);
+  const { lastLsn } = group[group.length - 1];
   return ordered.every((segment, index) => {
     if (group.includes(segment)) return true;
-    return !mayShow(segment) && (index > first || segment.deadBytes === 0);
+    return !mayShow(segment) && (index > first || deadFromLsn(segment) > lastLsn);
   });
 }
 
@@ -77,12 +120,12 @@ function mayShow(segment: Segment): boolean {
 /** Fraction of each segment that a copy would keep; 1 for segments that cannot be copied now. */
 function sharesOf(ordered: readonly Segment[], atRest: readonly boolean[]): number[] {
   const lates = ordered.filter(mayShow).length;
-  const firstDirty = ordered.findIndex((segment) => segment.deadBytes > 0);
+  const blockedFrom = blockedLsns(ordered);
   return ordered.map((segment, index) => {
     if (!atRest[index]) return 1;
     // The condition of `hidesNothing` for this segment alone.
     const lateElsewhere = lates - (mayShow(segment) ? 1 : 0);
-    const drops = lateElsewhere === 0 && (firstDirty === -1 || firstDirty >= index);
+    const drops = lateElsewhere === 0 && blockedFrom[index] > segment.lastLsn;
     const kept = drops ? segment.liveBytes : segment.keptBytes;
     const records = segment.tail - COPY_OVERHEAD_BYTES;
     return records <= 0 ? 0 : kept / records;

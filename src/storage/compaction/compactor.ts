@@ -202,6 +202,7 @@ export class Compactor {
       group.some((segment) => segment.mayHide) && !hidesNothing(directory.segments.ordered, group);
     const generation = copyGeneration(log.lastLsn);
     const job = new SegmentCopy(directory, group, this.#nextCopyId++, generation, this.#memoryFor(group), carries);
+    job.copy.cleanLsn = log.lastLsn;
     const bytes = group.reduce((sum, segment) => sum + segment.liveBytes, 0);
     this.#debt -= bytes;
     this.#restUntilMs = nowMs + (bytes / REST_BYTES_PER_SECOND) * MS_PER_SECOND;

@@ -48,6 +48,8 @@ export class Segment {
   expiringBytes = 0;
   /** Holds a value that was already superseded when it was appended. */
   late = false;
+  /** For a copy: the log's last LSN when it was begun. Whatever had been replaced by then is not in here. */
+  cleanLsn = 0;
   /** A copy whose file is not durable yet. Until it is, recovery reads the files of its sources. */
   awaitsFile = false;
   /** The scrub found its file damaged, and the manifest still lists it. Compaction copies this segment next. */
