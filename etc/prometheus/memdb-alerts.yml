@@ -39,6 +39,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "the data of {{ $labels.instance }} takes {{ $value | humanizePercentage }} of storage.max_memory, and nothing is evicted" }
+      - alert: MemDbPurgeBlocked
+        expr: memdb_purge_blocked_full_in_seconds >= 0 < 6 * 3600
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} cannot purge deleted keys, and its memory is full in {{ $value | humanizeDuration }}: bring back or remove the member that is away" }
       - alert: MemDbMemberUnreachable
         expr: memdb_members_unreachable > 0
         for: 2m

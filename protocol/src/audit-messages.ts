@@ -7,7 +7,8 @@ import { STAMP_BYTES, stampCounter, stampNode } from './stamp.js';
 /**
  * Bodies of the anti-entropy frames, with which replicas compare their data (PROTOCOL.md, "Audit"). Not hot.
  *
- * floor        0 stamp · 12 u64 cutoff in Unix ms                                                     (20 bytes)
+ * floor        0 u64 counter · 8 u16 node · 10 u16 1 serial · 12 u64 cutoff in Unix ms               (20 bytes)
+ *              · if serial: 20 u64 counter · 28 u64 forgotten
  * auditRoots   u32 count, then per partition u32 partition, floor, two words              (32 bytes)
  *   reply      u32 count, then u32 partition for each that differs here
  * auditTable   u32 partition, floor
@@ -24,6 +25,15 @@ export interface WireFloor {
   readonly counter: number;
   readonly node: number;
   readonly cutoffMs: number;
+  /** Set once the owners have agreed on a purge, which also erases serial keys. Needs cluster format 2. */
+  readonly serial?: SerialFloor | undefined;
+}
+
+export interface SerialFloor {
+  /** Deleted and expired states whose ballot and stamp have lower counters are void. */
+  readonly counter: number;
+  /** The top sequence of the operations that such states remembered. */
+  readonly forgotten: number;
 }
 
 export interface PartitionFloor {
@@ -145,15 +155,30 @@ export function decodeAuditFetch(
 }
 
 /** Writes a partition and its floor, with which most audit and transfer bodies begin. */
+export function writeWireFloor(body: BodyWriter, { counter, node, cutoffMs, serial }: WireFloor): BodyWriter {
+  body
+    .u64(counter)
+    .u16(node)
+    .flag(serial !== undefined)
+    .zeros(1)
+    .u64(cutoffMs);
+  return serial === undefined ? body : body.u64(serial.counter).u64(serial.forgotten);
+}
+
+export function readWireFloor(body: BodyReader, view: DataView): WireFloor {
+  const at = body.skip(STAMP_BYTES + 8, 'floor');
+  const cutoffMs = readCounter(view, at + STAMP_BYTES);
+  const floor = { counter: stampCounter(view, at), node: stampNode(view, at), cutoffMs };
+  if (view.getUint8(at + 10) === 0) return floor;
+  return { ...floor, serial: { counter: body.u64('floor of serial keys'), forgotten: body.u64('forgotten') } };
+}
+
 export function writePartitionFloor(body: BodyWriter, partition: number, floor: WireFloor): BodyWriter {
-  return body.u32(partition).stamp(floor).u64(floor.cutoffMs);
+  return writeWireFloor(body.u32(partition), floor);
 }
 
 export function readPartitionFloor(body: BodyReader, view: DataView): PartitionFloor {
-  const partition = body.u32('partition');
-  const at = body.skip(STAMP_BYTES + 8, 'floor');
-  const cutoffMs = readCounter(view, at + STAMP_BYTES);
-  return { partition, floor: { counter: stampCounter(view, at), node: stampNode(view, at), cutoffMs } };
+  return { partition: body.u32('partition'), floor: readWireFloor(body, view) };
 }
 
 function writeVersions(body: BodyWriter, versions: readonly AuditVersion[]): BodyWriter {

@@ -23,6 +23,13 @@ export interface NodeFormats {
   readonly offered: number;
 }
 
+/** `purgeBlock` in the answer to `status`: the node has deleted or expired keys that it cannot purge. */
+export interface PurgeBlock {
+  /** While its memory grows: the limit that it will reach first, in words, and when at the present rate. */
+  readonly limit?: string | undefined;
+  readonly fullInSeconds?: number | undefined;
+}
+
 /** What a node that answers says about itself. */
 export interface NodeHealth {
   /** False while it starts or joins. */
@@ -34,6 +41,7 @@ export interface NodeHealth {
   readonly release?: string | undefined;
   /** Undefined for version 0.1.0, which knows only format 1. */
   readonly formats?: NodeFormats | undefined;
+  readonly purgeBlock?: PurgeBlock | undefined;
 }
 
 export interface ClusterHealth {
@@ -48,7 +56,7 @@ export interface ClusterHealth {
   readonly copiesLost: number;
   /** Sentences about limits that are reached, and about nodes that answer but cannot reach each other. */
   readonly problems: readonly string[];
-  /** Sentences about limits that are near, and about an unfinished upgrade. They do not change the level. */
+  /** Sentences about limits that are near, blocked purges and an unfinished upgrade. They do not change the level. */
   readonly warnings: readonly string[];
 }
 
@@ -80,7 +88,7 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
   const isAnyAway = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
   const isDegraded = isAnyAway || underReplicated + lost + problems.length > 0;
   const level = unavailable + unwritable > 0 ? 'critical' : isDegraded ? 'degraded' : 'ok';
-  const warnings = [...limitTexts(nodes, 'near'), ...upgradeTexts(topology, nodes)];
+  const warnings = [...limitTexts(nodes, 'near'), ...purgeTexts(nodes), ...upgradeTexts(topology, nodes)];
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
 }
 
@@ -120,6 +128,31 @@ function cutTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>
     const who = nodesText(others.map(([other]) => other));
     return [`${who} cannot reach node ${number} at ${address}, although it runs: check the network between them`];
   });
+}
+
+/** A sentence on the nodes that cannot purge, with the outlook of the one whose memory is full first. */
+function purgeTexts(nodes: ReadonlyMap<number, NodeHealth>): string[] {
+  const blocks = [...nodes].flatMap(([node, { purgeBlock }]) => (purgeBlock ? [{ node, ...purgeBlock }] : []));
+  if (blocks.length === 0) return [];
+  const never = Number.MAX_SAFE_INTEGER;
+  const [{ limit, fullInSeconds }] = blocks.toSorted((a, b) => (a.fullInSeconds ?? never) - (b.fullInSeconds ?? never));
+  const outlook =
+    fullInSeconds === undefined
+      ? 'their memory does not grow now'
+      : `at the present rate ${limit} is reached in ${spanText(fullInSeconds)}`;
+  const what =
+    'deleted and expired keys stay in memory until every member is back or removed, and moves and upgrades end';
+  return [`${nodesText(blocks.map(({ node }) => node))}: ${what}; ${outlook}`];
+}
+
+function spanText(seconds: number): string {
+  const units = [
+    ['days', 86_400],
+    ['hours', 3600],
+    ['minutes', 60],
+  ] as const;
+  const [unit, length] = units.find(([, length]) => seconds >= 2 * length) ?? ['seconds', 1];
+  return `${Math.floor(seconds / length)} ${unit}`;
 }
 
 /** A sentence that names the nodes which hold the format back, if some node knows a higher one than the cluster has. */

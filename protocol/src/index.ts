@@ -76,6 +76,7 @@ export * from './reply.js';
 export * from './request-expiry.js';
 export * from './scan.js';
 export * from './serial-add.js';
+export * from './serial-head.js';
 export * from './serial-messages.js';
 export * from './serial-request.js';
 export * from './serial-state.js';

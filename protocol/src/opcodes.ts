@@ -44,6 +44,9 @@ export const Opcode = {
   gossipExchange: 0x3a,
   introduce: 0x3b,
   logNames: 0x3c,
+  purgeSurvey: 0x3d,
+  purgeCommit: 0x3e,
+  purgeWanted: 0x3f,
 
   cas: 0x40,
   resolve: 0x41,
@@ -103,6 +106,8 @@ export const RequestOption = {
   counter: 32,
   /** get and quorumGet, with feature `deadline`: the reply says when the value expires. */
   deadline: 64,
+  /** Serial writes, with feature `answered`: the id is followed by a range of the sender's answered operations. */
+  answered: 64,
   /** With feature `expiresAt`: a deadline in Unix milliseconds follows, in the place of a time to live. */
   expiresAt: 128,
 } as const;
@@ -128,6 +133,8 @@ export const Feature = {
   promises: 32768,
   /** Option `expiresAt` of writes. */
   expiresAt: 65536,
+  /** Option `answered` of serial writes. */
+  answered: 131072,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
 const FIRST_RELEASE = 511;
@@ -141,7 +148,8 @@ export const FEATURES_KNOWN: number =
   Feature.servers |
   Feature.diskless |
   Feature.promises |
-  Feature.expiresAt;
+  Feature.expiresAt |
+  Feature.answered;
 
 /** Between nodes, the feature bits from this one on stand for the cluster formats 2 to 9. */
 const FORMAT_BIT = 24;

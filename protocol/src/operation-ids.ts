@@ -165,3 +165,12 @@ export function oldestCounter(operations: AppliedOperations): number {
   }
   return 0;
 }
+
+/** The highest sequence or stamp counter among the `count` operations at `view[start]`; 0 if there are none. Hot. */
+export function highestRemembered(view: DataView, start: number, count: number): number {
+  let highest = 0;
+  for (let at = start; at < start + count * APPLIED_OPERATION_BYTES; at += APPLIED_OPERATION_BYTES) {
+    highest = Math.max(highest, readCounter(view, at), readCounter(view, at + STAMP_AT));
+  }
+  return highest;
+}

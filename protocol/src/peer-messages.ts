@@ -27,6 +27,8 @@ export const RUN_CATCH_UP = 1;
 
 /** In a readVersion: the asking node holds a tombstone. */
 export const HELD_TOMBSTONE = 1;
+/** In cluster format 2: it has accepted a firm serial state, and the stamp is that of the ballot. */
+export const HELD_SERIAL = 2;
 
 /** Option of a readVersion reply or a repair: a deadline (u64 Unix milliseconds) precedes the value. */
 export const VERSION_EXPIRES = 1;

@@ -42,6 +42,8 @@ export interface ScanEntry {
   readonly absent: boolean;
   /** The key is serial. This entry beats all plain versions, and `stamp` is that of the accepted ballot. */
   readonly serial: boolean;
+  /** The entry is an opening. It ranks just above the plain version `stamp`, on which it was made. */
+  readonly isOpening?: true;
   readonly stamp: WireStamp;
 }
 
@@ -127,7 +129,7 @@ export function decodeScanReply(bytes: Uint8Array, view: DataView, start: number
 export function appendScanEntry(
   out: OutgoingBuffer,
   absent: boolean,
-  serial: boolean,
+  serial: boolean | 'opening',
   counter: number,
   node: number,
   source: Uint8Array,
@@ -136,7 +138,7 @@ export function appendScanEntry(
   length: number,
 ): void {
   const at = out.reserve(SCAN_ENTRY_FIXED_BYTES);
-  out.view.setUint32(at, length | (absent ? 0x10000 : 0) | (serial ? 0x1000000 : 0), true);
+  out.view.setUint32(at, length | (absent ? 0x10000 : 0) | ((serial === 'opening' ? 2 : Number(serial)) << 24), true);
   writeStamp(out.view, at + 4, counter, node);
   out.appendRange(source, sourceView, start, length);
 }
@@ -167,10 +169,11 @@ export function decodeReplicaPage(bytes: Uint8Array, view: DataView, start: numb
   for (let index = 0; index < count; index++) {
     const keyBytes = body.u16('length of a key');
     const absent = body.u8('absent') === 1;
-    const serial = body.u8('serial') === 1;
+    const rank = body.u8('serial');
     const stamp = body.stamp();
     const keyStart = body.skip(keyBytes, 'key') - start;
-    entries.push({ key: copy.subarray(keyStart, keyStart + keyBytes), absent, serial, stamp });
+    const entry = { key: copy.subarray(keyStart, keyStart + keyBytes), absent, serial: rank === 1, stamp };
+    entries.push(rank === 2 ? { ...entry, isOpening: true } : entry);
   }
   body.finish();
   return { reach, position, floor, entries };

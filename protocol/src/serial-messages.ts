@@ -1,4 +1,6 @@
+import { readWireFloor, type WireFloor, writeWireFloor } from './audit-messages.js';
 import { BodyReader } from './body-reader.js';
+import { BodyWriter } from './body-writer.js';
 import { briefBytes } from './bytes.js';
 import {
   decodeSerialState,
@@ -24,7 +26,8 @@ export interface SerialName {
  * serialRead     u16 key bytes · u8 namespace · 1 zero · key
  * serialPrepare  u16 key bytes · u8 namespace · 1 zero · ballot · key
  * serialAccept   u16 key bytes · u8 namespace · 1 zero · key · accepted ballot as a stamp · serial state
- * answers        u8 1 refused · 3 zero · if refused the promised ballot, else for read and prepare stamp and state
+ * answers        u8 1 refused · u8 1 floor · 2 zero · if refused the promised ballot, else for read and prepare the
+ *                floor, stamp and state
  */
 export interface SerialPrepare extends SerialName {
   readonly ballot: Ballot;
@@ -37,7 +40,8 @@ export interface SerialAccept extends SerialName {
 /** An acceptor's answer: the higher ballot that it promised, its state (read, prepare), or a confirmation (accept). */
 export type SerialAnswer =
   | { readonly kind: 'refused'; readonly promised: Ballot }
-  | { readonly kind: 'state'; readonly state: SerialState }
+  /** `floor` is the acceptor's purge watermark, if that covers serial keys. */
+  | { readonly kind: 'state'; readonly state: SerialState; readonly floor?: WireFloor | undefined }
   | { readonly kind: 'accepted' };
 
 const ANSWER_HEADER_BYTES = 4;
@@ -113,13 +117,15 @@ export function encodeSerialAnswer(answer: SerialAnswer): Uint8Array {
       return bytes;
     }
     case 'state': {
-      const { state } = answer;
-      const { accepted } = state;
-      const bytes = briefBytes(ANSWER_HEADER_BYTES + STAMP_BYTES + serialStateBytes(state));
-      const view = new DataView(bytes.buffer, bytes.byteOffset);
-      view.setUint32(0, 0, true);
-      writeStamp(view, ANSWER_HEADER_BYTES, accepted.counter, accepted.node);
-      writeSerialState(bytes, view, ANSWER_HEADER_BYTES + STAMP_BYTES, state);
+      const { state, floor } = answer;
+      const head = new BodyWriter()
+        .flag(false)
+        .flag(floor !== undefined)
+        .zeros(2);
+      const front = (floor === undefined ? head : writeWireFloor(head, floor)).stamp(state.accepted).finish();
+      const bytes = briefBytes(front.length + serialStateBytes(state));
+      bytes.set(front);
+      writeSerialState(bytes, new DataView(bytes.buffer, bytes.byteOffset), front.length, state);
       return bytes;
     }
   }
@@ -135,12 +141,14 @@ export function decodeSerialAnswer(
 ): SerialAnswer {
   const body = new BodyReader('answer of an acceptor', bytes, view, start, end);
   const isRefused = body.flag('refused');
-  body.zeros(3);
+  const hasFloor = hasState && !isRefused && body.flag('floor');
+  body.zeros(hasState && !isRefused ? 2 : 3);
   if (isRefused) {
     const promised = body.ballot();
     body.finish();
     return { kind: 'refused', promised };
   }
+  if (hasFloor) return { kind: 'state', floor: readWireFloor(body, view), state: readState(body, bytes, view, end) };
   if (hasState) return { kind: 'state', state: readState(body, bytes, view, end) };
   body.finish();
   return { kind: 'accepted' };

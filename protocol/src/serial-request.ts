@@ -11,8 +11,8 @@ import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 
 /**
  * Bodies of serial operations (PROTOCOL.md, "Serial operations"). They begin like other requests about one key. After
- * the key: u64 ttlMs (option 1) or deadline (option 128) · operation id (option 2) · for cas, u32 length and the
- * expected value (option 8) · the value, if any.
+ * the key: u64 ttlMs (option 1) or deadline (option 128) · operation id (option 2) · two u64 (option 64) · for cas,
+ * u32 length and the expected value (option 8) · the value, if any.
  */
 export interface SerialRequest {
   /** A `Namespace`. Only resolve may name a counter. */
@@ -24,6 +24,8 @@ export interface SerialRequest {
   readonly expiresAtMs?: number;
   /** Undefined for reads, and to let the coordinator choose one. */
   readonly id: OperationId | undefined;
+  /** For a write with an id: the sequences of its session that were answered at their only attempt. */
+  readonly answered?: AnsweredRange | undefined;
   /** An earlier attempt of this request may have arrived. */
   readonly isRepeated: boolean;
   /** For cas: undefined if the key must not exist. */
@@ -33,6 +35,14 @@ export interface SerialRequest {
   /** For get: the reply says when the value expires. */
   readonly tellsDeadline?: boolean;
 }
+
+/** The sequences above `above`, up to and including `upTo`. */
+export interface AnsweredRange {
+  readonly above: number;
+  readonly upTo: number;
+}
+
+export const ANSWERED_BYTES = 16;
 
 const OPTIONS_KNOWN: number =
   RequestOption.ttl |
@@ -45,11 +55,12 @@ const OPTIONS_KNOWN: number =
   RequestOption.expiresAt;
 
 export function encodeSerialRequest(request: SerialRequest, isCas: boolean): Uint8Array {
-  const { namespace, key, ttlMs, expiresAtMs = 0, id, isRepeated, expected, value } = request;
+  const { namespace, key, ttlMs, expiresAtMs = 0, id, answered, isRepeated, expected, value } = request;
   const expiry = expiryOption(ttlMs, expiresAtMs);
   const options =
     expiry |
     (id === undefined ? 0 : RequestOption.operation) |
+    (answered === undefined ? 0 : RequestOption.answered) |
     (isRepeated ? RequestOption.repeated : 0) |
     (isCas && expected !== undefined ? RequestOption.expected : 0) |
     (isCas && value === undefined ? RequestOption.deletes : 0) |
@@ -61,6 +72,7 @@ export function encodeSerialRequest(request: SerialRequest, isCas: boolean): Uin
     head +
       (expiry === 0 ? 0 : TTL_BYTES) +
       (id === undefined ? 0 : OPERATION_ID_BYTES) +
+      (answered === undefined ? 0 : ANSWERED_BYTES) +
       expectedBytes +
       (value?.length ?? 0),
   );
@@ -75,6 +87,11 @@ export function encodeSerialRequest(request: SerialRequest, isCas: boolean): Uin
   if (id !== undefined) {
     writeOperationId(view, at, id);
     at += OPERATION_ID_BYTES;
+  }
+  if (answered !== undefined) {
+    writeCounter(view, at, answered.above);
+    writeCounter(view, at + 8, answered.upTo);
+    at += ANSWERED_BYTES;
   }
   if (isCas) {
     view.setUint32(at, expected?.length ?? 0, true);
@@ -106,6 +123,8 @@ export function decodeSerialRequest(
   const expiresAtMs = hasDeadline ? body.u64('deadline') : 0;
   const hasId = (options & RequestOption.operation) !== 0;
   const id = hasId ? readSoundOperationId(body, view) : undefined;
+  const hasRange = hasId && (options & RequestOption.answered) !== 0;
+  const range = hasRange ? { answered: { above: body.u64('answered'), upTo: body.u64('answered') } } : {};
   const expectedBytes = isCas ? body.u32('expected bytes') : 0;
   const mustExist = (options & RequestOption.expected) !== 0;
   if (!mustExist && expectedBytes !== 0) body.fail('an expected value of a key that must not exist');
@@ -115,9 +134,9 @@ export function decodeSerialRequest(
   body.finish();
   const namespace = (options & RequestOption.counter) === 0 ? Namespace.key : Namespace.counter;
   const isRepeated = (options & RequestOption.repeated) !== 0;
-  const tellsDeadline = (options & RequestOption.deadline) !== 0;
-  if (hasDeadline) return { namespace, key, ttlMs, expiresAtMs, id, isRepeated, expected, value };
-  const request = { namespace, key, ttlMs, id, isRepeated, expected, value };
+  const tellsDeadline = !hasRange && (options & RequestOption.deadline) !== 0;
+  if (hasDeadline) return { namespace, key, ttlMs, expiresAtMs, id, ...range, isRepeated, expected, value };
+  const request = { namespace, key, ttlMs, id, ...range, isRepeated, expected, value };
   return tellsDeadline ? { ...request, tellsDeadline } : request;
 }
 

@@ -1,7 +1,7 @@
 import type { Address } from './address.js';
 
 export type Durability = 'sync' | 'interval' | 'none';
-export type EvictionMode = 'reject' | 'lru';
+export type EvictionMode = 'reject' | 'lru' | 'allkeys-lru';
 export type Compression = 'off' | 'on';
 export type PlainConnections = 'refused' | 'accepted';
 export type LogFormat = 'json' | 'pretty';

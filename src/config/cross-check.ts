@@ -79,18 +79,18 @@ export function crossCheck(config: MemDbConfig, machine: MachineFacts): BrokenRu
         'raise segment_size or lower max_value',
     });
   }
-  if (storage.eviction === 'lru' && storage.memoryBytesMax === 0 && storage.entriesMax === 0) {
+  if (storage.eviction !== 'reject' && storage.memoryBytesMax === 0 && storage.entriesMax === 0) {
     broken.push({
       key: 'storage.eviction',
-      message: 'storage.eviction = "lru" evicts nothing without a bound: set storage.max_memory or storage.max_entries',
+      message: `storage.eviction = "${storage.eviction}" evicts nothing without a bound: set storage.max_memory or storage.max_entries`,
     });
   }
   const memoryBytesMin = storage.segmentBytes * SEGMENTS_TO_EVICT_IN;
-  if (storage.eviction === 'lru' && storage.memoryBytesMax !== 0 && storage.memoryBytesMax < memoryBytesMin) {
+  if (storage.eviction !== 'reject' && storage.memoryBytesMax !== 0 && storage.memoryBytesMax < memoryBytesMin) {
     broken.push({
       key: 'storage.max_memory',
       message:
-        `storage.max_memory = "${formatBytes(storage.memoryBytesMax)}" leaves no room for eviction = "lru" to work: ` +
+        `storage.max_memory = "${formatBytes(storage.memoryBytesMax)}" leaves no room for eviction = "${storage.eviction}" to work: ` +
         `it needs ${SEGMENTS_TO_EVICT_IN} × storage.segment_size = "${formatBytes(memoryBytesMin)}"; ` +
         'raise max_memory or lower segment_size',
     });

@@ -15,7 +15,7 @@ export const SEGMENTS_TO_EVICT_IN = 4;
 
 /** The smallest share of `storage.max_memory` that a process can work with. */
 export function memoryOfAProcess({ eviction, segmentBytes }: MemDbConfig['storage']): number {
-  return Math.max(MEMORY_BYTES_MIN, eviction === 'lru' ? segmentBytes * SEGMENTS_TO_EVICT_IN : 0);
+  return Math.max(MEMORY_BYTES_MIN, eviction !== 'reject' ? segmentBytes * SEGMENTS_TO_EVICT_IN : 0);
 }
 
 /** Resolves `node.processes = "auto"`: one process per core, as far as there are enough partitions and memory. */

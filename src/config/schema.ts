@@ -179,9 +179,9 @@ const storageSettings = {
   ),
   eviction: storage<EvictionMode>(
     'eviction',
-    kind.oneOf('reject', 'lru'),
+    kind.oneOf('reject', 'lru', 'allkeys-lru'),
     'reject',
-    'at max_memory or max_entries, reject refuses new writes, and lru evicts the least recently used keys',
+    'at max_memory or max_entries, reject refuses new writes, lru evicts the least recently used plain keys, and allkeys-lru serial keys too',
   ),
   compression: storage<Compression>(
     'compression',

@@ -1,7 +1,6 @@
 import { Opcode, PRESSURE_BYTES, writePressure } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import type { KeyValue } from '../model/key-value.js';
 import {
   EVICTION_CEILING_MAX_PART,
   EVICTION_CEILING_MIN_PART,
@@ -16,11 +15,13 @@ import {
   entriesSlack,
 } from '../model/limits.js';
 import { expiryBytes, RecordKind, recordBytes } from '../model/record.js';
+import type { Span } from '../model/span.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
-import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
+import type { Expiry } from './expiry.js';
+import type { Remover } from './remover.js';
 
 /** Limits above which the least recently used keys are evicted; 0 for no limit. */
 export interface EvictionLimits {
@@ -36,13 +37,11 @@ export interface EvictorOptions {
   readonly turn: Turn;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
+  readonly remover: Remover;
+  readonly expiry: Expiry;
   /** By member number. */
-  readonly streams: readonly (OutgoingStream | undefined)[];
   readonly links: readonly (PeerLink | undefined)[];
-  readonly reachable: (member: number) => boolean;
 }
-
-type AwaitedKey = Pick<KeyValue, 'hash' | 'view' | 'keyStart' | 'keyLength'>;
 
 /** Pause between two steps, so that other work has its turn. */
 const STEP_PAUSE_MS = 1;
@@ -50,6 +49,8 @@ const STEP_PAUSE_MS = 1;
 const ELAPSED_MS_MAX = 20;
 /** A peer's report of its excess is valid this long: ten times the interval between reports. */
 const PRESSURE_KEPT_MS = 200;
+/** Once writes have waited for room through so many sweeps, a second, eviction no longer counts on expired values. */
+const AWAITED_SWEEPS_MAX = 50;
 /** Skipping a partition is charged as this many index slots. */
 const PARTITION_SLOTS = 16;
 /** Per tick, the ceiling falls by this fraction of the excess, or rises by the next fraction of `max_memory`. */
@@ -57,12 +58,8 @@ const LOWERED_PART = 0.05;
 const RAISED_PART = 0.001;
 
 /**
- * Evicts the least recently used plain keys when the node holds too much (docs/design/quorum.md#expiry-and-eviction).
- * The first live owner of a key evicts it for all owners.
- *
- * An eviction is a tombstone **with the stamp of the value that it evicts**, and at equal stamps the tombstone wins. So
- * it replaces exactly the value that the evictor saw, on every owner, and never a newer one:
- * docs/decisions/eviction-at-the-stamp-it-saw.md.
+ * Evicts the least recently used keys when the node holds too much (docs/design/quorum.md#expiry-and-eviction). What
+ * expired values are about to give up does not count as held, so they go before anything live.
  *
  * The owners report their excess to each other, and each evicts its share of the greatest. If each went by its own
  * excess, the fullest node would do all the evicting, and only among the keys of which it is the first owner.
@@ -85,6 +82,9 @@ export class Evictor {
   /** The longest record that has waited for room since the last sweep, and in the interval before. */
   #awaitedBytes = 0;
   #awaitedBytesBefore = 0;
+  #awaitedSweeps = 0;
+  /** Bytes that expired values are about to give up, as of the last sweep. */
+  #freeingBytes = 0;
   #saidPressure = false;
   #steppedMs = 0;
   #partition = 0;
@@ -113,10 +113,10 @@ export class Evictor {
 
   /** A member became reachable or suspect. */
   onLiveness(): void {
-    const { sets } = this.#options;
+    const { sets, remover } = this.#options;
     const partitions = Array.from({ length: sets.partitions }, (_, partition) => partition);
     const held = partitions.filter((partition) => sets.ofPartition(partition).selfIndex !== -1);
-    this.#share = held.length === 0 ? 0 : held.filter((partition) => this.#isMine(partition)).length / held.length;
+    this.#share = held.length === 0 ? 0 : held.filter((partition) => remover.isFirst(partition)).length / held.length;
   }
 
   /** A member reports by how many keys it exceeds its limits. */
@@ -134,16 +134,16 @@ export class Evictor {
    * Whether the write of a value must wait, because it has no room now and eviction or compaction will make some. The
    * caller asks again in later turns. Hot.
    */
-  isAwaitedBy({ hash, view, keyStart, keyLength }: AwaitedKey, valueLength: number): boolean {
+  isAwaitedBy(hash: number, key: Span, valueLength: number): boolean {
     const { store, limits } = this.#options;
     const { candidates } = store;
-    const bytes = recordBytes(keyLength, expiryBytes(1) + valueLength);
+    const bytes = recordBytes(key.length, expiryBytes(1) + valueLength);
     if (store.room(bytes, RecordKind.value) === 'memory-full') {
       const roomMax = limits.memoryBytesMax * EVICTION_CEILING_MAX_PART - bytes;
-      if (roomMax <= 0 || (candidates.keys === 0 && candidates.heldBytes > roomMax)) return false;
+      if (roomMax <= 0 || (candidates.keys === 0 && candidates.heldBytes - this.#freeingBytes > roomMax)) return false;
     } else {
       if (!store.isFull || candidates.keys === 0) return false;
-      if (store.lookup(hash, view, keyStart, keyLength) && store.found.kind === RecordKind.value) return false;
+      if (store.lookup(hash, key.view, key.start, key.length) && store.found.kind === RecordKind.value) return false;
     }
     this.#awaitedBytes = Math.max(this.#awaitedBytes, bytes);
     return true;
@@ -155,7 +155,9 @@ export class Evictor {
     const max = limits.memoryBytesMax;
     if (max !== this.#memoryBytesMax) this.#ceiling *= max / this.#memoryBytesMax;
     this.#memoryBytesMax = max;
-    const tooMuch = store.accountedBytes - max * EVICTION_PRESSED_PART;
+    this.#awaitedSweeps = this.#awaitedBytes === 0 ? 0 : this.#awaitedSweeps + 1;
+    this.#freeingBytes = this.#awaitedSweeps < AWAITED_SWEEPS_MAX ? this.#options.expiry.freeingBytes : 0;
+    const tooMuch = store.accountedBytes - this.#freeingBytes - max * EVICTION_PRESSED_PART;
     if (tooMuch > 0) {
       this.#ceiling = Math.max(max * EVICTION_CEILING_MIN_PART, this.#ceiling - tooMuch * LOWERED_PART);
     } else if (store.accountedBytes < max * EVICTION_EASY_PART) {
@@ -190,7 +192,7 @@ export class Evictor {
       this.#allowance = 0;
       return;
     }
-    const { store, sets, turn, timers } = this.#options;
+    const { store, sets, turn, timers, remover } = this.#options;
     this.#timer = timers.start(STEP_PAUSE_MS, () => {
       this.#timer = undefined;
       this.#step();
@@ -206,9 +208,16 @@ export class Evictor {
     let slots = EVICTION_SLOTS_PER_STEP;
     while (left > 0 && slots > 0) {
       const before = candidates.slot;
-      const mine = this.#isMine(this.#partition) && this.#isPressed(this.#partition);
-      if (mine && candidates.next(this.#partition, slots)) {
-        if (!this.#evict()) break;
+      // Any owner may be the one that drives a serial key.
+      const isHeld = candidates.takesSerial
+        ? sets.ofPartition(this.#partition).coordinates
+        : remover.isFirst(this.#partition);
+      const mine = isHeld && this.#isPressed(this.#partition);
+      const segment = mine && candidates.next(this.#partition, slots) ? candidates.segment : undefined;
+      const outcome = segment && remover.remove(segment, candidates.offset, candidates.hash);
+      if (outcome === 'no-room') break;
+      if (outcome === 'removed') {
+        this.#evictions.value++;
         left--;
       }
       slots -= candidates.slot - before;
@@ -246,46 +255,7 @@ export class Evictor {
     const { candidates } = store;
     const entries = limits.entriesMax === 0 ? 0 : store.keys - limits.entriesMax;
     if (limits.memoryBytesMax === 0) return entries;
-    const bytes = candidates.heldBytes + this.#awaitedBytesBefore - this.#ceiling;
+    const bytes = candidates.heldBytes - this.#freeingBytes + this.#awaitedBytesBefore - this.#ceiling;
     return bytes <= 0 ? entries : Math.max(entries, Math.ceil(bytes / candidates.versionBytes));
-  }
-
-  /** Whether this node is the first owner of the partition that can be reached. */
-  #isMine(partition: number): boolean {
-    const { sets, self, reachable } = this.#options;
-    for (const member of sets.preference(partition)) {
-      if (member === self) return true;
-      if (reachable(member)) return false;
-    }
-    return false;
-  }
-
-  /** Evicts the candidate, on all owners. False when there is no room for the tombstone. */
-  #evict(): boolean {
-    const { store, sets, streams, self } = this.#options;
-    const { segment, hash, keyStart, keyLength, counter, node, lsn } = store.candidates;
-    // A client may still wait for a version that is not durable. Skip it; the search comes by again.
-    if (segment === undefined || lsn > store.durableLsn) return true;
-    if (store.room(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return false;
-    const { bytes } = segment;
-    const own = store.append(
-      RecordKind.tombstone,
-      counter,
-      node,
-      hash,
-      bytes,
-      keyStart,
-      keyLength,
-      bytes,
-      keyStart,
-      0,
-      0,
-    );
-    this.#evictions.value++;
-    const { appended } = store;
-    for (const member of sets.ofHash(hash).members) {
-      if (member !== self) streams[member]?.enqueue(appended.segment, appended.offset, appended.bytes, own);
-    }
-    return true;
   }
 }

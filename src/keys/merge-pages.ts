@@ -20,6 +20,12 @@ interface Bound {
   readonly after: Uint8Array;
 }
 
+/** An entry that is not serial, and the purge watermark of its replica. */
+interface PlainEntry {
+  readonly entry: ScanEntry;
+  readonly floor: WireStamp;
+}
+
 const TWO_32 = 4294967296;
 const NO_STAMP: WireStamp = { counter: 0, node: 0 };
 const NO_BYTES = new Uint8Array(0);
@@ -50,6 +56,7 @@ export function mergePages(
     const { after: key, position } = lowest;
     let newest: ScanEntry = lowest.entry;
     let floor = NO_STAMP;
+    let plain: PlainEntry | undefined;
     let hasValue = false;
     for (const cursor of cursors) {
       if (cursor.isAtEnd || cursor.position !== position || Buffer.compare(cursor.after, key) !== 0) {
@@ -57,12 +64,18 @@ export function mergePages(
         continue;
       }
       if (replaces(cursor.entry, newest)) newest = cursor.entry;
+      if (!cursor.entry.serial && (plain === undefined || replaces(cursor.entry, plain.entry))) {
+        plain = { entry: cursor.entry, floor: cursor.floor };
+      }
       hasValue ||= !cursor.entry.absent;
       cursor.move();
     }
+    // The replica of a plain version has purged a serial deletion below its watermark, and was written since.
+    if (newest.serial && newest.absent && plain !== undefined && isNewer(plain.floor, newest.stamp))
+      newest = plain.entry;
     // A value at or below the purge watermark of a replica that lacks the key is deleted: its own replica made its page
     // before the deletion arrived, and the other one has purged the deletion since.
-    if (takesAny ? hasValue : !newest.absent && (newest.serial || isNewer(newest.stamp, floor))) present(key);
+    if (takesAny ? hasValue : !newest.absent && isAbove(newest, floor)) present(key);
   }
   if (limit.position === TWO_32) return { kind: 'end' };
   return { kind: 'place', ...limit };
@@ -139,9 +152,14 @@ function replaces(entry: ScanEntry, other: ScanEntry): boolean {
   const { stamp, absent, serial } = entry;
   if (serial !== other.serial) return serial;
   if (isNewer(stamp, other.stamp)) return true;
-  return (
-    absent && !other.absent && compareStamps(stamp.counter, stamp.node, other.stamp.counter, other.stamp.node) === 0
-  );
+  if (isNewer(other.stamp, stamp)) return false;
+  if (entry.isOpening !== other.isOpening) return entry.isOpening === true;
+  return absent && !other.absent;
+}
+
+/** An opening has the stamp of its base, which may be that very watermark, and ranks just above it. */
+function isAbove({ serial, isOpening, stamp }: ScanEntry, floor: WireStamp): boolean {
+  return serial || (isOpening === true ? !isNewer(floor, stamp) : isNewer(stamp, floor));
 }
 
 function isNewer(left: WireStamp, right: WireStamp): boolean {

@@ -1,7 +1,9 @@
 import {
+  Consistency,
   copyBytes,
   ErrorCode,
   Flag,
+  HELD_SERIAL,
   HELD_TOMBSTONE,
   Opcode,
   ProtocolError,
@@ -13,10 +15,12 @@ import {
   writeStamp,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
 import { HashChains } from '../model/hash-chains.js';
 import { KeyValue } from '../model/key-value.js';
 import { READ_HEDGE_MS, READ_VALUES_BYTES_MAX, READS_MAX } from '../model/limits.js';
 import { expiryBytes, RecordKind, writeDeadline } from '../model/record.js';
+import { isFirm } from '../model/serial-record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { TOO_MANY_READS } from '../replies/read-errors.js';
@@ -38,7 +42,8 @@ const BUCKETS = 2048;
 
 /**
  * Quorum reads of plain keys: the newest version that a majority knows of is written back to a majority before it is
- * answered, so that reads never go back (docs/design/quorum.md#reads).
+ * answered, so that reads never go back (docs/design/quorum.md#reads). A serial key is read here too if a majority
+ * confirms this node's state of it (docs/design/serial-keys.md#serial-reads).
  */
 export class KeyReads extends QuorumReads<KeyRead> {
   readonly #options: KeyReadsOptions;
@@ -101,7 +106,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const has = isOwner && this.#lookup(read);
     const { found } = this.#options.store;
     if (has && found.serial) {
-      this.#becomeSerial(read);
+      this.#startSerial(read);
       return;
     }
     // A `quorumGet` shows each answer, so its replicas must not abbreviate theirs to `same`.
@@ -109,6 +114,23 @@ export class KeyReads extends QuorumReads<KeyRead> {
     read.localCounter = isCompared ? found.counter : 0;
     read.localNode = isCompared ? found.node : 0;
     read.localKind = isCompared ? found.kind : RecordKind.value;
+    super.start(read);
+  }
+
+  /** Asks the others whether they have voted for the state that was just found. */
+  #startSerial(read: KeyRead): void {
+    const { sets, store, turn } = this.#options;
+    const { head, lsn, expiresAtMs } = store.found;
+    const isSupported = sets.format >= FORMAT_SERIAL_STREAMS && read.opcode !== Opcode.quorumGet;
+    const isAlive = expiresAtMs === 0 || expiresAtMs > turn.wallMs;
+    const isVoted = head.isVote && isFirm(head) && lsn <= store.syncedLsn;
+    if (!isSupported || read.consistency !== Consistency.quorum || !isVoted || !isAlive) {
+      this.#becomeSerial(read);
+      return;
+    }
+    read.localCounter = head.acceptedCounter;
+    read.localNode = head.acceptedNode;
+    read.localKind = RecordKind.serial;
     super.start(read);
   }
 
@@ -122,7 +144,8 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const bodyBytes = VERSION_HEADER_BYTES + key.length;
     const at = link.begin(Opcode.readVersion, 0, read.id, this.remainingMs(read), bodyBytes);
     const { out } = link;
-    const held = localKind === RecordKind.tombstone ? HELD_TOMBSTONE : 0;
+    const held =
+      localKind === RecordKind.serial ? HELD_SERIAL : localKind === RecordKind.tombstone ? HELD_TOMBSTONE : 0;
     out.view.setUint32(at, held | (key.length << 16), true);
     writeStamp(out.view, at + 4, localCounter, localNode);
     copyBytes(out.bytes, out.view, at + VERSION_HEADER_BYTES, key.bytes, key.view, 0, key.length);
@@ -142,6 +165,13 @@ export class KeyReads extends QuorumReads<KeyRead> {
     told.kind = view.getUint8(start);
     told.counter = readCounter(view, start + 4);
     told.node = view.getUint16(start + 12, true);
+    if (read.localKind === RecordKind.serial) {
+      if (told.kind !== VersionKind.same)
+        throw new ProtocolError('bad-request', start, 'a version instead of a ballot');
+      read.answered |= 1 << at;
+      read.holders |= 1 << at;
+      return;
+    }
     if (read.writesBack || told.kind === VersionKind.same) {
       // Neither case can change the result: that is fixed once the write-back begins, and the local version was counted
       // first. All that matters is whether the replica holds the result, or a newer version.
@@ -162,7 +192,8 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const { store } = this.#options;
     const has = this.#lookup(read);
     const { found } = store;
-    if (has && found.serial) {
+    // `#startSerial` has looked at this very record.
+    if (has && found.serial && read.localKind !== RecordKind.serial) {
       this.#becomeSerial(read);
       return;
     }
@@ -282,6 +313,11 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const { target, opcode, correlation, counter, node } = read;
     const { replies, turn } = this.#options;
     if (target === undefined) return;
+    // Only a round lets a serial value expire.
+    if (read.localKind === RecordKind.serial && read.expiresAtMs !== 0 && read.expiresAtMs <= turn.wallMs) {
+      this.#becomeSerial(read);
+      return;
+    }
     if (read.answers !== undefined) {
       // Replicas that answered with an older version are repaired, but the reply does not wait for that.
       this.writeBack(read, read.answered);

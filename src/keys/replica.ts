@@ -5,6 +5,7 @@ import {
   FRAME_HEADER_BYTES,
   frameCorrelation,
   frameCounter,
+  HELD_SERIAL,
   HELD_TOMBSTONE,
   isRegisterShape,
   keyHash,
@@ -33,6 +34,7 @@ import {
   recordBytes,
   writeDeadline,
 } from '../model/record.js';
+import { isFirm } from '../model/serial-record.js';
 import { compareVersions } from '../model/version-order.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
@@ -65,8 +67,8 @@ export class Replica {
     const hash = keyHash(bytes, view, keyStart, keyLength, this.#hashSeed);
     const has = store.lookup(hash, view, keyStart, keyLength);
     const { found } = store;
-    if (has && found.serial) {
-      this.#replies.error(target, Opcode.readVersion, frameCorrelation(view, start), SERIAL_KEY);
+    if (found.serial || view.getUint8(body) === HELD_SERIAL) {
+      this.#confirmBallot(target, frameCorrelation(view, start), view, body);
       return;
     }
     let kind: number = VersionKind.never;
@@ -113,6 +115,22 @@ export class Replica {
     const valueAt = at + VERSION_HEADER_BYTES + expiry;
     if (valueLength > 0)
       copyBytes(out.bytes, out.view, valueAt, found.bytes, found.view, found.valueStart, valueLength);
+  }
+
+  /** Answers `same` if this acceptor has voted for the firm state that the asker holds; otherwise the key is serial. Hot. */
+  #confirmBallot(target: ReplyTarget, correlation: number, view: DataView, body: number): void {
+    const { found, syncedLsn } = this.#store;
+    const { head } = found;
+    const isVoted = found.serial && view.getUint8(body) === HELD_SERIAL && found.lsn <= syncedLsn && head.isVote;
+    const isSame =
+      head.acceptedCounter === readCounter(view, body + 4) && head.acceptedNode === view.getUint16(body + 12, true);
+    if (!isVoted || !isSame || !isFirm(head)) {
+      this.#replies.error(target, Opcode.readVersion, correlation, SERIAL_KEY);
+      return;
+    }
+    const at = this.#replies.begin(target, Opcode.readVersion, 0, correlation, VERSION_HEADER_BYTES);
+    target.out.view.setUint32(at, VersionKind.same, true);
+    writeStamp(target.out.view, at + 4, head.acceptedCounter, head.acceptedNode);
   }
 
   /** repair: stores a version unless one at least as new is held; answered once that one is durable. */
@@ -217,7 +235,7 @@ export class Replica {
       this.#replies.error(target, Opcode.repair, correlation, NO_LOG_ROOM);
       return;
     }
-    store.takeSerial(namespace, nameHash(namespace, key, this.#hashSeed), key, copy, true);
+    store.takeTransferred(namespace, nameHash(namespace, key, this.#hashSeed), key, copy);
     store.whenSynced(() => this.#replies.body(target, Opcode.repair, 0, correlation, NO_BYTES));
   }
 }

@@ -5,7 +5,6 @@ import {
   OutgoingBuffer,
   type ScanPlace,
   ScanReach,
-  serialStamp,
 } from '@memdb/protocol';
 import {
   SCAN_KEYS_PER_TICK,
@@ -24,7 +23,7 @@ import {
   recordLsnLow,
   recordNode,
 } from '../model/record.js';
-import { recordHasValue, serialBodyAt, valueExpiresAtMs } from '../model/serial-record.js';
+import { headAt, isFirm, recordHasValue, valueExpiresAtMs } from '../model/serial-record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import { type Floor, NO_FLOOR } from '../storage/index/floors.js';
@@ -170,10 +169,11 @@ export class ScanPages {
     const keyLength = this.#window.keyLengthOf(place);
     const keyStart = offset + RECORD_HEADER_BYTES;
     // Under a mere promise the version is still plain. An accepted state beats all plain ones, and ranks by ballot.
-    const isSerial = kindOf(kindLength) === RecordKind.serial;
-    const serial = isSerial && counter !== 0;
-    if (isSerial && counter === 0) {
-      ({ counter, node } = serialStamp(view, serialBodyAt(view, offset), counter, node));
+    const head = kindOf(kindLength) === RecordKind.serial ? headAt(view, offset) : undefined;
+    const serial = head !== undefined && counter !== 0 && (isFirm(head) || 'opening');
+    if (head !== undefined && serial !== true) {
+      counter = serial === 'opening' ? head.baseCounter : head.stampCounter;
+      node = serial === 'opening' ? head.baseNode : head.stampNode;
     }
     appendScanEntry(job.entries, absent, serial, counter, node, bytes, view, keyStart, keyLength);
     job.lsn = Math.max(job.lsn, segment.lsnOf(recordLsnLow(view, offset)));

@@ -140,7 +140,7 @@ export class KeyWrites extends WriteQueues {
     const known = store.lookup(hash, view, keyStart, keyLength);
     if (store.found.serial) {
       // Earlier writes to the key become rounds first, so that the writes of a connection keep their order.
-      this.#convert(keyValue);
+      if (this.oldestLsnOf(set) < store.found.lsn) this.#convert(keyValue);
       this.#options.onSerial(request, undefined);
       return;
     }

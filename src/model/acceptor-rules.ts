@@ -1,19 +1,33 @@
-import { type Ballot, compareBallots, FRESH_SERIAL_STATE, SerialContent, type SerialState } from '@memdb/protocol';
+import {
+  type Ballot,
+  compareBallots,
+  FRESH_SERIAL_STATE,
+  type SerialBase,
+  SerialContent,
+  type SerialState,
+} from '@memdb/protocol';
 import { RecordKind } from './record.js';
 import { compareVersions } from './version-order.js';
 
 /**
  * The rules of an acceptor for one key (docs/design/serial-keys.md#rounds; Lamport, "Paxos Made Simple", 2.2). The
  * functions are pure. Each returns the state to make durable before answering, or undefined if nothing changes.
+ *
+ * `floor` is the counter below which the partition's serial keys may have been purged. A key without a promise of its
+ * own has promised that.
  */
 
 /** The fields of a state that identify its version. */
-export type Holding = Pick<SerialState, 'accepted' | 'stamp' | 'content'>;
+export type Holding = Pick<SerialState, 'accepted' | 'stamp' | 'content' | 'base'>;
+
+/** Whether the acceptor has promised to refuse the ballot. */
+function refuses({ promised }: SerialState, ballot: Ballot, floor: number): boolean {
+  return promised.counter === 0 ? ballot.counter < floor : compareBallots(ballot, promised) < 0;
+}
 
 /** Prepare: promises the ballot. Undefined if a higher one was promised. */
-export function promise(state: SerialState, ballot: Ballot): SerialState | undefined {
-  if (compareBallots(ballot, state.promised) < 0) return undefined;
-  return { ...state, promised: ballot };
+export function promise(state: SerialState, ballot: Ballot, floor = 0): SerialState | undefined {
+  return refuses(state, ballot, floor) ? undefined : { ...state, promised: ballot };
 }
 
 /**
@@ -32,9 +46,19 @@ export function toldAt(state: SerialState, wallMs: number): SerialState {
  * Accept: `proposal.accepted` is the ballot, and `proposal.promised` the proposer's next one, which is promised along
  * with it. Undefined if a higher ballot was promised. The caller checks `hasAccepted` first.
  */
-export function accept(state: SerialState, proposal: SerialState): SerialState | undefined {
-  if (compareBallots(proposal.accepted, state.promised) < 0) return undefined;
-  return { ...proposal, isVote: true };
+export function accept(state: SerialState, proposal: SerialState, floor = 0): SerialState | undefined {
+  return refuses(state, proposal.accepted, floor) ? undefined : { ...proposal, isVote: true };
+}
+
+/**
+ * Whether the acceptor may `accept` an opening on this base (docs/design/serial-keys.md#openings). It must have promised
+ * nothing, and hold no newer version. `state` is as the acceptor reports it, so an expired value is a newer deletion.
+ */
+export function takesOpening(state: SerialState, base: SerialBase): boolean {
+  if (state.promised.counter !== 0) return false;
+  // Two absences are alike, whatever their purge watermarks are.
+  if (state.content === SerialContent.never && base.content !== SerialContent.value) return true;
+  return comparePlain(state, base) <= 0;
 }
 
 /** Whether the acceptor has voted for the proposal of this ballot. */
@@ -56,8 +80,9 @@ export function acceptAgain(state: SerialState, proposal: SerialState): SerialSt
  * promise check, or a copy below the promise would put an older value on a majority
  * (docs/design/serial-keys.md#copies-obey-promises). What the other acceptor promised does not matter here.
  */
-export function relay(state: SerialState, copy: SerialState): SerialState | undefined {
-  if (copy.accepted.counter === 0 || compareBallots(copy.accepted, state.promised) < 0) return undefined;
+export function relay(state: SerialState, copy: SerialState, floor = 0): SerialState | undefined {
+  // An opening that an owner lacks is not decided, and may be wrong. A round settles it.
+  if (copy.accepted.counter === 0 || copy.base !== undefined || refuses(state, copy.accepted, floor)) return undefined;
   if (hasAccepted(state, copy.accepted)) return undefined;
   return { ...copy, isVote: true, promised: copy.accepted };
 }
@@ -84,9 +109,36 @@ export function isNewer(one: Holding, other: Holding): boolean {
   if (one.content === SerialContent.never || other.content === SerialContent.never) {
     return one.content !== SerialContent.never;
   }
+  return comparePlain(one, other) > 0;
+}
+
+/**
+ * Whether a round must prefer one state to the other. A firm state beats all others, and ranks by its ballot. Among the
+ * rest stamps decide: an absent key ranks as a deletion at the purge watermark, and an opening just above its base.
+ */
+export function outranks(one: Holding, other: Holding): boolean {
+  const ballots = compareBallots(one.accepted, other.accepted);
+  if (isFirmState(one) || isFirmState(other)) return isFirmState(one) && (ballots > 0 || !isFirmState(other));
+  const order = comparePlain(one.base ?? one, other.base ?? other) || ballots;
+  // A deletion beats a purge watermark with the same stamp, because it has the id of its operation.
+  return order > 0 || (order === 0 && other.content === SerialContent.never && one.content !== SerialContent.never);
+}
+
+/** Whether a state was accepted, and is no opening. */
+export function isFirmState({ accepted, base }: Holding): boolean {
+  return accepted.counter !== 0 && base === undefined;
+}
+
+function comparePlain({ stamp, content }: SerialBase, other: SerialBase): number {
   const { counter, node } = other.stamp;
-  const [kind, otherKind] = [kindOfContent(one.content), kindOfContent(other.content)];
-  return compareVersions(one.stamp.counter, one.stamp.node, kind, counter, node, otherKind) > 0;
+  return compareVersions(
+    stamp.counter,
+    stamp.node,
+    kindOfContent(content),
+    counter,
+    node,
+    kindOfContent(other.content),
+  );
 }
 
 /** The plain `RecordKind` for a `SerialContent`; absence without a record counts as a deletion. */

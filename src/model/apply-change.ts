@@ -1,4 +1,6 @@
-import type { ChangeCondition, ChangeEffect, ChangeExpiry, KeyChange, WireStamp } from '@memdb/protocol';
+import { briefBytes, type KeyChange, SerialContent, SerialHead, viewOf, type WireStamp } from '@memdb/protocol';
+import { Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN, type WideAdd } from './change.js';
+import { Span } from './span.js';
 
 /** The content of a key. `value` is undefined if it has none, and `expiresAtMs` is 0 if it never expires. */
 export interface KeyContent {
@@ -14,61 +16,110 @@ export type Changed =
   | { readonly kind: 'unmet' }
   | { readonly kind: 'no-number' | 'too-long' };
 
-const NUMBER_MIN: bigint = -(2n ** 63n);
-const NUMBER_MAX: bigint = 2n ** 63n - 1n;
 const NUMBER = /^(?:0|-?[1-9][0-9]{0,18})$/;
 const DIGITS_MAX = 20;
+const SMALL_DIGITS_MAX = 15;
+const [MINUS, ZERO] = Buffer.from('-0');
 
-/** Applies a change to what a key holds. No value becomes longer than `valueBytesMax`. */
-export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): Changed {
-  if (!isMet(change.condition, content)) return { kind: 'unmet' };
-  const next = valueAfter(change.effect, content.value);
-  if (typeof next === 'string') return { kind: next };
-  if (next !== undefined && next.length > valueBytesMax) return { kind: 'too-long' };
-  const expiresAtMs = next === undefined ? 0 : deadlineOf(change.expiry, content.expiresAtMs);
-  return { kind: 'applied', value: next, expiresAtMs };
+/** Sums are written to the two halves in turn, so that the value before an add is still there after it. */
+const SUMS = new Uint8Array(2 * DIGITS_MAX);
+const SUMS_VIEW = viewOf(SUMS);
+
+/**
+ * Applies a change to a key whose state is `head` and `value`, and leaves the stamp to the caller. Changes nothing
+ * unless it returns `applied`. No value becomes longer than `valueBytesMax`. A sum is valid until the next call but one.
+ * Hot.
+ */
+export function applyChangeTo(head: SerialHead, value: Span, change: Change, valueBytesMax: number): Changed['kind'] {
+  const hasValue = head.content === SerialContent.value;
+  if (!isMet(change, head, hasValue, value)) return 'unmet';
+  const { effect } = change;
+  if (effect === Effect.remove || (effect === Effect.keep && !hasValue)) {
+    head.content = SerialContent.tombstone;
+    head.expiresAtMs = 0;
+    value.length = 0;
+    return 'applied';
+  }
+  const next = valueAfter(change, hasValue, value);
+  if (typeof next === 'string') return next;
+  if (next.length > valueBytesMax) return 'too-long';
+  value.pointLike(next);
+  head.content = SerialContent.value;
+  const keeps = change.expiry === Expiry.keep || (change.unlessSet && head.expiresAtMs !== 0);
+  if (!keeps) head.expiresAtMs = change.expiresAtMs;
+  return 'applied';
 }
 
-function isMet(condition: ChangeCondition, { value, stamp }: KeyContent): boolean {
-  switch (condition.kind) {
-    case 'none':
+function isMet(change: Change, head: SerialHead, hasValue: boolean, value: Span): boolean {
+  switch (change.condition) {
+    case Condition.absent:
+      return !hasValue;
+    case Condition.present:
+      return hasValue;
+    case Condition.value:
+      return hasValue && value.equals(change.compared);
+    case Condition.otherValue:
+      return !(hasValue && value.equals(change.compared));
+    case Condition.stamp:
+      return head.stampCounter === change.stampCounter && head.stampNode === change.stampNode;
+    default:
       return true;
-    case 'absent':
-      return value === undefined;
-    case 'present':
-      return value !== undefined;
-    case 'value':
-      return value !== undefined && Buffer.compare(value, condition.value) === 0;
-    case 'otherValue':
-      return value === undefined || Buffer.compare(value, condition.value) !== 0;
-    case 'stamp':
-      return stamp.counter === condition.stamp.counter && stamp.node === condition.stamp.node;
   }
 }
 
-function valueAfter(
-  effect: ChangeEffect,
-  value: Uint8Array | undefined,
-): Uint8Array | undefined | 'no-number' | 'unmet' {
-  switch (effect.kind) {
-    case 'keep':
-      return value;
-    case 'remove':
-      return undefined;
-    case 'put':
-      return effect.value;
-    case 'append':
-      return value === undefined ? effect.value : Buffer.concat([value, effect.value]);
-    case 'add': {
-      const { amount, least, most, saturates } = effect;
-      const number = value === undefined ? 0n : numberOf(value);
-      if (number === undefined) return 'no-number';
-      const sum = number + amount;
-      const isWithin = sum >= least && sum <= most;
-      if (!isWithin && saturates) return Buffer.from(`${sum < least ? least : most}`);
-      return isWithin ? Buffer.from(`${sum}`) : 'unmet';
-    }
+const NEXT = new Span();
+
+function valueAfter(change: Change, hasValue: boolean, value: Span): Span | 'no-number' | 'unmet' {
+  const { effect } = change;
+  if (effect === Effect.keep) return value;
+  if (effect === Effect.put || (effect === Effect.append && !hasValue)) return change.value;
+  if (effect === Effect.append) {
+    NEXT.pointToAll(briefBytes(value.length + change.value.length));
+    change.value.copyTo(NEXT.bytes, NEXT.view, value.copyTo(NEXT.bytes, NEXT.view, 0));
+    return NEXT;
   }
+  const number = hasValue ? smallNumberOf(value) : 0;
+  if (change.wide === undefined && !Number.isNaN(number)) return digitsOf(number + change.amount, value);
+  const wide = change.wide ?? { amount: BigInt(change.amount), least: NUMBER_MIN, most: NUMBER_MAX, saturates: false };
+  return wideSum(hasValue ? numberOf(value.subarray()) : 0n, wide);
+}
+
+/** As `numberOf` for at most 15 digits; NaN for everything else. */
+function smallNumberOf({ bytes, start, length }: Span): number {
+  const end = start + length;
+  const first = length > 1 && bytes[start] === MINUS ? start + 1 : start;
+  if (length === 0 || end - first > SMALL_DIGITS_MAX || (bytes[first] === ZERO && length > 1)) return Number.NaN;
+  let number = 0;
+  for (let at = first; at < end; at++) {
+    const digit = bytes[at] - ZERO;
+    if (digit < 0 || digit > 9) return Number.NaN;
+    number = number * 10 + digit;
+  }
+  return first === start ? number : -number;
+}
+
+function digitsOf(sum: number, before: Span): Span {
+  const end = before.bytes === SUMS && before.start < DIGITS_MAX ? 2 * DIGITS_MAX : DIGITS_MAX;
+  let at = end;
+  let rest = Math.abs(sum);
+  do {
+    const next = Math.floor(rest / 10);
+    SUMS[--at] = ZERO + (rest - next * 10);
+    rest = next;
+  } while (rest !== 0);
+  if (sum < 0) SUMS[--at] = MINUS;
+  return NEXT.point(SUMS, SUMS_VIEW, at, end - at);
+}
+
+function wideSum(
+  number: bigint | undefined,
+  { amount, least, most, saturates }: WideAdd,
+): Span | 'no-number' | 'unmet' {
+  if (number === undefined) return 'no-number';
+  const sum = number + amount;
+  const isWithin = sum >= least && sum <= most;
+  if (!isWithin && !saturates) return 'unmet';
+  return NEXT.pointToAll(Buffer.from(`${isWithin ? sum : sum < least ? least : most}`));
 }
 
 /** Parses a value as a signed 64-bit integer in canonical decimal; undefined otherwise, as for `007` or ` 7`. */
@@ -80,13 +131,21 @@ export function numberOf(value: Uint8Array): bigint | undefined {
   return number >= NUMBER_MIN && number <= NUMBER_MAX ? number : undefined;
 }
 
-function deadlineOf(expiry: ChangeExpiry, heldMs: number): number {
-  switch (expiry.kind) {
-    case 'keep':
-      return heldMs;
-    case 'never':
-      return 0;
-    case 'at':
-      return expiry.unlessSet && heldMs !== 0 ? heldMs : expiry.ms;
-  }
+const HEAD = new SerialHead();
+const VALUE = new Span();
+const CHANGE = new Change();
+
+/** `applyChangeTo` for a private copy of a key, as a transaction or script has it. */
+export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): Changed {
+  HEAD.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
+  HEAD.expiresAtMs = content.expiresAtMs;
+  HEAD.stampCounter = content.stamp.counter;
+  HEAD.stampNode = content.stamp.node;
+  if (content.value === undefined) VALUE.clear();
+  else VALUE.pointToAll(content.value);
+  const kind = applyChangeTo(HEAD, VALUE, CHANGE.load(change), valueBytesMax);
+  if (kind !== 'applied') return { kind };
+  const isWhole = VALUE.bytes !== SUMS;
+  const value = HEAD.content !== SerialContent.value ? undefined : isWhole ? VALUE.subarray() : VALUE.copy();
+  return { kind, value, expiresAtMs: HEAD.expiresAtMs };
 }

@@ -7,3 +7,5 @@
 export const FORMAT_FIRST = 1;
 /** The highest format that this version can read and write. */
 export const FORMAT_HIGHEST = 2;
+/** From this format on, proposals travel on the streams, keys are opened without Prepare, and owners agree on purges. */
+export const FORMAT_SERIAL_STREAMS = 2;

@@ -130,7 +130,7 @@ export const COUNTER_ENTRIES_OPENED_MAX = 1024;
 /** Interval between two steps of a comparison. */
 export const AUDIT_TICK_MS = 100;
 
-/** Minimum duration of a comparison of all partitions. Purges wait for it. */
+/** Minimum duration of a comparison of all partitions. */
 export const AUDIT_CYCLE_MS = 2000;
 
 /**
@@ -233,14 +233,42 @@ export const SCAN_PARTITIONS_MAX = 64;
 /** Versions in the partitions of one reply, about: as many as the slices of one page have. */
 export const SCAN_REPLY_VERSIONS = 8192;
 
-/** Keys walked over in one tick to purge, one partition excepted: at 30 ns each half a millisecond. */
+/** The pace of purges, which simulations raise. The short times apply while memory is short. */
+export interface PurgePace {
+  /** How often a node looks for partitions to purge. */
+  readonly tickMs: number;
+  /** A partition is purged at most this often, since each purge takes messages and a record. */
+  readonly intervalMs: number;
+  readonly intervalShortMs: number;
+  /** A purge covers stamps of this age. By then nearly all writes have reached all owners, and their rounds have ended. */
+  readonly ageMs: number;
+  /**
+   * A deleted or expired serial key that remembers operations stays until they are this old, so that retries and
+   * `resolve` find them. The short time is a client's default timeout.
+   */
+  readonly remembersMs: number;
+  readonly remembersShortMs: number;
+}
+export const PURGE_PACE: PurgePace = {
+  tickMs: 100,
+  intervalMs: 2000,
+  intervalShortMs: 500,
+  ageMs: 1000,
+  remembersMs: 30_000,
+  remembersShortMs: 2000,
+};
+/** Keys that a node surveys in one tick, one partition excepted: with the erasure 100 ns each, so 2 % of a core. */
 export const PURGE_KEYS_PER_TICK = 16_384;
+/**
+ * Each deletion and expiring value that is written pays for the survey of this many more keys. So purging keeps up with
+ * any rate of writes, and at most a quarter of the keys wait for it.
+ */
+export const PURGE_KEYS_PER_MORTAL = 4;
+/** Partitions whose purge a node runs at once. */
+export const PURGE_ROUNDS_MAX = 128;
+/** Surveys in one purge. At full load a quarter of the buckets differ in each, by writes in flight. */
+export const PURGE_ATTEMPTS_MAX = 10;
 
-/** A partition is purged at most this often: each purge is a record in the log. */
-export const PURGE_INTERVAL_MS = 2000;
-
-/** Expired values are purged only after this long, since a coordinator whose clock is behind still shows them. */
-export const EXPIRED_PURGE_AFTER_MS = 60_000;
 /** Backups that a node serves at once. Each keeps the segments of its snapshot from being compacted. */
 export const SNAPSHOTS_MAX = 2;
 
@@ -280,6 +308,10 @@ export function entriesSlack(entriesMax: number): number {
  * Slots of the index looked at for expired values in one tick: 100 ns each at worst, 0.4 ms; a million keys take 6 s.
  */
 export const EXPIRY_SLOTS_PER_TICK = 4096;
+/** Expired values that a node deletes in one tick, ahead of their purge: 25,000 a second. */
+export const EXPIRY_REMOVED_PER_TICK = 512;
+/** A deletion frees most of a longer record at once. A shorter one waits for its purge. */
+export const EXPIRED_LONG_BYTES = 256;
 
 /** The scrub verifies all memory and files within this time, unless that exceeds its highest rate. */
 export const SCRUB_CYCLE_MS = 20_000;
@@ -327,11 +359,13 @@ export const CONFLICTS_PER_SECOND_MAX = 32;
 /** Conflicts explain why a value is gone. They are dropped after a day, so that old values do not stay visible. */
 export const CONFLICT_AGE_MS_MAX: number = 24 * 3_600_000;
 
-/** Operations in one round. Together with the id of an adopted plain version they must fit `SERIAL_REMEMBERED`. */
-export const SERIAL_BATCH_MAX = 48;
+/** Operations in one round, which takes 0.2 ms to make. */
+export const SERIAL_BATCH_MAX = 1024;
+/** Those among them that have an id. A key remembers four such rounds at most. */
+export const SERIAL_BATCH_IDS_MAX = 255;
 /**
  * Operations that a serial key usually remembers (63 × 28 bytes = 1.7 KiB), and how many more for each waiting one.
- * `SerialCoordinator.remembers` explains the whole rule.
+ * `serial/memory.ts` explains the whole rule.
  */
 export const SERIAL_REMEMBERED = 63;
 export const SERIAL_REMEMBERED_PER_WAITING = 4;
@@ -347,8 +381,11 @@ export const SERIAL_COPIES_MS = 10_000;
  * That is enough for one key with hundreds of writers, which has a few hundred rounds a second.
  */
 export const SERIAL_COPIES_OPERATIONS_PER_SWEEP = 24_000;
-/** Operations that wait for one key's rounds at a node: 20 rounds of a full batch; one more is refused. */
-export const SERIAL_WAITING_MAX = 1024;
+/** Operations that wait for one key's rounds at a node: 32 rounds if all have an id; one more is refused. */
+export const SERIAL_WAITING_MAX = 8192;
+/** Idle operations, and drivers, that a node keeps for reuse: 1 KB each as a rule, and a buffer of this size at most. */
+export const SERIAL_POOLED_MAX = 4096;
+export const SERIAL_POOLED_BYTES_MAX = 2048;
 /**
  * Bytes of values in unanswered serial operations above which no further one begins. The coordinator and the forwarder
  * each have this limit, as reads have `READ_VALUES_BYTES_MAX`.
@@ -364,8 +401,10 @@ export const SERIAL_EARLY_MAX = 4096;
  * values. A hundred thousand short ones fit.
  */
 export const ORDER_WAITING_BYTES_MAX: number = 64 * 1024 * 1024;
-/** Keys whose promise this node keeps for its next round: about 150 bytes each, so 10 MB. */
-export const SERIAL_KEPT_PROMISES_MAX = 65_536;
+/** After a Prepare or a failed round, the operations on that key go to its preferred owner for this long. */
+export const SERIAL_CONTENDED_MS = 1000;
+/** An opening that a majority holds waits at least this long for the other owners: a few syncs of a busy disk. */
+export const SERIAL_OPENING_WAIT_MS = 8;
 /** An outbid proposer waits a random part of a span that doubles from MIN to MAX. A round takes about 1 ms. */
 export const SERIAL_BACKOFF_MS_MIN = 2;
 export const SERIAL_BACKOFF_MS_MAX = 100;
@@ -375,11 +414,7 @@ export const SERIAL_BACKOFF_MS_MAX = 100;
  */
 export const SERIAL_PHASE_MS = 500;
 export const SERIAL_PHASE_MS_MAX = 16_000;
-/** Slots of the index passed in one tick in search of keys to settle: 30 ns each, so 0.1 ms. */
-export const SERIAL_SETTLE_SLOTS_PER_TICK = 4096;
-/** Pause between two walks through all keys. A read never returns an expired value meanwhile, but deletes it. */
-export const SERIAL_SETTLE_REST_MS = 1000;
-/** Keys settled in one tick: each is a round. */
+/** Lagging keys that are settled in one tick: each is a round with a Prepare. */
 export const SERIAL_SETTLE_KEYS_PER_TICK = 8;
 /** Lagging serial keys that are noted at once: usually 200 bytes each, and 4 MiB in all with names of 4 KiB. */
 export const SERIAL_LAGGING_KEYS_MAX = 1024;
@@ -388,11 +423,6 @@ export const SERIAL_LAGGING_KEYS_MAX = 1024;
  * finished (`SERIAL_PHASE_MS`), and so has the round of an owner of earlier rank.
  */
 export const SERIAL_LAGGING_AFTER_MS = 1000;
-/**
- * A state gets its maintenance round after this long, or twice that at most, when its proposer and all retries have
- * ended. A deleted key forgets its operations then (docs/serial.md).
- */
-export const SERIAL_SETTLE_AFTER_MS = 30_000;
 
 /**
  * A log file has at least `storage.segment_size` divided by this, 2 MiB by default, however little data there is. Each

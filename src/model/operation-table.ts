@@ -20,6 +20,7 @@ export type Part =
   | 'acceptor'
   | 'entries'
   | 'comparison'
+  | 'purge'
   | 'log'
   | 'pressure'
   | 'traces'
@@ -89,6 +90,9 @@ const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   auditTable: ['node', 'comparison'],
   auditList: ['node', 'comparison'],
   auditFetch: ['node', 'comparison'],
+  purgeSurvey: ['node', 'purge'],
+  purgeCommit: ['node', 'purge'],
+  purgeWanted: ['node', 'purge'],
   logNames: ['node', 'log'],
   memoryPressure: ['node', 'pressure'],
   trace: ['node', 'traces'],

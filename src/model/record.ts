@@ -38,7 +38,7 @@ export const RecordKind = {
   serial: 5,
   /** One entry of a counter (`counter-entry.ts`). */
   counterEntry: 6,
-  /** As `serial`, for the register of a counter; the key is the counter's name (`serial/register.ts`). */
+  /** As `serial`, for the register of a counter; the key is the counter's name. */
   register: 7,
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];

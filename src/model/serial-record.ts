@@ -1,13 +1,10 @@
 import {
-  compareBallots,
-  compareStamps,
+  NO_BASE,
   SERIAL_FIXED_BYTES,
   SerialContent,
+  SerialHead,
   serialContent,
   serialExpiresAtMs,
-  serialIsVote,
-  serialPromised,
-  serialStamp,
 } from '@memdb/protocol';
 import {
   isConsensus,
@@ -26,6 +23,24 @@ export function serialBodyAt(view: DataView, offset: number): number {
   return Math.min(offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset), view.byteLength - SERIAL_FIXED_BYTES);
 }
 
+/** Reads the state of the serial record at `offset` into `head`, and returns the offset of its operations. Hot. */
+export function readHead(head: SerialHead, view: DataView, offset: number): number {
+  return head.read(view, serialBodyAt(view, offset), recordCounter(view, offset), recordNode(view, offset));
+}
+
+const HEAD = new SerialHead();
+
+/** The state of the serial record at `offset`. The object is shared, so use it at once. Hot. */
+export function headAt(view: DataView, offset: number): SerialHead {
+  readHead(HEAD, view, offset);
+  return HEAD;
+}
+
+/** Whether a state was accepted after a Prepare or in a ballot that continues one, so it is no opening. Hot. */
+export function isFirm(head: SerialHead): boolean {
+  return head.acceptedCounter !== 0 && head.baseContent === NO_BASE;
+}
+
 /** Whether the record at `offset` gives its key a value, expired or not, be the key plain or serial. */
 export function recordHasValue(view: DataView, offset: number): boolean {
   const kind = kindOf(recordKindLength(view, offset));
@@ -39,28 +54,14 @@ export function valueExpiresAtMs(view: DataView, offset: number): number {
   return serialExpiresAtMs(view, serialBodyAt(view, offset));
 }
 
-/**
- * Orders two states of one acceptor for one key: above 0 if the first is the later. Accepted ballot, promise and vote
- * are compared in this order, in which they only ever rise.
- */
-export function compareSerialRecords(view: DataView, offset: number, other: DataView, otherOffset: number): number {
-  const counter = recordCounter(view, offset);
-  const node = recordNode(view, offset);
-  const otherCounter = recordCounter(other, otherOffset);
-  const otherNode = recordNode(other, otherOffset);
-  const accepted = counter - otherCounter || node - otherNode;
-  if (accepted !== 0) return accepted;
+/** What `goneAtMs` returns for a record that is never purged. */
+export const LASTING = -1;
+
+/** From when on the key of a record has no value: 0 for a deletion, else its deadline, or `LASTING`. Hot. */
+export function goneAtMs(kind: number, view: DataView, offset: number): number {
+  if (kind === RecordKind.value) return recordExpiresAtMs(view, offset) || LASTING;
+  if (kind === RecordKind.tombstone) return 0;
+  if (kind !== RecordKind.serial) return LASTING;
   const body = serialBodyAt(view, offset);
-  const otherBody = serialBodyAt(other, otherOffset);
-  const promised = compareBallots(
-    serialPromised(view, body, counter, node),
-    serialPromised(other, otherBody, otherCounter, otherNode),
-  );
-  const vote = promised || Number(serialIsVote(view, body)) - Number(serialIsVote(other, otherBody));
-  if (vote !== 0 || counter !== 0) return vote;
-  // Under a mere promise, a transfer to a joining owner may still replace the plain version.
-  const stamp = serialStamp(view, body, 0, 0);
-  const otherStamp = serialStamp(other, otherBody, 0, 0);
-  const order = compareStamps(stamp.counter, stamp.node, otherStamp.counter, otherStamp.node);
-  return order || serialContent(view, body) - serialContent(other, otherBody);
+  return serialContent(view, body) === SerialContent.value ? serialExpiresAtMs(view, body) || LASTING : 0;
 }

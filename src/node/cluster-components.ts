@@ -9,7 +9,7 @@ import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import { Transfers } from '../cluster/rebalance/transfers.js';
 import { clusterSettingRefusal } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
-import { WATCH_LIMITS } from '../model/limits.js';
+import { PURGE_PACE, WATCH_LIMITS } from '../model/limits.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
 import { ReplicationComponents } from '../server/replication-components.js';
@@ -123,9 +123,10 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     replica,
     clock: ports.clock,
     operationLog: components.operationLog,
-    eviction: config.storage.eviction === 'lru' ? store.bounds : undefined,
+    eviction: config.storage.eviction === 'reject' ? undefined : store.bounds,
     generation: identity.generation,
     operationsMax: config.limits.serialOperationsMax ?? SERIAL_OPERATIONS_MAX,
+    purgePace: config.limits.purge ?? PURGE_PACE,
   });
   const watches = new Watches({
     ...common,
@@ -159,7 +160,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     cursorOf: (member) => replication.cursorOf(member),
     isPending: (partition) => replication.hasPendingIn(partition),
     onReturned: () => replication.onReturned(),
-    onReleased: (partition, node) => replication.audit.onReleased(partition, node),
+    onReleased: (partition, node) => replication.purger.onReleased(partition, node),
   });
   const share =
     part &&

@@ -34,7 +34,7 @@ export interface Limited {
 /** Other programs may fill a disk quickly, and compaction needs space for its copies. */
 const DISK_LEFT_BYTES_MIN = 1e9;
 const NOT_EVICTED =
-  'eviction frees too little, since serial keys, counters, and deletions that a dead node has not confirmed stay';
+  'eviction frees too little, since counters and deletions that a dead node has not confirmed stay, and serial keys unless storage.eviction = "allkeys-lru"';
 
 /** All limits that apply to the node. */
 export function readLimits(node: Limited): Reading[] {
@@ -79,7 +79,7 @@ function entries({ store, evicts }: Limited): Reading | undefined {
 
 function storageRemedy(evicts: boolean): string {
   const raise = 'delete keys, or raise it and restart the node';
-  return evicts ? `${NOT_EVICTED}; ${raise}` : `${raise}; for a cache, set storage.eviction = "lru"`;
+  return evicts ? `${NOT_EVICTED}; ${raise}` : `${raise}; for a cache, set storage.eviction = "lru" or "allkeys-lru"`;
 }
 
 /** The log can address a fixed number of segments. */

@@ -3,7 +3,7 @@ import type { ClusterSettings } from '../config/cluster-settings.js';
 import type { Compression, MemDbConfig } from '../config/config.js';
 import type { KeyRole } from '../config/key-ring.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
-import type { WatchLimits } from '../model/limits.js';
+import type { PurgePace, WatchLimits } from '../model/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { Disk } from '../ports/disk.js';
 import type { HostProcess } from '../ports/host-process.js';
@@ -24,8 +24,9 @@ export interface NodeConfig {
   readonly limits: MemDbConfig['limits'] & {
     /** Most operations that a serial key remembers, 63 to 1023. Not a setting; the simulator lowers it. */
     readonly serialOperationsMax?: number;
-    /** Not a setting either. */
+    /** Not settings either. */
     readonly watch?: WatchLimits;
+    readonly purge?: PurgePace;
   };
 }
 

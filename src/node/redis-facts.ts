@@ -78,7 +78,7 @@ function memoryLimit({ node }: FactSources): number {
 
 /** The nearest name that Redis has. */
 function evictionPolicy({ ports }: FactSources): string {
-  return ports.config.storage.eviction === 'lru' ? 'allkeys-lru' : 'noeviction';
+  return ports.config.storage.eviction === 'reject' ? 'noeviction' : 'allkeys-lru';
 }
 
 /** A size, and the same for people, as in `1.50M`. */

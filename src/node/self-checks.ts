@@ -1,8 +1,9 @@
 import type { Timer, Timers } from '../ports/timers.js';
 import { AddressWatch } from './address-watch.js';
-import type { Limited } from './limit-readings.js';
+import { type Limited, readLimits } from './limit-readings.js';
 import { LimitWatch } from './limit-watch.js';
 import type { NodeOptions } from './options.js';
+import { PurgeOutlook } from './purge-outlook.js';
 import type { NodeComponents } from './recovery.js';
 import type { NodeState } from './status.js';
 
@@ -12,6 +13,9 @@ const CHECK_MS = 1000;
 export class SelfChecks {
   readonly limits: LimitWatch;
   readonly address: AddressWatch;
+  readonly purges: PurgeOutlook;
+  readonly #node: NodeState;
+  readonly #limited: Limited;
   readonly #timers: Timers;
   #timer: Timer | undefined;
 
@@ -21,8 +25,11 @@ export class SelfChecks {
     { store, failures }: NodeComponents,
     ports: Pick<Limited, 'server' | 'redis' | 'connectionsMax'>,
   ) {
-    const evicts = config.storage.eviction === 'lru';
-    this.limits = new LimitWatch({ ...ports, store, evicts, disk, process }, failures, telemetry);
+    const evicts = config.storage.eviction !== 'reject';
+    this.#node = node;
+    this.#limited = { ...ports, store, evicts, disk, process };
+    this.limits = new LimitWatch(this.#limited, failures, telemetry);
+    this.purges = new PurgeOutlook(telemetry);
     this.address = new AddressWatch(node, telemetry);
     this.#timers = timers;
     this.#check();
@@ -34,6 +41,8 @@ export class SelfChecks {
 
   #check(): void {
     this.limits.check();
+    const isBlocked = this.#node.replication?.purger.isBlocked === true;
+    this.purges.check(isBlocked, isBlocked ? readLimits(this.#limited) : []);
     this.address.check();
     this.#timer = this.#timers.start(CHECK_MS, () => this.#check());
   }

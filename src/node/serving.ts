@@ -94,6 +94,8 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     counters: () => cluster()?.replication.counters.replica,
     acceptor: () => admitted()?.replication.serial.acceptor,
     audit: new ComparisonReplica(store, replies),
+    turn,
+    purger: () => cluster()?.replication.purger,
     scanPages: () => cluster()?.replication.scanPages,
     logPages: () => cluster()?.watches.pages,
     onPressure: (member, keys) => cluster()?.replication.onPressure(member, keys),

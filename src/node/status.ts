@@ -1,4 +1,4 @@
-import type { LimitReport, NodeFormats, WireTopology } from '@memdb/protocol';
+import type { LimitReport, NodeFormats, PurgeBlock, WireTopology } from '@memdb/protocol';
 import type { Changes } from '../cluster/changes/changes.js';
 import { rowOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
@@ -33,7 +33,9 @@ export interface NodeState {
   readonly changes: Changes | undefined;
   readonly server: Server | undefined;
   readonly keyspace: Keyspace | undefined;
-  readonly checks: { readonly limits: { report(): LimitReport[] } } | undefined;
+  readonly checks:
+    | { readonly limits: { report(): LimitReport[] }; readonly purges: { readonly block: PurgeBlock | undefined } }
+    | undefined;
   /** Why the node does not serve; undefined while it does. */
   ready(): string | undefined;
 }
@@ -63,6 +65,7 @@ export function nodeStatus(node: NodeState): object {
     storage: store?.stats(),
     keyspace: node.keyspace,
     limits: node.checks?.limits.report() ?? [],
+    purgeBlock: node.checks?.purges.block,
     lastLsn: store?.lastLsn ?? 0,
     durableLsn: store?.durableLsn ?? 0,
     connections: node.server?.sessions.size ?? 0,
@@ -91,7 +94,11 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   telemetry.gauge('keys', 'Keys with a value.', () => store.stats().keys);
   telemetry.gauge('tombstones', 'Keys whose newest version is a deletion.', () => store.stats().tombstones);
   telemetry.gauge('serial_keys', 'Keys that take serial operations.', () => store.serial.keys);
-  telemetry.gauge('serial_tombstones', 'Serial keys without a value: they stay.', () => store.serial.tombstones);
+  telemetry.gauge(
+    'serial_tombstones',
+    'Serial keys without a value that wait for their purge.',
+    () => store.serial.tombstones,
+  );
   telemetry.gauge('expired_keys', 'Values past their deadline that still take memory.', () => store.expired.count);
   telemetry.gauge('accounted_bytes', 'Memory that max_memory counts.', () => store.stats().accountedBytes);
   const records = 'Bytes of records, in memory and in the log alike: live ones, and dead ones that compaction frees.';

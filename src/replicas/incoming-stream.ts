@@ -4,9 +4,7 @@ import {
   Opcode,
   ProtocolError,
   REFUSED_SERIAL,
-  RUN_CATCH_UP,
   runLastLsn,
-  runOptions,
   runSegmentGeneration,
   runSegmentOffset,
   runStreamId,
@@ -19,6 +17,7 @@ import {
   writeStreamAckHeader,
 } from '@memdb/protocol';
 import { STREAM_REFUSALS_HELD_MAX, STREAM_REFUSALS_MAX } from '../model/limits.js';
+import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyTarget } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
 import { StorageError } from '../storage/log/storage-error.js';
@@ -38,16 +37,19 @@ interface Refusal {
 
 /**
  * The receiving end of one peer's stream. It stores each run (a frame of consecutive records), and acknowledges it once
- * it is durable here. A record is refused if a newer version is held; the acknowledgement names it, once that newer
+ * it is durable here, or with a proposal in it synced. A record is refused if a newer version is held; the acknowledgement names it, once that newer
  * version is durable too.
  */
 export class IncomingStream {
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #target: ReplyTarget;
+  readonly #turn: Turn;
   /** For each unacknowledged run: the local LSN that must be durable, and the sender's LSN to acknowledge then. */
   readonly #ownLsns: number[] = [];
   readonly #senderLsns: number[] = [];
+  /** Whether it must be synced too. */
+  readonly #needsSync: boolean[] = [];
   readonly #refusals: Refusal[] = [];
   /** Traced records that were announced and have not arrived yet. */
   #followed: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
@@ -55,7 +57,8 @@ export class IncomingStream {
   #refusedStreamId = -1;
   #lastLsn = 0;
 
-  constructor(store: Store, replies: Replies, target: ReplyTarget) {
+  constructor(store: Store, replies: Replies, target: ReplyTarget, turn: Turn) {
+    this.#turn = turn;
     this.#store = store;
     this.#replies = replies;
     this.#target = target;
@@ -81,6 +84,9 @@ export class IncomingStream {
     }
     this.#ownLsns.push(this.#store.lastLsn);
     this.#senderLsns.push(this.#lastLsn);
+    const needsSync = this.#store.hasIngestedSerial && this.#store.durability === 'interval';
+    this.#needsSync.push(needsSync);
+    if (needsSync) this.#store.syncNow(this.#onSynced);
     if (this.#followed.length !== 0) this.#onFollowed();
     if (this.#store.lastLsn <= this.#store.durableLsn) this.onDurable(this.#store.durableLsn);
   }
@@ -114,8 +120,8 @@ export class IncomingStream {
           end,
           generation: runSegmentGeneration(view, body),
           offset: runSegmentOffset(view, body),
-          skipsHeld: (runOptions(view, body) & RUN_CATCH_UP) !== 0,
-          isJoining: false,
+          source: 'stream',
+          wallMs: this.#turn.wallMs,
         },
         this.#onRefused,
       );
@@ -131,13 +137,17 @@ export class IncomingStream {
   /** The log of this node is durable up to `lsn`. */
   onDurable(lsn: number): void {
     let count = 0;
-    while (count < this.#ownLsns.length && this.#ownLsns[count] <= lsn) count++;
+    const { syncedLsn } = this.#store;
+    while (count < this.#ownLsns.length && this.#ownLsns[count] <= (this.#needsSync[count] ? syncedLsn : lsn)) count++;
     if (count === 0) return;
     const acknowledged = this.#senderLsns[count - 1];
     this.#ownLsns.splice(0, count);
     this.#senderLsns.splice(0, count);
+    this.#needsSync.splice(0, count);
     this.#acknowledge(acknowledged);
   }
+
+  readonly #onSynced = (): void => this.onDurable(this.#store.durableLsn);
 
   readonly #onRefused = (lsnLow: number, counter: number, node: number, serial: boolean): void => {
     // A record has only the low half of its LSN. The high half follows from the run's last LSN.
@@ -151,6 +161,7 @@ export class IncomingStream {
     this.#refusedStreamId = -1;
     this.#ownLsns.length = 0;
     this.#senderLsns.length = 0;
+    this.#needsSync.length = 0;
     this.#refusals.length = 0;
   }
 

@@ -143,7 +143,7 @@ export abstract class WriteQueues {
   }
 
   /** The lowest LSN of a write that waits for these owners; infinity when there is none. Hot. */
-  protected oldestLsnOf({ index }: ReplicaSet): number {
+  oldestLsnOf({ index }: ReplicaSet): number {
     let lowest = Number.POSITIVE_INFINITY;
     for (let lane = index * CONSISTENCIES; lane < (index + 1) * CONSISTENCIES; lane++) {
       const queue = this.queues[lane];

@@ -10,10 +10,12 @@ import {
   frameOpcode,
   markUnknown,
   Opcode,
+  OutgoingBuffer,
   RequestOption,
   replaceDeadlineByTtl,
   STAMP_BYTES,
   TraceAbout,
+  viewOf,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { HashChains } from '../model/hash-chains.js';
@@ -33,16 +35,28 @@ export interface ForwarderOptions {
   readonly traces: Traces;
 }
 
-/** Extra arguments for a serial operation. If its owner is lost, it goes on under the same id at another one. */
-interface SerialForwarding {
+/** What the forwarder needs to know of a serial operation. */
+export interface SerialForwarded extends Omit<Asker, 'target'> {
+  readonly target: ReplyTarget | undefined;
+  readonly hash: number;
+  readonly isWrite: boolean;
   /** It may have been applied already, so no refusal may say `not-applied`. */
   readonly isRepeated: boolean;
-  /** If given, it is called when the owner is lost, and no other owner is tried. */
-  readonly resume: (() => void) | undefined;
+}
+
+/** Sends serial operations through the forwarder. If an owner is lost, they go on under the same id at another one. */
+export interface SerialSender<Operation> {
+  /** Appends the body of the request. */
+  write(operation: Operation, out: OutgoingBuffer): void;
+  /** The client has got its reply; `isAnswered` if that was no error. */
+  onEnded(operation: Operation, isAnswered: boolean): void;
+  /** The node at which the operation can go on if `lost` fails, maybe this one; 0 for none. */
+  nextOwner(operation: Operation, lost: number): number;
+  onLost(operation: Operation, next: number): void;
 }
 
 /** A slot for a forwarded request; it is free while `target` is undefined. */
-export interface Forwarded {
+export interface Forwarded<Operation> {
   readonly slot: number;
   target: ReplyTarget | undefined;
   /** Counts the uses of the slot, so that a late reply to an earlier use is recognized. */
@@ -52,20 +66,17 @@ export interface Forwarded {
   member: number;
   hash: number;
   /** See `HashChains`. */
-  following: Forwarded | undefined;
+  following: Forwarded<Operation> | undefined;
   deadlineMs: number;
   owners: Uint16Array | undefined;
-  /** Kept for reads and serial operations, which may be sent again to another owner. */
+  /** Kept for a plain read, which may be sent again to another owner. */
   body: Uint8Array | undefined;
   /** Length of the body, kept or not. */
   bytes: number;
   /** Sequence number, so that requests keep their order when they move to another owner. */
   order: number;
-  isSerial: boolean;
-  /** It was sent to another owner before, so it may be applied even if this owner refuses it. */
-  isRepeated: boolean;
-  /** Continues a serial operation on this node when the other one is lost. */
-  resume: (() => void) | undefined;
+  /** Set for a serial operation. */
+  operation: Operation | undefined;
 }
 
 /** Requests forwarded at once: a slot number is the low half of the correlation id. */
@@ -95,19 +106,22 @@ const DECIDED: ReadonlySet<number> = new Set([
  * A plain write that was sent is never sent again, because its first copy may be late and hide a newer write of another
  * client (docs/design/quorum.md#a-sent-write-is-never-sent-again). Reads fail over freely.
  */
-export class Forwarder {
+export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
+  /** Set once, before the first serial operation. */
+  sender!: SerialSender<Operation>;
   readonly #options: ForwarderOptions;
-  readonly #slots: Forwarded[] = [];
+  readonly #slots: Forwarded<Operation>[] = [];
   readonly #free: number[] = [];
   /** Unanswered requests by the hash of their key. */
-  readonly underWay: HashChains<Forwarded> = new HashChains(BUCKETS);
+  readonly underWay: HashChains<Forwarded<Operation>> = new HashChains(BUCKETS);
   /** How many of them are serial operations. */
   serialUnderWay = 0;
   /** By member: when it was last heard, and for how many sweeps since then it has owed an answer. */
   readonly #silences: ({ readonly heardMs: number; readonly sweeps: number } | undefined)[] = [];
   #order = 0;
-  /** Size of all kept bodies. */
-  #bodyBytes = 0;
+  /** Size of the bodies of the serial operations, and the buffer in which each is encoded. */
+  #serialBytes = 0;
+  readonly #body: OutgoingBuffer = new OutgoingBuffer();
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
@@ -123,37 +137,59 @@ export class Forwarder {
   }
 
   /** Sends a request with this body, on a key with this hash, to the first of `owners` that can be reached. */
-  forward(asker: Asker, owners: Uint16Array, hash: number, body: Uint8Array, serial?: SerialForwarding): void {
-    const { target, opcode, correlation, deadlineMs } = asker;
-    const isSerial = serial !== undefined;
-    const isRepeated = serial?.isRepeated === true;
+  forward(asker: Asker, owners: Uint16Array, hash: number, body: OutgoingBuffer): void {
+    const { target, opcode, correlation } = asker;
     const member = this.choose(owners);
-    const slot = this.#free.pop() ?? this.#newSlot();
-    const write = !isRead(opcode);
-    // Reads carry no value, so the limit does not apply to them.
-    const isFull = isSerial && write && this.#bodyBytes > SERIAL_VALUES_BYTES_MAX;
-    if (member === 0 || slot === -1 || isFull) {
-      if (slot !== -1) this.#free.push(slot);
-      this.#refuse(target, opcode, correlation, isRepeated, member === 0 ? NO_OWNER : TOO_MANY);
+    const forwarded = member === 0 ? undefined : this.#take(asker, target, hash, body.end);
+    if (forwarded === undefined) {
+      this.#refuse(target, opcode, correlation, false, member === 0 ? NO_OWNER : TOO_MANY);
       return;
     }
+    forwarded.owners = owners;
+    if (isRead(opcode)) forwarded.body = body.bytes.slice(0, body.end);
+    this.#send(forwarded, member, body.bytes, body.view);
+  }
+
+  /** Sends a serial operation to `member`; 0 stands for none that can be reached. Hot. */
+  forwardSerial(operation: Operation, member: number): void {
+    const { target, opcode, correlation, hash, isWrite, isRepeated } = operation;
+    const body = this.#body;
+    this.sender.write(operation, body);
+    // Reads carry no value, so the limit does not apply to them.
+    const mayGo = target !== undefined && member !== 0 && !(isWrite && this.#serialBytes > SERIAL_VALUES_BYTES_MAX);
+    const forwarded = mayGo ? this.#take(operation, target, hash, body.end) : undefined;
+    if (forwarded === undefined) {
+      if (target !== undefined)
+        this.#refuse(target, opcode, correlation, isWrite && isRepeated, member === 0 ? NO_OWNER : TOO_MANY);
+      this.sender.onEnded(operation, false);
+    } else {
+      forwarded.operation = operation;
+      this.serialUnderWay++;
+      this.#serialBytes += body.end;
+      this.#send(forwarded, member, body.bytes, body.view);
+    }
+    body.clearAndShrink();
+  }
+
+  /** Fills a free slot; undefined if there is none. */
+  #take(
+    { opcode, correlation, deadlineMs }: Omit<Asker, 'target'>,
+    target: ReplyTarget,
+    hash: number,
+    bytes: number,
+  ): Forwarded<Operation> | undefined {
+    const slot = this.#free.pop() ?? this.#newSlot();
+    if (slot === -1) return undefined;
     const forwarded = this.#slots[slot];
     forwarded.target = target;
     forwarded.hash = hash;
     forwarded.opcode = opcode;
     forwarded.correlation = correlation;
     forwarded.deadlineMs = deadlineMs;
-    forwarded.owners = owners;
-    forwarded.isSerial = isSerial;
-    if (isSerial) this.serialUnderWay++;
-    forwarded.body = write && !isSerial ? undefined : body.slice();
-    this.#bodyBytes += forwarded.body?.length ?? 0;
-    forwarded.bytes = body.length;
-    forwarded.isRepeated = isRepeated;
+    forwarded.bytes = bytes;
     forwarded.order = ++this.#order;
-    forwarded.resume = serial?.resume;
     this.underWay.add(forwarded);
-    this.#send(forwarded, member, body);
+    return forwarded;
   }
 
   /** A reply of an owner to a forwarded request. */
@@ -165,39 +201,43 @@ export class Forwarder {
     const { target } = forwarded;
     const bodyBytes = end - start - FRAME_HEADER_BYTES;
     const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires);
-    this.#release(forwarded);
+    const isRepeated = mayBeApplied(forwarded);
+    this.#end(forwarded, (flags & Flag.error) === 0);
     if (target.closed) {
       target.inflight--;
       return;
     }
     const saturation = (flags & Flag.error) === 0 && bodyBytes > CHANGE_REPLY_BYTES_MAX ? target.saturation : undefined;
     if (saturation !== undefined) {
-      this.#refuse(target, forwarded.opcode, forwarded.correlation, forwarded.isRepeated, saturation);
+      this.#refuse(target, forwarded.opcode, forwarded.correlation, isRepeated, saturation);
       return;
     }
     const at = this.#options.replies.begin(target, forwarded.opcode, flags, forwarded.correlation, bodyBytes);
     const { out } = target;
     copyBytes(out.bytes, out.view, at, bytes, view, start + FRAME_HEADER_BYTES, bodyBytes);
-    if (!forwarded.isRepeated || (flags & Flag.error) === 0) return;
+    if (!isRepeated || (flags & Flag.error) === 0) return;
     if (!DECIDED.has(out.view.getUint16(at, true))) markUnknown(out.view, at);
   }
 
   /** The link to a member went down. Reads and serial operations fail over; plain writes end as `unknown`. */
   onLost(member: number): void {
     for (const forwarded of this.#sentTo(member)) {
-      const { opcode, isSerial, owners = NO_OWNERS } = forwarded;
-      if (this.#failOver(forwarded, this.choose(owners, member))) continue;
-      this.#fail(forwarded, isRead(opcode) ? LOST_READ : isSerial ? SERIAL_UNKNOWN : LOST_WRITE);
+      const { opcode, operation, owners = NO_OWNERS } = forwarded;
+      const next = operation === undefined ? this.choose(owners, member) : this.sender.nextOwner(operation, member);
+      if (this.#failOver(forwarded, next)) continue;
+      this.#fail(forwarded, isRead(opcode) ? LOST_READ : operation === undefined ? LOST_WRITE : SERIAL_UNKNOWN);
     }
   }
 
   /** Fails the requests that are past their deadline. Those that may be repeated leave an owner that is silent. */
   sweep(nowMs: number): void {
+    if (this.underWay.size === 0) return;
     /** By member: the bytes of the requests that it owes an answer. */
     const awaited = new Map<number, number>();
     for (const forwarded of this.#slots) {
-      const { target, deadlineMs, member, opcode, isSerial, bytes } = forwarded;
+      const { target, deadlineMs, member, opcode, operation, bytes } = forwarded;
       if (target === undefined) continue;
+      const isSerial = operation !== undefined;
       if (deadlineMs > nowMs) awaited.set(member, (awaited.get(member) ?? 0) + bytes);
       else this.#fail(forwarded, isRead(opcode) ? TIMEOUT_READ : isSerial ? SERIAL_UNKNOWN : TIMEOUT_WRITE);
     }
@@ -208,32 +248,28 @@ export class Forwarder {
       this.#silences[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
       if (this.answers(member)) continue;
       for (const forwarded of this.#sentTo(member)) {
-        this.#failOver(forwarded, forwarded.owners?.find((owner) => this.answers(owner)) ?? 0);
+        const { operation, owners = NO_OWNERS } = forwarded;
+        const next = operation === undefined ? this.choose(owners, member) : this.sender.nextOwner(operation, member);
+        if (!this.#isSilent(next)) this.#failOver(forwarded, next);
       }
     }
   }
 
   /** The unanswered requests to a member, in their order. */
-  #sentTo(member: number): Forwarded[] {
+  #sentTo(member: number): Forwarded<Operation>[] {
     const sent = this.#slots.filter((forwarded) => forwarded.target !== undefined && forwarded.member === member);
     return sent.sort((a, b) => a.order - b.order);
   }
 
   /** Continues a read or serial operation on this node, or at `next`. False if that is not possible. */
-  #failOver(forwarded: Forwarded, next: number): boolean {
-    const { body, resume, isSerial, opcode } = forwarded;
-    if (resume !== undefined) {
+  #failOver(forwarded: Forwarded<Operation>, next: number): boolean {
+    const { body, operation } = forwarded;
+    if (next === 0) return false;
+    if (operation !== undefined) {
       this.#release(forwarded);
-      resume();
-      return true;
-    }
-    if (body === undefined || next === 0) return false;
-    if (isSerial && !isRead(opcode)) {
-      body[1] |= RequestOption.repeated;
-      forwarded.isRepeated = true;
-    }
-    this.#send(forwarded, next, body);
-    return true;
+      this.sender.onLost(operation, next);
+    } else if (body !== undefined) this.#send(forwarded, next, body, viewOf(body));
+    return operation !== undefined || body !== undefined;
   }
 
   #refuse(target: ReplyTarget, opcode: number, correlation: number, isRepeated: boolean, error: ReplyError): void {
@@ -257,9 +293,7 @@ export class Forwarder {
       body: undefined,
       bytes: 0,
       order: 0,
-      isSerial: false,
-      isRepeated: false,
-      resume: undefined,
+      operation: undefined,
     });
     return this.#slots.length - 1;
   }
@@ -271,7 +305,7 @@ export class Forwarder {
   isUnderWay(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
     for (let earlier = this.underWay.first(hash); earlier !== undefined; earlier = earlier.following) {
       if (earlier.hash !== hash || earlier.target?.session !== session) continue;
-      const isSameRoute = earlier.member === member && earlier.isSerial === isSerial;
+      const isSameRoute = earlier.member === member && (earlier.operation !== undefined) === isSerial;
       if (isRead(earlier.opcode) ? isWrite : !(isSameRoute && (isWrite || isSerial))) return true;
     }
     return false;
@@ -298,10 +332,10 @@ export class Forwarder {
     );
   }
 
-  #send(forwarded: Forwarded, member: number, body: Uint8Array): void {
+  #send(forwarded: Forwarded<Operation>, member: number, bytes: Uint8Array, view: DataView): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) {
-      this.#fail(forwarded, forwarded.isRepeated ? SERIAL_UNKNOWN : NO_OWNER);
+      this.#fail(forwarded, mayBeApplied(forwarded) ? SERIAL_UNKNOWN : NO_OWNER);
       return;
     }
     forwarded.use = (forwarded.use + 1) & 0xffff;
@@ -313,8 +347,8 @@ export class Forwarder {
       trace.mark(`sent to node ${member}`);
       this.#options.traces.tell(member, trace, TraceAbout.forwarded, correlation);
     }
-    const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, body.length);
-    link.out.bytes.set(body, at);
+    const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, forwarded.bytes);
+    copyBytes(link.out.bytes, link.out.view, at, bytes, view, 0, forwarded.bytes);
     // An owner of an older release cannot tell the time of expiry, so it is not asked to.
     const mayTell = forwarded.opcode === Opcode.get || forwarded.opcode === Opcode.quorumGet;
     if (mayTell && (link.features & Feature.deadline) === 0) link.out.bytes[at + 1] &= ~RequestOption.deadline;
@@ -323,22 +357,35 @@ export class Forwarder {
     }
   }
 
-  #fail(forwarded: Forwarded, error: ReplyError): void {
+  #fail(forwarded: Forwarded<Operation>, error: ReplyError): void {
     const { target, opcode, correlation } = forwarded;
-    this.#release(forwarded);
+    this.#end(forwarded, false);
     if (target !== undefined) this.#options.replies.error(target, opcode, correlation, error);
   }
 
-  #release(forwarded: Forwarded): void {
+  #end(forwarded: Forwarded<Operation>, isAnswered: boolean): void {
+    const { operation } = forwarded;
+    this.#release(forwarded);
+    if (operation !== undefined) this.sender.onEnded(operation, isAnswered);
+  }
+
+  #release(forwarded: Forwarded<Operation>): void {
     this.underWay.remove(forwarded);
     forwarded.target = undefined;
     forwarded.owners = undefined;
-    if (forwarded.isSerial) this.serialUnderWay--;
-    this.#bodyBytes -= forwarded.body?.length ?? 0;
+    if (forwarded.operation !== undefined) {
+      this.serialUnderWay--;
+      this.#serialBytes -= forwarded.bytes;
+    }
     forwarded.body = undefined;
-    forwarded.resume = undefined;
+    forwarded.operation = undefined;
     this.#free.push(forwarded.slot);
   }
+}
+
+/** Whether the request was sent to another owner before, so that it may be applied even if this one refuses it. */
+function mayBeApplied({ operation }: Forwarded<SerialForwarded>): boolean {
+  return operation?.isWrite === true && operation.isRepeated;
 }
 
 const NO_OWNER: ReplyError = refusal(

@@ -114,6 +114,11 @@ export class Traces {
     writeTrace(link.out.view, at, { ...id, about, opcode, selector, keyHash, place });
   }
 
+  /** Tells a member that a question to its acceptor belongs to a traced operation. */
+  followRound(member: number, trace: Trace): void {
+    this.tell(member, trace, TraceAbout.round, 0);
+  }
+
   /** Traces the write that was just appended, unless it was refused: each acknowledgement of it is a stage. */
   followWrite(trace: Trace, set: ReplicaSet): void {
     const { self, store } = this.#options;

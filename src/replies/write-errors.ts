@@ -18,21 +18,20 @@ export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet):
   );
 }
 
+const OR_EVICT = 'or set storage.eviction: "lru" evicts plain keys, and "allkeys-lru" serial keys too';
+
 export const NO_ROOM: Record<'busy' | 'disk-full' | 'memory-full', ReplyError> = {
   busy: refusal('overloaded', 'the next log segment is still being prepared; try again in a moment'),
   'disk-full': refusal(
     'storage-full',
     'the disk of this node is full: free space under node.data_dir; writing resumes by itself',
   ),
-  'memory-full': refusal(
-    'memory-full',
-    'storage.max_memory is reached: delete data, raise it, or set storage.eviction = "lru", which evicts plain keys',
-  ),
+  'memory-full': refusal('memory-full', `storage.max_memory is reached: delete data, raise it, ${OR_EVICT}`),
 };
 
 export const ENTRIES_FULL: ReplyError = refusal(
   'memory-full',
-  'storage.max_entries is reached: delete keys, raise it, or set storage.eviction = "lru", which evicts plain keys',
+  `storage.max_entries is reached: delete keys, raise it, ${OR_EVICT}`,
 );
 
 export const LEASE_SHORT: ReplyError = refusal(

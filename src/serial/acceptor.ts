@@ -5,6 +5,7 @@ import {
   decodeSerialRead,
   encodeSerialAnswer,
   FRAME_HEADER_BYTES,
+  fillSerialHead,
   frameCorrelation,
   frameCounter,
   frameOpcode,
@@ -17,6 +18,7 @@ import {
   REGISTER_NUMBER_BYTES,
   type SerialAnswer,
   SerialContent,
+  SerialHead,
   type SerialState,
   viewOf,
 } from '@memdb/protocol';
@@ -26,6 +28,7 @@ import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { NO_ROOM } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
+import type { Ballots } from './ballots.js';
 
 /** Called with an answer once the state that it reports is on disk, or with an error. */
 export type OnAnswer = (answer: SerialAnswer | ReplyError) => void;
@@ -35,16 +38,24 @@ export function isReplyError(answer: SerialAnswer | ReplyError): answer is Reply
 }
 
 /**
- * This node as an acceptor (docs/design/serial-keys.md#rounds). Promises and accepted states are on disk before it
+ * This node as the acceptor of frames (docs/design/serial-keys.md#rounds); `SerialIntake` is that of records. Promises and accepted states are on disk before it
  * answers. A node without a disk gets a new identity at each start, so it is never asked about promises that it forgot.
  */
 export class SerialAcceptor {
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #hashSeed: number;
-  readonly #turn: Pick<Turn, 'wallMs'>;
+  readonly #turn: Pick<Turn, 'wallMs' | 'nowMs'>;
+  readonly #ballots: Ballots;
 
-  constructor(store: Store, replies: Replies, hashSeed: number, turn: Pick<Turn, 'wallMs'>) {
+  constructor(
+    store: Store,
+    replies: Replies,
+    hashSeed: number,
+    turn: Pick<Turn, 'wallMs' | 'nowMs'>,
+    ballots: Ballots,
+  ) {
+    this.#ballots = ballots;
     this.#turn = turn;
     this.#store = store;
     this.#replies = replies;
@@ -73,18 +84,25 @@ export class SerialAcceptor {
       if (namespace === Namespace.counter && !isRegisterState(proposal)) {
         throw new ProtocolError('bad-request', body, 'the state of a register is malformed');
       }
+      if (proposal.base !== undefined) throw new ProtocolError('bad-request', body, 'an opening travels on a stream');
       this.accept(namespace, this.#hashOf(namespace, key), key, proposal, answer);
     }
   }
 
-  /** Shows a client this node's state of a key. It is for diagnosis, so the epoch does not matter. */
+  /**
+   * Shows a client this node's state of a key. It is for diagnosis, so the epoch does not matter. The state is sent in
+   * format 1, which every client reads.
+   */
   inspect(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
     const { namespace, key } = decodeSerialRead(bytes, view, start + FRAME_HEADER_BYTES, end);
     this.read(namespace, this.#hashOf(namespace, key), key, (given) => {
       const opcode = Opcode.serialRead;
       if (isReplyError(given)) this.#replies.error(target, opcode, correlation, given);
-      else this.#replies.report(target, opcode, correlation, encodeSerialAnswer(given));
+      else if (given.kind === 'state') {
+        const state = { ...given.state, forgottenRetries: undefined, base: undefined };
+        this.#replies.report(target, opcode, correlation, encodeSerialAnswer({ kind: 'state', state }));
+      }
     });
   }
 
@@ -100,11 +118,13 @@ export class SerialAcceptor {
   prepare(namespace: number, hash: number, key: Uint8Array, ballot: Ballot, answer: OnAnswer): void {
     const held = this.#stateOf(namespace, hash, key);
     const state = ownSerialState(held);
-    const next = promise(state, ballot);
-    if (next === undefined) this.#refuse(state, answer);
+    const floor = this.#store.serial.floorOf(namespace, hash);
+    const next = promise(state, ballot, floor.serial?.counter);
+    this.#ballots.contend(hash, this.#turn.nowMs);
+    if (next === undefined) this.#refuse(state, floor.serial?.counter, answer);
     else if (this.#keep(namespace, hash, key, next, state, answer)) {
-      const told = this.#told(next);
-      this.#whenSynced(() => answer({ kind: 'state', state: told }));
+      const told = { kind: 'state', state: this.#told(next) } as const;
+      this.#whenSynced(() => answer(floor.serial === undefined ? told : { ...told, floor }));
     }
   }
 
@@ -120,9 +140,12 @@ export class SerialAcceptor {
       const next = acceptAgain(state, proposal);
       if (next !== undefined && !this.#keep(namespace, hash, key, next, state, answer)) return;
     } else {
-      const next = accept(state, proposal);
+      const floor = this.#store.serial.floorOf(namespace, hash).serial?.counter;
+      // Unlike a record on a stream, this proposal may be in no log, so a purge has not waited for it.
+      const isClosed = this.#ballots.isClosed(hash, proposal.accepted.counter, fillSerialHead(new SerialHead(), state));
+      const next = isClosed && namespace === Namespace.key ? undefined : accept(state, proposal, floor);
       if (next === undefined) {
-        this.#refuse(state, answer);
+        this.#refuse(state, floor, answer);
         return;
       }
       if (!this.#keep(namespace, hash, key, next, state, answer)) return;
@@ -131,7 +154,8 @@ export class SerialAcceptor {
   }
 
   /** The promise that causes the refusal is synced too before it is reported. */
-  #refuse({ promised }: SerialState, answer: OnAnswer): void {
+  #refuse(state: SerialState, floor: number | undefined, answer: OnAnswer): void {
+    const promised = state.promised.counter === 0 ? { ...state.promised, counter: floor ?? 0 } : state.promised;
     this.#whenSynced(() => answer({ kind: 'refused', promised }));
   }
 

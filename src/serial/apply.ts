@@ -1,289 +1,179 @@
-import {
-  compareBallots,
-  Namespace,
-  NO_OPERATIONS,
-  type OperationId,
-  operationIdOfStamp,
-  packOperations,
-  Resolution,
-  SerialContent,
-  type SerialState,
-  SerialVerdict,
-  type WireStamp,
-} from '@memdb/protocol';
-import { applyChange } from '../model/apply-change.js';
-import { changeResult, contentOf, knownChange, refusedChange } from './change-results.js';
-import { isSerialWrite, type SerialOperation, type SerialResult } from './operation.js';
-import { packRegister, REGISTER_MAX, REGISTER_MIN, registerBytes, registerValue } from './register.js';
-import { type Kept, RememberedOperations } from './remembered-operations.js';
+import { NO_BASE, Resolution, SerialContent, SerialHead, SerialVerdict } from '@memdb/protocol';
+import { applyChangeTo } from '../model/apply-change.js';
+import { NUMBER_MAX, NUMBER_MIN, Tells } from '../model/change.js';
+import type { LamportClock } from '../model/lamport-clock.js';
+import { Span } from '../model/span.js';
+import type { SerialDraft } from './draft.js';
+import type { SerialOperation } from './operation.js';
 
-const NO_VALUE = new Uint8Array(0);
-const NO_STAMP: WireStamp = { counter: 0, node: 0 };
+/** Gives new versions their stamps. The clock is above the draft's stamp, and its lease covers the round. */
+export interface Stamper {
+  readonly self: number;
+  readonly lamport: LamportClock;
+}
 
-/**
- * The state from which a round starts. If nothing was accepted yet, `base` is the newest plain version, and its stamp
- * is remembered as the id of an applied operation. Otherwise that write could be applied, overwritten, and applied
- * again (docs/design/serial-keys.md#a-promise-refuses-plain-writes). A value that has expired at `wallMs` is deleted.
- */
-export function adopt(base: SerialState, wallMs: number, stamp: () => WireStamp): SerialState {
-  let state = base;
-  if (base.accepted.counter === 0) {
-    const isVersion = base.content !== SerialContent.never;
-    const operations = isVersion
-      ? packOperations([{ id: operationIdOfStamp(base.stamp), stamp: base.stamp, verdict: SerialVerdict.applied }])
-      : NO_OPERATIONS;
-    state = { ...base, forgotten: 0, operations };
-  }
-  if (state.expiresAtMs === 0 || state.expiresAtMs > wallMs) return state;
-  return { ...state, content: SerialContent.tombstone, value: NO_VALUE, expiresAtMs: 0, stamp: stamp() };
+/** Deletes the value if it has expired at `wallMs`. Hot. */
+export function expire(draft: SerialDraft, wallMs: number, { self, lamport }: Stamper): void {
+  const { head } = draft;
+  if (head.expiresAtMs === 0 || head.expiresAtMs > wallMs) return;
+  head.content = SerialContent.tombstone;
+  head.expiresAtMs = 0;
+  draft.value.length = 0;
+  draft.stamp(lamport.next(0), self);
+}
+
+/** Applies an operation to the draft, unless the draft's history has it already, and sets its result. Hot. */
+export function apply(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
+  const { head } = draft;
+  const { result, task } = operation;
+  if (operation.proposed !== undefined && isProposed(draft, operation)) return;
+  if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && isKnown(draft, operation)) return;
+  result.set('applied', head.stampCounter, head.stampNode);
+  if (task === 'change') change(draft, operation, stamper);
+  else if (task === 'read') draft.tell(result);
+  else if (task === 'add') add(draft, operation, stamper);
+  else if (task === 'sum') result.number = draft.number + operation.amount;
+  else if (task === 'resolve') resolve(draft, operation);
 }
 
 /**
- * Applies operations in order, each exactly once: one whose id the state remembers gets its remembered result. `stamp`
- * gives each new version its stamp, and `kept` says how many operations the new state remembers.
+ * Takes the result from an earlier proposal of this node, if that is part of the history. Judged anew, the operation
+ * would see those that came after it (docs/design/serial-keys.md#a-repeated-round-keeps-the-order).
  */
-export function applyAll(
-  namespace: number,
-  base: SerialState,
-  operations: readonly SerialOperation[],
-  stamp: () => WireStamp,
-  kept: Kept,
-): { readonly state: SerialState; readonly results: SerialResult[] } {
-  const remembered = new RememberedOperations(namespace, base, operations.length);
-  let state = base;
-  /** The writes since the last new version that had no effect. */
-  const refused: (readonly [SerialOperation, SerialResult])[] = [];
-  const results = operations.map((operation): SerialResult => {
-    const { state: next, result } = apply(state, remembered, operation, stamp);
-    if (next !== state) {
-      for (const [earlier, its] of refused.splice(0))
-        earlier.proposed = [...earlier.proposed, { stamp: next.stamp, result: its }];
-    } else if (isRefusal(result)) refused.push([operation, result]);
-    state = next;
-    return result;
-  });
-  remembered.keep(kept);
-  if (!remembered.hasChanged) return { state, results };
-  const { operations: all, forgotten } = remembered;
-  const isRegister = namespace === Namespace.counter && state.content === SerialContent.value;
-  const value = isRegister ? packRegister(state.value, remembered.results) : state.value;
-  return { state: { ...state, operations: all, forgotten, value }, results };
+function isProposed({ remembered }: SerialDraft, { proposed, result }: SerialOperation): boolean {
+  const earlier = proposed?.find(({ counter, node }) => remembered.hasVersion(counter, node));
+  if (earlier !== undefined) result.copyFrom(earlier.result);
+  return earlier !== undefined;
 }
 
-interface Applied {
-  readonly state: SerialState;
-  readonly result: SerialResult;
+/** Sets the result of a write that is remembered, or may be forgotten; false if it is to be applied. */
+function isKnown(draft: SerialDraft, operation: SerialOperation): boolean {
+  const { remembered, head } = draft;
+  const { result, sequence } = operation;
+  if (isBaseOf(head, operation)) {
+    result.set('applied', head.baseCounter, head.baseNode);
+    return true;
+  }
+  const index = sequence === 0 ? -1 : remembered.find(operation);
+  if (index === -1) {
+    if (isForgotten(head, operation)) result.set('forgotten', 0, 0);
+    else if (sequence !== 0 && remembered.hasLater(operation)) {
+      remembered.add(operation, SerialVerdict.cancelled, 0, 0);
+      result.set('overtaken', 0, 0);
+    } else return false;
+  } else if (remembered.isAppliedAt(index)) answerApplied(draft, operation, index);
+  else if (remembered.verdictAt(index) === SerialVerdict.cancelled) result.set('cancelled', 0, 0);
+  else if (remembered.hasLater(operation)) result.set('overtaken', 0, 0);
+  else answerFailed(draft, operation);
+  return true;
 }
 
-/** Applies one operation. `state.operations` is stale during a round; `remembered` is current. */
-function apply(
-  state: SerialState,
-  remembered: RememberedOperations,
-  operation: SerialOperation,
-  stamp: () => WireStamp,
-): Applied {
-  const { task } = operation;
-  const known = isSerialWrite(operation) ? find(state, remembered, operation) : undefined;
-  if (known !== undefined) return { state, result: known };
-  switch (task.kind) {
-    case 'read':
-      return {
-        state,
-        result: { kind: 'done', stamp: state.stamp, value: heldValue(state), expiresAtMs: state.expiresAtMs },
-      };
-    case 'sum':
-      return { state, result: { kind: 'summed', value: registerValue(state) + task.entries } };
-    case 'settle': {
-      const { accepted, content } = state;
-      // If a later ballot was accepted, this may be a newer deletion, whose operations can still be retried.
-      const isOld = task.forgets !== undefined && compareBallots(accepted, task.forgets) === 0;
-      if (isOld && content !== SerialContent.value) remembered.clear(state.stamp.counter);
-      return { state, result: resultOf(state) };
-    }
-    case 'resolve':
-      return { state, result: resolve(state, remembered, task.of) };
-    case 'write': {
-      const next = write(state, remembered, operation, task.value, task.expiresAtMs, stamp);
-      return { state: next, result: resultOf(next) };
-    }
-    case 'add':
-      return add(state, remembered, operation, task.amount, stamp);
-    case 'cas': {
-      const actual = heldValue(state);
-      if (!isEqual(actual, task.expected)) {
-        keepFailure(state, remembered, operation);
-        return { state, result: { kind: 'compared', applied: false, stamp: state.stamp, actual } };
-      }
-      const next = write(state, remembered, operation, task.next, task.expiresAtMs, stamp);
-      return { state: next, result: { kind: 'compared', applied: true, stamp: next.stamp, actual: undefined } };
-    }
-    case 'change': {
-      const changed = applyChange(contentOf(state), task.change, task.valueBytesMax);
-      if (changed.kind !== 'applied') {
-        keepFailure(state, remembered, operation);
-        return { state, result: refusedChange(state, task.change, changed) };
-      }
-      const next = write(state, remembered, operation, changed.value, changed.expiresAtMs, stamp);
-      const result = changeResult(task.change, true, state, next);
-      operation.proposed = [...operation.proposed, { stamp: next.stamp, result }];
-      return { state: next, result };
-    }
-  }
-}
-
-/** The result for an operation that is remembered, or may be forgotten; undefined if it is to be applied. */
-function find(
-  state: SerialState,
-  remembered: RememberedOperations,
-  operation: SerialOperation,
-): SerialResult | undefined {
-  const { id, task } = operation;
-  const index = id === undefined ? -1 : remembered.find(id);
-  const known = index === -1 ? undefined : remembered.at(index);
-  if (known === undefined || known.verdict === SerialVerdict.failed) {
-    // Judged anew, it would see the operations that came after it.
-    const earlier = operation.proposed.find(({ stamp, result }) => isRefusal(result) && remembered.hasVersion(stamp));
-    if (earlier !== undefined) return earlier.result;
-    if (id === undefined) return undefined;
-    if (known === undefined && isForgotten(state, remembered, operation, id)) return { kind: 'forgotten' };
-    if (remembered.hasLater(id)) {
-      if (known === undefined) remembered.add({ id, stamp: NO_STAMP, verdict: SerialVerdict.cancelled });
-      return { kind: 'overtaken' };
-    }
-    if (known === undefined) return undefined;
-  }
-  if (known.verdict === SerialVerdict.cancelled) return { kind: 'cancelled' };
-  if (task.kind === 'add') {
-    if (known.verdict === SerialVerdict.failed) return { kind: 'overflow' };
-    return { kind: 'added', stamp: known.stamp, value: remembered.resultAt(index) };
-  }
-  if (task.kind === 'change') return knownChange(state, operation, task, known);
-  if (known.verdict === SerialVerdict.failed) {
-    const actual = heldValue(state);
-    // The value that it failed against is gone. Answer with the present one if that differs too, else with an error.
-    if (task.kind !== 'cas' || isEqual(actual, task.expected)) return { kind: 'cancelled' };
-    return { kind: 'compared', applied: false, stamp: state.stamp, actual };
-  }
-  const { stamp } = known;
-  return task.kind === 'cas'
-    ? { kind: 'compared', applied: true, stamp, actual: undefined }
-    : { kind: 'done', stamp, value: undefined, expiresAtMs: 0 };
+/** Whether the operation is the plain write on which the draft, an opening, is made. */
+function isBaseOf({ baseContent, baseCounter, baseNode }: SerialHead, operation: SerialOperation): boolean {
+  const isStamp =
+    operation.sessionHigh === 0 && operation.sequence === baseCounter && operation.sessionLow === baseNode;
+  return isStamp && baseContent !== NO_BASE && baseContent !== SerialContent.never;
 }
 
 /**
  * Whether an operation that the state does not remember may have been applied, and then forgotten.
  *
- * A retry may be forgotten if an earlier attempt can have been applied before the oldest remembered version: at any
+ * A retry may be forgotten if an earlier attempt can have been applied before the newest forgotten operation: at any
  * time since the id was chosen or, if all attempts came to this node, since its first round here.
  *
- * A first attempt can only have been overtaken by a retry or by a `resolve`, and `remembered.forgotten` covers those. A
- * stricter check would keep a distant client from ever writing a key that others write all the time.
+ * A first attempt can only have been overtaken by a retry or by a `resolve`, and `forgotten` covers those. A stricter
+ * check would keep a distant client from ever writing a key that others write all the time.
  */
-function isForgotten(
-  state: SerialState,
-  remembered: RememberedOperations,
-  operation: SerialOperation,
-  { sequence }: OperationId,
-): boolean {
-  if (sequence <= remembered.forgotten) return true;
-  const { isRepeated, isElsewhere, since } = operation;
-  return isRepeated && (isElsewhere ? sequence : since) <= remembered.forgottenUpTo(state.stamp.counter);
+function isForgotten({ forgotten, forgottenRetries }: SerialHead, operation: SerialOperation): boolean {
+  const { sequence, isRepeated, isElsewhere, since } = operation;
+  if (sequence !== 0 && sequence <= forgotten) return true;
+  return isRepeated && (isElsewhere ? sequence <= forgottenRetries : since < forgottenRetries);
 }
 
-/** Whether a write was judged, and had no effect. */
-function isRefusal(result: SerialResult): boolean {
-  if (result.kind === 'changed' || result.kind === 'compared') return !result.applied;
-  return result.kind === 'no-number' || result.kind === 'too-long';
+/** A state keeps no past values, so the value of that time is known only while no later write has replaced it. */
+function answerApplied(draft: SerialDraft, operation: SerialOperation, index: number): void {
+  const { remembered, head } = draft;
+  const { result, task, change } = operation;
+  if (operation.isElsewhere) remembered.noteRepeated(index);
+  const { counter, node } = result.set('applied', remembered.counterAt(index), remembered.nodeAt(index));
+  if (task === 'add') result.number = remembered.numbers[index];
+  else if (change.tells === Tells.after && counter === head.stampCounter && node === head.stampNode) draft.tell(result);
+  else if (change.tells === Tells.after || change.tells === Tells.before) result.kind = 'untold';
 }
 
-function appliedBy({ isElsewhere }: SerialOperation): number {
-  return isElsewhere ? SerialVerdict.repeated : SerialVerdict.applied;
+/** An earlier attempt had no effect, for a reason that is lost. If this one has none either, its reason is the answer. */
+function answerFailed(draft: SerialDraft, operation: SerialOperation): void {
+  const { head } = draft;
+  const { result, task, change, valueBytesMax } = operation;
+  const [triedHead, triedValue] = [Object.assign(new SerialHead(), head), new Span().pointLike(draft.value)];
+  const kind = task === 'change' ? applyChangeTo(triedHead, triedValue, change, valueBytesMax) : 'overflow';
+  result.set(kind === 'applied' ? 'cancelled' : kind, head.stampCounter, head.stampNode);
+  if (kind === 'unmet' && change.tells !== Tells.nothing) draft.tell(result);
 }
 
-function write(
-  state: SerialState,
-  remembered: RememberedOperations,
-  operation: SerialOperation,
-  value: Uint8Array | undefined,
-  expiresAtMs: number,
-  nextStamp: () => WireStamp,
-): SerialState {
-  const stamp = nextStamp();
-  // An operation without an id is named after its first stamp, and every retry carries that id.
-  operation.id ??= operationIdOfStamp(stamp);
-  remembered.add({ id: operation.id, stamp, verdict: appliedBy(operation) });
-  // A comparison may name a time to live and delete: a deletion has no deadline.
-  return value === undefined
-    ? { ...state, content: SerialContent.tombstone, value: NO_VALUE, expiresAtMs: 0, stamp }
-    : { ...state, content: SerialContent.value, value, expiresAtMs, stamp };
+function change(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
+  const { result, change } = operation;
+  const { tells } = change;
+  if (tells === Tells.before) draft.tell(result);
+  result.kind = applyChangeTo(draft.head, draft.value, change, operation.valueBytesMax);
+  if (result.kind === 'applied') written(draft, operation, stamper);
+  else keepFailure(draft, operation);
+  if (tells === Tells.after || (tells === Tells.refused && result.kind === 'unmet')) draft.tell(result);
 }
 
-function add(
-  state: SerialState,
-  remembered: RememberedOperations,
-  operation: SerialOperation,
-  amount: bigint,
-  nextStamp: () => WireStamp,
-): Applied {
-  const value = registerValue(state) + amount;
-  if (value < REGISTER_MIN || value > REGISTER_MAX) {
-    keepFailure(state, remembered, operation);
-    return { state, result: { kind: 'overflow' } };
+function add(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
+  const { result } = operation;
+  const number = draft.number + operation.amount;
+  if (number < NUMBER_MIN || number > NUMBER_MAX) {
+    result.kind = 'overflow';
+    keepFailure(draft, operation);
+    return;
   }
-  const stamp = nextStamp();
-  operation.id ??= operationIdOfStamp(stamp);
-  remembered.add({ id: operation.id, stamp, verdict: appliedBy(operation) }, value);
-  const next = { ...state, content: SerialContent.value, stamp, value: registerBytes(value), expiresAtMs: 0 };
-  return { state: next, result: { kind: 'added', stamp, value } };
+  draft.number = number;
+  draft.head.content = SerialContent.value;
+  result.number = number;
+  const index = written(draft, operation, stamper);
+  if (index !== -1) draft.remembered.numbers[index] = number;
+}
+
+/** Stamps the new version, and remembers the operation if it has an id. Returns its index then, otherwise -1. */
+function written(draft: SerialDraft, operation: SerialOperation, { self, lamport }: Stamper): number {
+  const counter = lamport.next(0);
+  draft.stamp(counter, self);
+  operation.result.counter = counter;
+  operation.result.node = self;
+  // A proposer of format 1 does not remember the version that it takes over, so each version needs an id of its own.
+  if (operation.sequence === 0 && !draft.head.isCompact) {
+    operation.sequence = counter;
+    operation.sessionLow = self;
+    operation.sessionHigh = 0;
+  }
+  if (operation.sequence === 0) return -1;
+  return draft.remembered.add(
+    operation,
+    operation.isElsewhere ? SerialVerdict.repeated : SerialVerdict.applied,
+    counter,
+    self,
+  );
 }
 
 /**
  * Remembers that a retry failed. Otherwise a delayed earlier attempt would be judged anew, and could be applied
  * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no such note.
  */
-function keepFailure(state: SerialState, remembered: RememberedOperations, { id, isElsewhere }: SerialOperation): void {
-  if (id !== undefined && isElsewhere) remembered.add({ id, stamp: state.stamp, verdict: SerialVerdict.failed });
+function keepFailure({ remembered, head }: SerialDraft, operation: SerialOperation): void {
+  if (operation.sequence === 0 || !operation.isElsewhere) return;
+  remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
 }
 
 /** An operation that was not applied is remembered as cancelled, so that the answer stays true if it arrives late. */
-function resolve(state: SerialState, remembered: RememberedOperations, id: OperationId): SerialResult {
-  const index = remembered.find(id);
-  if (index !== -1) {
-    const { verdict, stamp } = remembered.at(index);
-    const isApplied = verdict === SerialVerdict.applied || verdict === SerialVerdict.repeated;
-    return { kind: 'resolved', resolution: isApplied ? Resolution.applied : Resolution.notApplied, stamp };
-  }
-  if (id.sequence <= remembered.forgottenUpTo(state.stamp.counter)) {
-    return { kind: 'resolved', resolution: Resolution.unknown, stamp: NO_STAMP };
-  }
-  remembered.add({ id, stamp: NO_STAMP, verdict: SerialVerdict.cancelled });
-  return { kind: 'resolved', resolution: Resolution.notApplied, stamp: NO_STAMP };
-}
-
-function resultOf(state: SerialState): SerialResult {
-  return { kind: 'done', stamp: state.stamp, value: undefined, expiresAtMs: 0 };
-}
-
-/** The value of the key; undefined when it has none. */
-function heldValue(state: SerialState): Uint8Array | undefined {
-  return state.content === SerialContent.value ? state.value : undefined;
-}
-
-function isEqual(one: Uint8Array | undefined, other: Uint8Array | undefined): boolean {
-  if (one === undefined || other === undefined) return one === other;
-  return Buffer.compare(one, other) === 0;
-}
-
-/** The state as it is proposed in the ballot `accepted`, with the next ballot `promised` along with it. */
-export function proposalOf(
-  state: SerialState,
-  accepted: SerialState['accepted'],
-  promised: SerialState['promised'],
-): SerialState {
-  const proposal = { ...state, accepted, promised, isVote: true };
-  const { content, operations, forgotten } = state;
-  const isSettled = content === SerialContent.tombstone && operations.length === 0 && forgotten !== 0;
-  if (!isSettled || forgotten > accepted.counter) return proposal;
-  // Fields that equal the ballot are not stored, so a deleted key takes only 32 bytes and its name.
-  return { ...proposal, forgotten: accepted.counter, stamp: { counter: accepted.counter, node: accepted.node } };
+function resolve({ remembered, head }: SerialDraft, operation: SerialOperation): void {
+  const { result } = operation;
+  const index = remembered.find(operation);
+  result.set('applied', index === -1 ? 0 : remembered.counterAt(index), index === -1 ? 0 : remembered.nodeAt(index));
+  let resolution: number = Resolution.notApplied;
+  if (index !== -1 && remembered.isAppliedAt(index)) resolution = Resolution.applied;
+  else if (index === -1 && operation.sequence <= head.forgottenRetries) resolution = Resolution.unknown;
+  else if (index === -1) remembered.add(operation, SerialVerdict.cancelled, 0, 0);
+  result.number = BigInt(resolution);
 }

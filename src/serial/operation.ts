@@ -1,241 +1,237 @@
-import {
-  type Ballot,
-  type ChangeReply,
-  decodeKeyChange,
-  type KeyChange,
-  Opcode,
-  type OperationId,
-  REGISTER_NUMBER_BYTES,
-  type SerialRequest,
-  type WireStamp,
-} from '@memdb/protocol';
+import { briefBytes, Namespace, Opcode, REGISTER_NUMBER_BYTES, viewOf } from '@memdb/protocol';
+import { Change, Condition, Effect, Expiry, Tells } from '../model/change.js';
+import { SERIAL_POOLED_BYTES_MAX, SERIAL_POOLED_MAX } from '../model/limits.js';
+import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../replies/replies.js';
+import type { Asker } from '../replies/request.js';
+import { type ProposedResult, SerialResult } from './result.js';
 
-/** What is asked of a serial key. */
-export type SerialTask =
-  | { readonly kind: 'read' }
-  | { readonly kind: 'write'; readonly value: Uint8Array | undefined; readonly expiresAtMs: number }
-  | {
-      readonly kind: 'cas';
-      readonly expected: Uint8Array | undefined;
-      readonly next: Uint8Array | undefined;
-      readonly expiresAtMs: number;
-    }
-  /** No value becomes longer than `valueBytesMax`. */
-  | { readonly kind: 'change'; readonly change: KeyChange; readonly valueBytesMax: number }
-  /** Adds to the register of a counter; the amount may be negative. */
-  | { readonly kind: 'add'; readonly amount: bigint }
-  /** Reads a counter: the value of its register plus `entries`, the sum of its entries. */
-  | { readonly kind: 'sum'; readonly entries: bigint }
-  /** Asks whether the operation with this id was applied, and cancels it if not. */
-  | { readonly kind: 'resolve'; readonly of: OperationId }
-  /**
-   * Maintenance by the node itself: completes an undecided round and deletes an expired value. A deleted key also
-   * forgets its operations, if `forgets` is still its accepted ballot.
-   */
-  | { readonly kind: 'settle'; readonly forgets: Ballot | undefined };
+/**
+ * What is asked of a serial key.
+ *
+ * - `change` is every write of a key, and `add` adds `amount` to the register of a counter.
+ * - `sum` reads a counter: the value of its register plus `amount`, the sum of its entries.
+ * - `resolve` asks whether the operation with this id was applied, and cancels it if not.
+ * - `settle` is maintenance by the node itself: it completes an undecided round and deletes an expired value.
+ */
+export type SerialTask = 'read' | 'change' | 'add' | 'sum' | 'resolve' | 'settle';
 
-/** Names a serial key, or the register of a counter. */
-export interface SerialName {
+/** The high half of a session numbers a node's connections up to here (PROTOCOL.md, "Operation ids"). */
+export const CONNECTIONS_MAX: number = 2 ** 31 - 1;
+
+/** Length of the longest signed 64-bit number in decimal. */
+const NUMBER_TEXT_BYTES = 20;
+const FIRST_BYTES = 128;
+
+/**
+ * One serial operation. The code that decodes a request fills in an object of its own, whose key and values point into
+ * the request. `OperationPool.copyOf` makes the operation that is routed, and answered through `target` exactly once.
+ * Hot.
+ */
+export class SerialOperation {
+  task: SerialTask = 'read';
   /** A `Namespace`. */
-  readonly namespace: number;
-  readonly key: Uint8Array;
-  readonly hash: number;
-}
+  namespace: number = Namespace.key;
+  readonly key: Span = new Span();
+  hash = 0;
+  readonly change: Change = new Change();
+  /** No value becomes longer than this. */
+  valueBytesMax: number = Number.POSITIVE_INFINITY;
+  amount = 0n;
 
-/** Where the answer goes, and by when. The target is undefined for the node's own maintenance. */
-export interface SerialAsker {
-  readonly target: ReplyTarget | undefined;
-  readonly opcode: number;
-  readonly correlation: number;
-  readonly deadlineMs: number;
-}
+  /** Where the answer goes, and by when. The target is undefined for the node's own maintenance. */
+  target: ReplyTarget | undefined = undefined;
+  opcode = 0;
+  correlation = 0;
+  deadlineMs = 0;
 
-/** One operation on its way; it is answered through `target` exactly once. */
-export interface SerialOperation extends SerialName, SerialAsker {
-  readonly task: SerialTask;
-  /** Undefined if the client gave none, until the coordinator applies or forwards the operation. */
-  id: OperationId | undefined;
+  /**
+   * The id, with the halves of its session as signed numbers; sequence 0 for none. An operation gets one when another
+   * node could be asked about it.
+   */
+  sequence = 0;
+  sessionLow = 0;
+  sessionHigh = 0;
+  /** The sender's operations with sequences in this range were answered at their only attempt, and can be forgotten. */
+  answeredAbove = 0;
+  answeredUpTo = 0;
   /** This is a retry, so an earlier attempt may have been applied. */
-  isRepeated: boolean;
+  isRepeated = false;
   /**
    * An earlier attempt may have gone to another node. It may have been applied at any time since the client chose the
    * id, or may still arrive.
    */
-  isElsewhere: boolean;
+  isElsewhere = false;
+
   /** Every version that this node has proposed for it has a counter above this one; 0 before its first round here. */
-  since: number;
+  since = 0;
   /** An Accept with its effect was sent, so from now on a failure has an unknown outcome. */
-  isSent: boolean;
-  /** Its results in the proposals of this node, any of which may be decided, as far as a state does not keep them. */
-  proposed: readonly ProposedResult[];
-  /** Bytes of its values that the coordinator has counted against its limit. */
-  heldBytes: number;
-  /** The coordinator counts it among the unanswered. */
-  isCounted: boolean;
-}
+  isSent = false;
+  /** Its result in the proposal in flight, and in earlier ones of this node that may still be decided. */
+  readonly result: SerialResult = new SerialResult();
+  proposed: ProposedResult[] | undefined = undefined;
+  /** The next one in its `OperationList`, or in the pool. */
+  next: SerialOperation | undefined = undefined;
+  #bytes: Uint8Array = new Uint8Array(0);
+  #view: DataView = viewOf(this.#bytes);
 
-/** A result that holds if the version with this stamp becomes part of the key's history. */
-export interface ProposedResult {
-  /** The operation's own version or, if it wrote none, a later one of the same proposal. */
-  readonly stamp: WireStamp;
-  readonly result: SerialResult;
-}
+  /** Begins an operation without an id. The caller sets the key, and for a change its fields. */
+  reset(task: SerialTask, namespace: number): this {
+    this.task = task;
+    this.namespace = namespace;
+    this.change.compared.length = 0;
+    this.change.value.length = 0;
+    this.sequence = 0;
+    this.answeredAbove = 0;
+    this.answeredUpTo = 0;
+    this.isRepeated = false;
+    return this;
+  }
 
-/** The result of a change that was applied, or whose condition did not hold. */
-export interface ChangeResult extends ChangeReply {
-  readonly kind: 'changed';
-}
+  /** Makes it a set or a delete, by the opcode. A set needs its value yet. */
+  resetToWrite(opcode: number, expiresAtMs: number): this {
+    const effect = opcode === Opcode.delete ? Effect.remove : Effect.put;
+    this.reset('change', Namespace.key).change.reset(Condition.none, effect, Expiry.at, Tells.nothing);
+    this.change.expiresAtMs = expiresAtMs;
+    return this;
+  }
 
-/** What a round made of an operation. */
-export type SerialResult =
-  | ChangeResult
-  /** A change had no effect, since the value is no number or would become too long. */
-  | { readonly kind: 'no-number' | 'too-long' }
-  /** A change was applied earlier, and the value that it was to return is no longer known. */
-  | { readonly kind: 'untold' }
-  | {
-      readonly kind: 'done';
-      readonly stamp: WireStamp;
-      readonly value: Uint8Array | undefined;
-      /** When the value that a read found expires; 0 for never. */
-      readonly expiresAtMs: number;
+  answerTo({ target, opcode, correlation, deadlineMs }: Asker): this {
+    this.target = target;
+    this.opcode = opcode;
+    this.correlation = correlation;
+    this.deadlineMs = deadlineMs;
+    return this;
+  }
+
+  /** Whether it may change the key, or the register. */
+  get isWrite(): boolean {
+    return this.task === 'change' || this.task === 'add';
+  }
+
+  /** Whether its id is one that a client chose. */
+  get isFromClient(): boolean {
+    return this.sequence !== 0 && this.sessionHigh < 0;
+  }
+
+  /** Total size of the values that it carries. */
+  get heldBytes(): number {
+    return this.change.compared.length + this.change.value.length;
+  }
+
+  /** Bytes of value that it may store, at least 1; 0 if it stores no new value. */
+  get writtenBytes(): number {
+    if (this.task !== 'change') return this.task === 'add' ? REGISTER_NUMBER_BYTES : 0;
+    const { effect, value } = this.change;
+    if (effect === Effect.add) return NUMBER_TEXT_BYTES;
+    return effect >= Effect.put ? Math.max(1, value.length) : 0;
+  }
+
+  /** Takes the fields of `other`, and copies its key and values. */
+  copyFrom(other: SerialOperation): this {
+    this.task = other.task;
+    this.namespace = other.namespace;
+    this.hash = other.hash;
+    this.valueBytesMax = other.valueBytesMax;
+    this.amount = other.amount;
+    this.target = other.target;
+    this.opcode = other.opcode;
+    this.correlation = other.correlation;
+    this.deadlineMs = other.deadlineMs;
+    this.sequence = other.sequence;
+    this.sessionLow = other.sessionLow;
+    this.sessionHigh = other.sessionHigh;
+    this.answeredAbove = other.answeredAbove;
+    this.answeredUpTo = other.answeredUpTo;
+    this.isRepeated = other.isRepeated;
+    this.isElsewhere = other.isRepeated;
+    this.since = 0;
+    this.isSent = false;
+    const { change } = this;
+    change.pointLike(other.change);
+    const length = other.key.length + other.heldBytes;
+    if (length > this.#bytes.length) {
+      const isKept = length <= SERIAL_POOLED_BYTES_MAX;
+      this.#use(isKept ? new Uint8Array(Math.max(FIRST_BYTES, length)) : briefBytes(length));
     }
-  | {
-      readonly kind: 'compared';
-      readonly applied: boolean;
-      readonly stamp: WireStamp;
-      readonly actual: Uint8Array | undefined;
-    }
-  | { readonly kind: 'added'; readonly stamp: WireStamp; readonly value: bigint }
-  /** An add would have led out of the range: nothing was added. */
-  | { readonly kind: 'overflow' }
-  | { readonly kind: 'summed'; readonly value: bigint }
-  | { readonly kind: 'resolved'; readonly resolution: number; readonly stamp: WireStamp }
-  /** A `resolve` cancelled it, or an earlier attempt failed its comparison. */
-  | { readonly kind: 'cancelled' }
-  /** It was not applied, and must not be any more, since a later write of its connection was. */
-  | { readonly kind: 'overtaken' }
-  /** The state has forgotten whether it was applied. */
-  | { readonly kind: 'forgotten' };
+    this.#own(change.value, this.#own(change.compared, this.#own(this.key.pointLike(other.key), 0)));
+    return this;
+  }
 
-/** Whether it may change the key, or the register. */
-export function isSerialWrite({ task }: SerialOperation): boolean {
-  switch (task.kind) {
-    case 'write':
-    case 'cas':
-    case 'change':
-    case 'add':
-      return true;
-    case 'read':
-    case 'sum':
-    case 'resolve':
-    case 'settle':
-      return false;
+  /** Lets go of everything that is long or belongs to others. */
+  clear(): void {
+    this.target = undefined;
+    this.proposed = undefined;
+    this.result.clear();
+    if (this.#bytes.length <= SERIAL_POOLED_BYTES_MAX) return;
+    this.#use(new Uint8Array(0));
+    for (const span of [this.key, this.change.compared, this.change.value]) span.clear();
+  }
+
+  #use(bytes: Uint8Array): void {
+    this.#bytes = bytes;
+    this.#view = viewOf(bytes);
+  }
+
+  #own(span: Span, at: number): number {
+    if (span.length === 0) return at;
+    const end = span.copyTo(this.#bytes, this.#view, at);
+    span.point(this.#bytes, this.#view, at, span.length);
+    return end;
   }
 }
 
-/** Length of the longest signed 64-bit number in decimal. */
-const NUMBER_TEXT_BYTES = 20;
+/** The operations that are not in use. Hot. */
+export class OperationPool {
+  #first: SerialOperation | undefined = undefined;
+  #size = 0;
 
-/** Bytes of value that the task may store, at least 1; 0 if it stores no new value. */
-export function writtenBytes(task: SerialTask): number {
-  switch (task.kind) {
-    case 'write':
-      return task.value === undefined ? 0 : Math.max(1, task.value.length);
-    case 'cas':
-      return task.next === undefined ? 0 : Math.max(1, task.next.length);
-    case 'change': {
-      const { effect } = task.change;
-      if (effect.kind === 'add') return NUMBER_TEXT_BYTES;
-      return 'value' in effect ? Math.max(1, effect.value.length) : 0;
+  copyOf(described: SerialOperation): SerialOperation {
+    const operation = this.#first ?? new SerialOperation();
+    if (operation === this.#first) {
+      this.#first = operation.next;
+      this.#size--;
+      operation.next = undefined;
     }
-    case 'add':
-      return REGISTER_NUMBER_BYTES;
-    case 'read':
-    case 'sum':
-    case 'resolve':
-    case 'settle':
-      return 0;
+    return operation.copyFrom(described);
+  }
+
+  /** The operation was answered, and nothing refers to it any more. */
+  release(operation: SerialOperation): void {
+    operation.clear();
+    if (this.#size === SERIAL_POOLED_MAX) return;
+    operation.next = this.#first;
+    this.#first = operation;
+    this.#size++;
   }
 }
 
-/** Total size of the values that the task carries. */
-export function heldBytesOf(task: SerialTask): number {
-  return valuesOf(task).reduce((sum, value) => sum + (value?.length ?? 0), 0);
-}
+/** A queue of operations, linked through the operations themselves. Hot. */
+export class OperationList {
+  first: SerialOperation | undefined = undefined;
+  #last: SerialOperation | undefined = undefined;
+  size = 0;
 
-/** Size of the longest value that the task carries. */
-export function longestValue(task: SerialTask): number {
-  return valuesOf(task).reduce((most, value) => Math.max(most, value?.length ?? 0), 0);
-}
+  push(operation: SerialOperation): void {
+    operation.next = undefined;
+    if (this.#last === undefined) this.first = operation;
+    else this.#last.next = operation;
+    this.#last = operation;
+    this.size++;
+  }
 
-function valuesOf(task: SerialTask): readonly (Uint8Array | undefined)[] {
-  if (task.kind === 'write') return [task.value];
-  if (task.kind === 'cas') return [task.expected, task.next];
-  if (task.kind !== 'change') return [];
-  const { condition, effect } = task.change;
-  return ['value' in condition ? condition.value : undefined, 'value' in effect ? effect.value : undefined];
-}
+  shift(): SerialOperation | undefined {
+    const { first } = this;
+    if (first === undefined) return undefined;
+    this.first = first.next;
+    if (--this.size === 0) this.#last = undefined;
+    return first;
+  }
 
-const NONE: readonly ProposedResult[] = [];
-const NO_BYTES = new Uint8Array(0);
-
-export function serialOperation(
-  { namespace, key, hash }: SerialName,
-  task: SerialTask,
-  { target, opcode, correlation, deadlineMs }: SerialAsker,
-  id: OperationId | undefined,
-  isRepeated: boolean,
-): SerialOperation {
-  // One literal, because spreading an object and adding properties takes V8 5 µs.
-  return {
-    namespace,
-    key,
-    hash,
-    task,
-    target,
-    opcode,
-    correlation,
-    deadlineMs,
-    id,
-    isRepeated,
-    isElsewhere: isRepeated,
-    since: 0,
-    isSent: false,
-    proposed: NONE,
-    heldBytes: 0,
-    isCounted: false,
-  };
-}
-
-/** The task of a request; `expiresAtMs` is its time to live as a point in time. Throws `ProtocolError`. */
-export function serialTask(
-  opcode: number,
-  request: SerialRequest,
-  expiresAtMs: number,
-  valueBytesMax: number,
-): SerialTask {
-  const { id, value, expected } = request;
-  switch (opcode) {
-    case Opcode.change: {
-      const change = decodeKeyChange(value ?? NO_BYTES);
-      const isTimed = change.expiry.kind === 'at' && expiresAtMs !== 0;
-      const expiry = isTimed ? { ...change.expiry, ms: expiresAtMs } : change.expiry;
-      return { kind: 'change', change: { ...change, expiry }, valueBytesMax };
-    }
-    case Opcode.cas:
-      return { kind: 'cas', expected, next: value, expiresAtMs };
-    case Opcode.set:
-    case Opcode.delete:
-      return { kind: 'write', value, expiresAtMs };
-    case Opcode.resolve:
-      if (id === undefined) throw new Error('a resolve names no operation');
-      return { kind: 'resolve', of: id };
-    case Opcode.get:
-    case Opcode.contains:
-      return { kind: 'read' };
-    default:
-      throw new Error(`operation 0x${opcode.toString(16)} is not one on a serial key`);
+  /** Empties the list, and returns what it held. Not hot. */
+  drain(): SerialOperation[] {
+    const all: SerialOperation[] = [];
+    for (let operation = this.shift(); operation !== undefined; operation = this.shift()) all.push(operation);
+    return all;
   }
 }

@@ -1,6 +1,32 @@
-import { compareBallots, compareStamps, SerialContent, type SerialState, type WireStamp } from '@memdb/protocol';
-import { kindOfContent } from '../model/acceptor-rules.js';
-import { compareVersions } from '../model/version-order.js';
+import {
+  compareBallots,
+  compareStamps,
+  FRESH_SERIAL_STATE,
+  type SerialAnswer,
+  SerialContent,
+  type SerialState,
+  type WireStamp,
+} from '@memdb/protocol';
+import { isFirmState, outranks } from '../model/acceptor-rules.js';
+import { isStatePurgedBy } from '../model/purge-rules.js';
+
+/** What an acceptor reports to a read or a Prepare. */
+export type StateAnswer = SerialAnswer & { readonly kind: 'state' };
+
+/**
+ * The state on which a quorum's answers let a read be answered without a round (docs/design/serial-keys.md#serial-reads).
+ * Undefined if there is none, or its value has expired by this node's clock: a round deletes that.
+ */
+export function decidedState(answers: readonly StateAnswer[], wallMs: number): SerialState | undefined {
+  const states = answers.map(({ state }) => state);
+  const [first] = states;
+  // If a quorum has voted for one ballot, its state is decided. Higher promises do not matter.
+  const isDecided = states.every((state) => {
+    return state.isVote && isFirmState(state) && compareBallots(state.accepted, first.accepted) === 0;
+  });
+  const state = isDecided ? first : agreedVersion(states);
+  return state !== undefined && state.expiresAtMs !== 0 && state.expiresAtMs <= wallMs ? undefined : state;
+}
 
 /**
  * The plain version on which a quorum of acceptors without promises agrees. A serial read answers it at once, and the
@@ -9,7 +35,7 @@ import { compareVersions } from '../model/version-order.js';
  * Deletions agree even if some acceptors have purged them. An acceptor without a version, whose purge watermark is the
  * highest stamp of all, knows that every owner held the deletions below (docs/design/copies.md#purging-deletions).
  */
-export function agreedVersion(states: readonly SerialState[]): SerialState | undefined {
+function agreedVersion(states: readonly SerialState[]): SerialState | undefined {
   if (states.some(({ promised }) => promised.counter !== 0)) return undefined;
   const [first, ...others] = states;
   if (others.every(({ content, stamp }) => content === first.content && order(stamp, first.stamp) === 0)) return first;
@@ -19,23 +45,19 @@ export function agreedVersion(states: readonly SerialState[]): SerialState | und
   });
 }
 
-/** The state with the highest accepted ballot, or if there is none the newest plain version or purge watermark. */
-export function newestOf(states: readonly SerialState[]): SerialState {
-  return states.reduce((newest, state) => {
-    const accepted = compareBallots(state.accepted, newest.accepted);
-    if (accepted !== 0) return accepted > 0 ? state : newest;
-    if (state.accepted.counter !== 0) return newest;
-    const order = compareVersions(
-      state.stamp.counter,
-      state.stamp.node,
-      kindOfContent(state.content),
-      newest.stamp.counter,
-      newest.stamp.node,
-      kindOfContent(newest.content),
-    );
-    // A deletion beats a purge watermark with the same stamp, because it has the id of its operation.
-    return order > 0 || (order === 0 && newest.content === SerialContent.never) ? state : newest;
+/**
+ * The state from which a round starts after these answers to its Prepare, and the top sequence that a purge may have
+ * forgotten. A state that any of the acceptors has purged does not count, since plain writes may have followed it there.
+ */
+export function baseOf(answers: readonly StateAnswer[]): { readonly state: SerialState; readonly forgotten: number } {
+  const floors = answers.flatMap(({ floor }) => floor ?? []);
+  const states = answers.map(({ state }) => {
+    return floors.some((floor) => isStatePurgedBy(floor, state)) ? FRESH_SERIAL_STATE : state;
   });
+  return {
+    state: states.reduce((best, state) => (outranks(state, best) ? state : best)),
+    forgotten: Math.max(0, ...floors.map(({ serial }) => serial?.forgotten ?? 0)),
+  };
 }
 
 function order(one: WireStamp, other: WireStamp): number {

@@ -1,185 +1,205 @@
 import {
   APPLIED_OPERATION_BYTES,
-  type AppliedOperation,
-  type AppliedOperations,
-  briefBytes,
-  countBelow,
-  countOperations,
-  findOperation,
-  highestAwaited,
-  listOperations,
-  Namespace,
-  NO_OPERATIONS,
-  type OperationId,
-  oldestCounter,
-  operationAt,
   REGISTER_NUMBER_BYTES,
+  readCounter,
+  SERIAL_OPERATIONS_MAX,
   SERIAL_OPERATIONS_MIN,
-  type SerialState,
+  type SerialHead,
   SerialVerdict,
   viewOf,
-  type WireStamp,
-  writeAppliedOperation,
+  writeCounter,
 } from '@memdb/protocol';
-import { resultsOf } from './register.js';
+import { SERIAL_BATCH_IDS_MAX } from '../model/limits.js';
+import { Span } from '../model/span.js';
+import type { SerialOperation } from './operation.js';
 
 /** A round forgets at most this many operations for each of its own. So 1023 shrink to 63 within 320 operations. */
 const FORGOTTEN_PER_ADDED = 4;
+/** A round may add an id for each operation that has one, for the version that it took over, and for that one's base. */
+const CAPACITY: number = SERIAL_OPERATIONS_MAX + SERIAL_BATCH_IDS_MAX + 2;
 
-/** The high half of a session numbers a node's connections up to here (PROTOCOL.md, "Operation ids"). */
-export const CONNECTIONS_MAX: number = 2 ** 31 - 1;
-
-const NO_RESULTS = new Uint8Array(0);
-
-/** How many operations a state should remember; see `SerialCoordinator.remembers`. */
-export interface Kept {
-  /** The upper limit, at least `SERIAL_OPERATIONS_MIN`. */
-  readonly most: number;
-  /** Operations whose id and stamp are below this Lamport counter are forgotten, down to `SERIAL_OPERATIONS_MIN`. */
-  readonly old: number;
-}
+const SIZE = APPLIED_OPERATION_BYTES;
+const SESSION_LOW = 8;
+const SESSION_HIGH = 12;
+const STAMP = 16;
+const NODE = 24;
+const VERDICT = 26;
 
 /**
- * The operations that a state remembers, while a round adds to them. The list is copied once per round and not per
- * operation, since a key with hundreds of writers remembers hundreds.
+ * The operations that a state remembers, oldest first, while a round works on it
+ * (docs/design/serial-keys.md#an-operation-has-its-effect-once). They stay in the format of the log. One object serves
+ * all rounds of a node. Hot.
  */
 export class RememberedOperations {
-  #operations: AppliedOperations;
-  /** The results of the operations on a register; undefined for a key. */
-  #results: Uint8Array | undefined;
-  #forgotten: number;
-  /** Operations in this round, so the most that can be added. */
-  readonly #roundSize: number;
-  /** This round's copy of the list, with room to append; undefined until an operation is added. */
-  #room: DataView | undefined;
-  #resultsRoom: DataView | undefined;
-  #hasChanged = false;
+  count = 0;
+  /** For a register: its value after each of the operations. */
+  readonly numbers: BigInt64Array = new BigInt64Array(CAPACITY);
+  #hasNumbers = false;
+  readonly #bytes: Uint8Array = new Uint8Array(CAPACITY * SIZE);
+  readonly #view: DataView = viewOf(this.#bytes);
+  readonly #span: Span = new Span();
 
-  constructor(namespace: number, state: SerialState, roundSize: number) {
-    this.#operations = state.operations;
-    this.#results = namespace === Namespace.counter ? resultsOf(state) : undefined;
-    this.#forgotten = state.forgotten;
-    this.#roundSize = roundSize;
+  /** The encoded list. */
+  get span(): Span {
+    return this.#span.point(this.#bytes, this.#view, 0, this.count * SIZE);
   }
 
-  /** Whether any operation was added or forgotten since the state was read. */
-  get hasChanged(): boolean {
-    return this.#hasChanged;
+  /** Takes `count` operations from `bytes[start…]`. */
+  load(bytes: Uint8Array, view: DataView, start: number, count: number, hasNumbers: boolean): void {
+    this.count = count;
+    this.#hasNumbers = hasNumbers;
+    if (count !== 0) this.#span.point(bytes, view, start, count * SIZE).copyTo(this.#bytes, this.#view, 0);
   }
 
-  get operations(): AppliedOperations {
-    return this.#operations;
+  /** Takes the numbers from the value of a register. */
+  loadNumbers({ view, start, length }: Span): void {
+    for (let index = 0; index < this.count; index++) {
+      this.numbers[index] = length === 0 ? 0n : view.getBigInt64(start + (index + 1) * REGISTER_NUMBER_BYTES, true);
+    }
   }
 
-  /** In the order of `operations`; empty but for a register. */
-  get results(): Uint8Array {
-    return this.#results ?? NO_RESULTS;
+  /** The index of the operation with this one's id; -1 when it is not remembered. */
+  find({ sequence, sessionLow, sessionHigh }: SerialOperation): number {
+    const view = this.#view;
+    const low = sequence | 0;
+    for (let at = 0, end = this.count * SIZE; at < end; at += SIZE) {
+      if (view.getInt32(at, true) !== low || readCounter(view, at) !== sequence) continue;
+      if (
+        view.getInt32(at + SESSION_LOW, true) === sessionLow &&
+        view.getInt32(at + SESSION_HIGH, true) === sessionHigh
+      ) {
+        return at / SIZE;
+      }
+    }
+    return -1;
   }
 
-  /** The highest sequence of a forgotten operation whose first attempt may still arrive; 0 if none was forgotten. */
-  get forgotten(): number {
-    return this.#forgotten;
+  /** A `SerialVerdict`. */
+  verdictAt(index: number): number {
+    return this.#bytes[index * SIZE + VERDICT];
   }
 
-  /** The index of an operation, 0 for the oldest; -1 when it is not remembered. */
-  find(id: OperationId): number {
-    return findOperation(this.#operations, id);
+  /** The stamp of the version that the operation wrote or found. */
+  counterAt(index: number): number {
+    return readCounter(this.#view, index * SIZE + STAMP);
   }
 
-  at(index: number): AppliedOperation {
-    return operationAt(this.#operations, index);
+  nodeAt(index: number): number {
+    return this.#view.getUint16(index * SIZE + NODE, true);
+  }
+
+  /** Whether the operation wrote a version. */
+  isAppliedAt(index: number): boolean {
+    const verdict = this.verdictAt(index);
+    return verdict === SerialVerdict.applied || verdict === SerialVerdict.repeated;
+  }
+
+  /** A retry has found the operation. So it had several attempts, and more of them may arrive. */
+  noteRepeated(index: number): void {
+    if (this.isAppliedAt(index)) this.#bytes[index * SIZE + VERDICT] = SerialVerdict.repeated;
   }
 
   /** Whether a remembered operation wrote or found the version with this stamp. */
-  hasVersion(stamp: WireStamp): boolean {
-    const { counter, node } = stamp;
-    return listOperations(this.#operations).some((one) => one.stamp.counter === counter && one.stamp.node === node);
-  }
-
-  /** Whether a later operation of the same connection was applied; false if the id names no connection. */
-  hasLater({ sequence, sessionLow, sessionHigh }: OperationId): boolean {
-    if (sessionHigh === 0 || sessionHigh > CONNECTIONS_MAX) return false;
-    const view = viewOf(this.#operations);
-    for (let index = countOperations(this.#operations) - 1; index >= 0; index--) {
-      if (view.getUint32(index * APPLIED_OPERATION_BYTES + 12, true) !== sessionHigh) continue;
-      const { id, verdict } = this.at(index);
-      const isApplied = verdict === SerialVerdict.applied || verdict === SerialVerdict.repeated;
-      if (isApplied && id.sessionLow === sessionLow) return id.sequence > sequence;
+  hasVersion(counter: number, node: number): boolean {
+    for (let index = this.count - 1; index >= 0; index--) {
+      if (this.counterAt(index) === counter && this.nodeAt(index) === node) return true;
     }
     return false;
   }
 
-  /** The value of the register after that add. */
-  resultAt(index: number): bigint {
-    return viewOf(this.results).getBigInt64(index * REGISTER_NUMBER_BYTES, true);
+  /** Whether a later operation of the same connection was applied; false if the id names no connection. */
+  hasLater({ sequence, sessionLow, sessionHigh }: SerialOperation): boolean {
+    if (sessionHigh <= 0) return false;
+    const view = this.#view;
+    for (let index = this.count - 1; index >= 0; index--) {
+      const at = index * SIZE;
+      if (view.getInt32(at + SESSION_HIGH, true) !== sessionHigh || !this.isAppliedAt(index)) continue;
+      if (view.getInt32(at + SESSION_LOW, true) === sessionLow) return readCounter(view, at) > sequence;
+    }
+    return false;
   }
 
-  /** Remembers an operation; `result` is the value of a register after it. */
-  add(operation: AppliedOperation, result = 0n): void {
-    const end = this.#operations.length;
-    this.#room ??= roomBehind(this.#operations, this.#roundSize * APPLIED_OPERATION_BYTES);
-    writeAppliedOperation(this.#room, end, operation);
-    this.#operations = bytesOf(this.#room, end + APPLIED_OPERATION_BYTES);
-    this.#hasChanged = true;
-    if (this.#results === undefined) return;
-    const resultsEnd = this.#results.length;
-    this.#resultsRoom ??= roomBehind(this.#results, this.#roundSize * REGISTER_NUMBER_BYTES);
-    this.#resultsRoom.setBigInt64(resultsEnd, result, true);
-    this.#results = bytesOf(this.#resultsRoom, resultsEnd + REGISTER_NUMBER_BYTES);
+  /** Remembers an operation with its `SerialVerdict` and the stamp of its version, and returns its index. */
+  add({ sequence, sessionLow, sessionHigh }: SerialOperation, verdict: number, counter: number, node: number): number {
+    return this.#add(sequence, sessionLow, sessionHigh, verdict, counter, node);
+  }
+
+  /** Remembers that a version is part of the key's history, as an operation whose id is the version's stamp. */
+  addVersion(counter: number, node: number): void {
+    if (!this.hasVersion(counter, node)) this.#add(counter, node, 0, SerialVerdict.applied, counter, node);
+  }
+
+  #add(sequence: number, low: number, high: number, verdict: number, counter: number, node: number): number {
+    const view = this.#view;
+    const at = this.count * SIZE;
+    writeCounter(view, at, sequence);
+    view.setInt32(at + SESSION_LOW, low, true);
+    view.setInt32(at + SESSION_HIGH, high, true);
+    writeCounter(view, at + STAMP, counter);
+    view.setUint32(at + NODE, node | (verdict << 16), true);
+    if (this.#hasNumbers) this.numbers[this.count] = 0n;
+    return this.count++;
+  }
+
+  /** Drops the operations that this one's sender reports as answered at their only attempt. Nobody asks for them again. */
+  dropAnswered({ answeredAbove, answeredUpTo, sessionLow, sessionHigh }: SerialOperation): void {
+    const view = this.#view;
+    let kept = 0;
+    for (let index = 0; index < this.count; index++) {
+      const at = index * SIZE;
+      const high = view.getInt32(at + SESSION_HIGH, true);
+      const sequence = readCounter(view, at);
+      // A node reports on the operations of all its connections.
+      const isOfSender =
+        view.getInt32(at + SESSION_LOW, true) === sessionLow && (sessionHigh > 0 ? high > 0 : high === sessionHigh);
+      const isAnswered = isOfSender && sequence > answeredAbove && sequence <= answeredUpTo;
+      if (!isAnswered || this.verdictAt(index) !== SerialVerdict.applied) this.#move(index, kept++, 1);
+    }
+    this.count = kept;
   }
 
   /**
-   * Forgets the oldest operations down to `most`, and those that are `old`. `forgotten` records how far, so that none
-   * is applied twice. The list shrinks gradually, because a small round may be followed by the retries of many clients.
+   * Forgets the oldest operations down to `most`, and those whose id and stamp are below the counter `old`. `head`
+   * records how far, so that none is applied twice. The list shrinks gradually, because a small round may be followed by
+   * the retries of many clients.
    */
-  keep({ most, old }: Kept): void {
-    const count = countOperations(this.#operations);
-    const droppedMax = Math.min(count - SERIAL_OPERATIONS_MIN, FORGOTTEN_PER_ADDED * this.#roundSize);
-    if (droppedMax <= 0) return;
-    const dropped = Math.max(Math.min(count - most, droppedMax), countBelow(this.#operations, old, droppedMax));
-    if (dropped <= 0) return;
+  forget(head: SerialHead, most: number, old: number, roundSize: number): void {
+    const view = this.#view;
+    const { count } = this;
+    let dropped = 0;
+    for (const droppedMax = Math.min(count, FORGOTTEN_PER_ADDED * roundSize); dropped < droppedMax; dropped++) {
+      const sequence = readCounter(view, dropped * SIZE);
+      // The stamp alone is not enough: an operation that wrote nothing has that of the version it found, or none.
+      const top = Math.max(sequence, this.counterAt(dropped));
+      // A client may `resolve` at any time. In format 1 a shorter list would also count as complete.
+      const isAskedLate = !head.isCompact || view.getInt32(dropped * SIZE + SESSION_HIGH, true) < 0;
+      const left = count - dropped;
+      if (left <= most && (top >= old || (isAskedLate && left <= SERIAL_OPERATIONS_MIN))) break;
+      if (this.verdictAt(dropped) !== SerialVerdict.applied) head.forgotten = Math.max(head.forgotten, sequence);
+      head.forgottenRetries = Math.max(head.forgottenRetries, top);
+    }
+    if (dropped === 0) return;
     // 1 is below every sequence. It says that operations were forgotten, though none of them was awaited.
-    this.#forgotten = Math.max(this.#forgotten, highestAwaited(this.#operations, dropped), 1);
-    this.#operations = this.#operations.subarray(dropped * APPLIED_OPERATION_BYTES);
-    this.#results = this.#results?.subarray(dropped * REGISTER_NUMBER_BYTES);
-    this.#hasChanged = true;
+    if (!head.isCompact) head.forgotten ||= 1;
+    this.count -= dropped;
+    this.#move(dropped, 0, this.count);
   }
 
   /**
-   * Forgets all operations. `counter` is that of the newest version, which is above the sequence of each applied one.
+   * `forgottenRetries` of a state of format 1. It keeps at least `SERIAL_OPERATIONS_MIN` operations, so a shorter list is
+   * complete above `forgotten`. Otherwise the oldest remembered version is the bound: the node that applied an operation
+   * had a clock above its sequence, so all later versions have higher counters.
    */
-  clear(counter: number): void {
-    const awaited = highestAwaited(this.#operations, countOperations(this.#operations));
-    this.#forgotten = Math.max(this.#forgotten, counter, awaited);
-    this.#operations = NO_OPERATIONS;
-    if (this.#results !== undefined) this.#results = NO_RESULTS;
-    this.#room = undefined;
-    this.#resultsRoom = undefined;
-    this.#hasChanged = true;
+  impliedBound({ forgotten, stampCounter }: SerialHead): number {
+    if (forgotten === 0 || this.count < SERIAL_OPERATIONS_MIN) return forgotten;
+    let oldest = 0;
+    for (let index = 0; index < this.count && oldest === 0; index++) oldest = this.counterAt(index);
+    return Math.max(forgotten, oldest || stampCounter);
   }
 
-  /**
-   * The highest sequence that an applied and then forgotten operation can have; `counter` is that of the newest
-   * version.
-   *
-   * `keep` leaves at least `SERIAL_OPERATIONS_MIN` operations, so a shorter list is complete since the last `clear`.
-   * Otherwise the oldest remembered version is the bound: the node that applied an operation had a clock above its
-   * sequence, so all later versions have higher counters.
-   */
-  forgottenUpTo(counter: number): number {
-    const areAll = this.#forgotten === 0 || countOperations(this.#operations) < SERIAL_OPERATIONS_MIN;
-    if (areAll) return this.#forgotten;
-    return Math.max(this.#forgotten, oldestCounter(this.#operations) || counter);
+  #move(from: number, to: number, count: number): void {
+    if (from === to) return;
+    this.#bytes.copyWithin(to * SIZE, from * SIZE, (from + count) * SIZE);
+    if (this.#hasNumbers) this.numbers.copyWithin(to, from, from + count);
   }
-}
-
-/** A copy of `bytes` with room for `more` behind it. */
-function roomBehind(bytes: Uint8Array, more: number): DataView {
-  const room = briefBytes(bytes.length + more);
-  room.set(bytes);
-  return viewOf(room);
-}
-
-function bytesOf({ buffer, byteOffset }: DataView, length: number): Uint8Array {
-  return new Uint8Array(buffer, byteOffset, length);
 }

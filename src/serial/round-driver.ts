@@ -1,7 +1,5 @@
 import {
   type Ballot,
-  Consistency,
-  compareBallots,
   countOperations,
   encodeSerialAccept,
   encodeSerialPrepare,
@@ -9,56 +7,41 @@ import {
   NO_BALLOT,
   Opcode,
   type SerialAnswer,
-  type SerialState,
 } from '@memdb/protocol';
-import { quorumOf } from '../cluster/epochs/quorum.js';
-import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import type { LamportClock } from '../model/lamport-clock.js';
+import type { Quorum } from '../cluster/epochs/quorum.js';
+import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import {
   SERIAL_BACKOFF_MS_MAX,
   SERIAL_BACKOFF_MS_MIN,
-  SERIAL_BATCH_MAX,
   SERIAL_PHASE_MS,
   SERIAL_PHASE_MS_MAX,
   SERIAL_REMEMBERED,
 } from '../model/limits.js';
 import type { Random } from '../ports/random.js';
 import type { Timer, Timers } from '../ports/timers.js';
-import type { Turn } from '../ports/turn.js';
-import { Question } from '../replicas/questions.js';
 import type { ReplyError } from '../replies/replies.js';
-import type { Trace } from '../replies/traces.js';
+import type { Trace, Traces } from '../replies/traces.js';
 import { unavailable } from '../replies/write-errors.js';
-import { isReplyError, type SerialAcceptor } from './acceptor.js';
-import { adopt, applyAll, proposalOf } from './apply.js';
-import { isSerialWrite, type SerialName, type SerialOperation, type SerialResult } from './operation.js';
-import { agreedVersion, newestOf } from './quorum-states.js';
-import type { Kept } from './remembered-operations.js';
+import { isReplyError, type OnAnswer, type SerialAcceptor } from './acceptor.js';
+import { apply } from './apply.js';
+import type { SerialOperation } from './operation.js';
+import type { Proposer, ProposerOptions } from './proposer.js';
+import { baseOf, decidedState, type StateAnswer } from './quorum-states.js';
+import { SerialResult } from './result.js';
+import { Round } from './round.js';
 
-/** For reads, which forget no operations. */
-const ALL_KEPT: Kept = { most: Number.POSITIVE_INFINITY, old: 0 };
-
-export interface RoundOptions {
-  readonly self: number;
-  /** Restart count of the data directory: part of every ballot. */
-  readonly generation: number;
-  readonly sets: ReplicaSets;
-  readonly lamport: LamportClock;
-  readonly turn: Turn;
+export interface RoundOptions extends ProposerOptions {
   readonly timers: Timers;
   readonly random: Random;
+  readonly traces: Traces;
   readonly acceptor: SerialAcceptor;
-}
-
-/** A promise for the round after the one in which `accepted` was decided. */
-export interface KeptPromise {
-  readonly ballot: Ballot;
-  readonly accepted: Ballot;
 }
 
 /** What a round driver needs from the `SerialCoordinator`. */
 export interface SerialContext {
   readonly options: RoundOptions;
+  readonly proposer: Proposer;
+  majorityOf(set: ReplicaSet): Quorum;
   /** The owners that can be asked, as bits. */
   reachable(set: ReplicaSet): number;
   /** Begins another question of this driver; answers to the earlier one do not count. */
@@ -66,88 +49,84 @@ export interface SerialContext {
   forget(driver: RoundDriver): void;
   /** Sends the present question; false when the member cannot be asked. */
   send(driver: RoundDriver, member: number, opcode: number, body: Uint8Array): boolean;
-  /** Tells a member that the question belongs to a traced operation. */
-  follow(member: number, trace: Trace): void;
-  keep(driver: RoundDriver, promise: KeptPromise): void;
-  /**
-   * Takes the promise that was kept for the key, with the decided state. Undefined if this node's acceptor has promised
-   * or accepted anything since. The state's `operations` point into the log, so they must be used at once.
-   */
-  takeKept(driver: RoundDriver): { readonly ballot: Ballot; readonly state: SerialState } | undefined;
+  /** Awaits the acknowledgements of a proposal that was appended just now. */
+  onStreamed(driver: RoundDriver): void;
   /** Retries are likely soon: for a while, keys remember as many operations as they can. */
-  expectCopies(): void;
-  /** How many operations a key should remember, if `waiting` wait for it here and it remembers `held` now. */
-  remembers(waiting: number, held: number): Kept;
-  answer(operation: SerialOperation, result: SerialResult, driver: RoundDriver): void;
-  /** Answers an operation with an error, whose outcome is `unknown` if an Accept with it has left before. */
+  expectRetries(): void;
+  /** Calls `step` at the end of the turn, so that the operations of one turn share a round. */
+  schedule(driver: RoundDriver): void;
+  /** Each answers an operation. An error has an unknown outcome if an Accept with the operation has left before. */
+  answer(operation: SerialOperation, driver: RoundDriver): void;
   fail(operation: SerialOperation, error: ReplyError): void;
   expire(operation: SerialOperation): void;
+  /** The operation is answered, and the driver has let go of it. */
+  release(operation: SerialOperation): void;
   /** No operation waits for the key any more. */
   done(driver: RoundDriver): void;
 }
 
 /** Where the key's present attempt stands. */
-type Phase = 'idle' | 'reading' | 'preparing' | 'accepting' | 'waiting';
+type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting';
 
 /**
  * Drives the serial operations on one key, or on the register of one counter. The waiting operations go into one round
- * together (docs/design/serial-keys.md#rounds). A driver lives while operations wait; the promise for its next round is
- * kept by the coordinator.
+ * together (docs/design/serial-keys.md#rounds). A driver serves a key while operations wait, and then another key. Hot
+ * for a round that needs no Prepare.
  *
- * Invariant: a result is answered only once it is decided, that is durably accepted by a quorum in one ballot.
+ * Invariant: a result is answered only once its proposal is decided, and one proposal is in flight at a time.
  */
-export class RoundDriver extends Question implements SerialName {
-  readonly namespace: number;
-  readonly key: Uint8Array;
-  readonly hash: number;
+export class RoundDriver extends Round {
   /** See `HashChains`. */
-  following: RoundDriver | undefined;
+  following: RoundDriver | undefined = undefined;
+  /** How many of its operations are no writes. */
+  reads = 0;
   readonly #context: SerialContext;
   #phase: Phase = 'idle';
-  #waiting: SerialOperation[] = [];
-  /** The operations in the round under way, and their results. */
-  #batch: SerialOperation[] = [];
-  #results: SerialResult[] = [];
+  /** The ballot of the last Prepare, and the answers to it or to a read. */
   #ballot: Ballot = NO_BALLOT;
-  /** The ballot of the next round, which acceptors promise along with the Accept. */
-  #next: Ballot = NO_BALLOT;
-  #states: SerialState[] = [];
-  /** The highest promise for which an acceptor refused. */
-  #outbid: Ballot = NO_BALLOT;
+  #answers: StateAnswer[] = [];
+  /** An attempt has failed, so this node's own record may show a promise that no quorum has given. */
+  #isInDoubt = false;
+  /** The counter of the highest promise for which an acceptor refused. */
+  #outbid = 0;
   #attempts = 0;
-  #phaseBeganMs = 0;
-  /**
-   * Timeout of one phase. It doubles after each timeout, so that slow disks can answer at all, and halves again when
-   * answers are fast.
-   */
+  /** Timeout of one phase. It doubles after each timeout, so that slow disks can answer at all. */
   #timeoutMs: number = SERIAL_PHASE_MS;
   /** Traces of the sampled operations on this key. */
-  #traces: Trace[] = [];
-  #timer: Timer | undefined;
+  #traces: Trace[] | undefined = undefined;
+  #timer: Timer | undefined = undefined;
 
-  constructor(context: SerialContext, { namespace, key, hash }: SerialName) {
+  constructor(context: SerialContext) {
     super();
     this.#context = context;
+  }
+
+  /** Begins to serve the key of this operation. */
+  start({ namespace, hash }: SerialOperation): void {
     this.namespace = namespace;
-    this.key = key;
     this.hash = hash;
+    this.#attempts = 0;
+    this.#outbid = 0;
+    this.#timeoutMs = SERIAL_PHASE_MS;
     this.#findOwners();
   }
 
   #findOwners(): void {
     this.set = this.#context.options.sets.ofHash(this.hash);
-    this.quorum = quorumOf(this.set, Consistency.quorum);
+    this.quorum = this.#context.majorityOf(this.set);
   }
 
-  get size(): number {
-    return this.#waiting.length + this.#batch.length;
-  }
-
-  /** Whether an operation of `session` is under way: with `reads` a read, with `writes` a write. */
+  /** Whether an operation of `session` is in flight: with `reads` a read, with `writes` a write. */
   isUnderWay(session: object, reads: boolean, writes: boolean): boolean {
-    const counts = (operation: SerialOperation): boolean =>
-      operation.target?.session === session && (isSerialWrite(operation) ? writes : reads);
-    return this.#waiting.some(counts) || this.#batch.some(counts);
+    if (!writes && (!reads || this.reads === 0)) return false;
+    return has(this.waiting.first, session, reads, writes) || has(this.batch.first, session, reads, writes);
+  }
+
+  /** A counter at or below every ballot and version of its attempts so far; infinity if there were none. */
+  get oldestCounter(): number {
+    const prepared = this.#phase === 'preparing' || this.#phase === 'accepting' ? this.#ballot.counter : 0;
+    const since = (this.batch.first ?? this.waiting.first)?.since ?? 0;
+    return Math.min(prepared || Number.POSITIVE_INFINITY, since || Number.POSITIVE_INFINITY);
   }
 
   /** The members that answered the last question. Valid while its operations are being answered. */
@@ -156,10 +135,11 @@ export class RoundDriver extends Question implements SerialName {
   }
 
   add(operation: SerialOperation): void {
-    this.#waiting.push(operation);
+    this.waiting.push(operation);
+    if (!operation.isWrite) this.reads++;
     const trace = operation.target?.trace;
-    if (trace !== undefined) this.#traces.push(trace);
-    if (this.#phase === 'idle') this.#step();
+    if (trace !== undefined) this.#traces = [...(this.#traces ?? []), trace];
+    if (this.#phase === 'idle') this.#goOn();
   }
 
   /**
@@ -169,65 +149,71 @@ export class RoundDriver extends Question implements SerialName {
    */
   onEpoch(): void {
     this.#giveUp();
-    this.#outbid = NO_BALLOT;
     this.#findOwners();
-    this.#step();
+    this.#goOn();
   }
 
   /** Fails all operations. */
   abandon(error: ReplyError): void {
     this.#giveUp();
-    for (const operation of this.#waiting.splice(0)) this.#context.fail(operation, error);
-    this.#step();
+    this.#dropWaiting(() => true, error);
+    this.#goOn();
   }
 
   /** An acceptor's answer to the present question. */
   onAnswer(at: number, answer: SerialAnswer): void {
     if ((this.answered & (1 << at)) !== 0) return;
     if (answer.kind === 'refused') {
-      if (compareBallots(answer.promised, this.#outbid) > 0) this.#outbid = answer.promised;
-      this.lose(at);
+      this.onRefused(at, answer.promised.counter);
       return;
     }
     this.answered |= 1 << at;
     this.failed &= ~(1 << at);
-    if (this.#traces.length !== 0) this.#mark(`node ${this.set.members[at]}`);
-    if (answer.kind === 'state') this.#states.push(answer.state);
-    if (this.isEnough(this.answered)) this.#onQuorum();
+    this.#mark(`node ${this.set.members[at]}`);
+    if (answer.kind === 'state') this.#answers.push(answer);
+    if (!this.isEnough(this.answered)) return;
+    if (this.#phase === 'reading') this.#onRead();
+    else if (this.#phase === 'preparing') this.#onPrepared();
+    else this.onDecided(this.answered);
+  }
+
+  override onRefused(at: number, promised: number): void {
+    this.#outbid = Math.max(this.#outbid, promised);
+    this.lose(at);
   }
 
   /** An acceptor refused, or was lost. */
   lose(at: number): void {
+    if (!this.#isAsking || (this.answered & (1 << at)) !== 0) return;
     this.failed |= 1 << at;
-    if (!this.#mayBeEnough()) this.#again();
+    if (!this.isEnough(this.#expected)) this.#again();
   }
 
   /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
   sweep(nowMs: number): void {
-    const isDue = (operation: SerialOperation): boolean => operation.deadlineMs <= nowMs;
-    for (const operation of this.#waiting.filter(isDue)) this.#context.expire(operation);
-    this.#waiting = this.#waiting.filter((operation) => !isDue(operation));
-    for (const [at, operation] of this.#batch.entries()) {
-      if (!isDue(operation)) continue;
-      this.#context.expire(operation);
+    const context = this.#context;
+    for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
       // The round goes on with the operation, but its result goes to no client.
-      this.#batch[at] = { ...operation, target: undefined, deadlineMs: Number.POSITIVE_INFINITY };
+      if (operation.deadlineMs <= nowMs) context.expire(operation);
     }
-    if (this.#phase === 'idle' || this.#phase === 'waiting') return;
+    let due = this.waiting.first;
+    while (due !== undefined && due.deadlineMs > nowMs) due = due.next;
+    if (due !== undefined) this.#dropWaiting(({ deadlineMs }) => deadlineMs <= nowMs);
+    if (this.size === 0) {
+      this.#giveUp();
+      this.#goOn();
+    } else if (!this.#isAsking) return;
     // Too few acceptors could be asked, so no answer can help.
-    if (!this.#mayBeEnough()) this.#again();
-    else if (nowMs - this.#phaseBeganMs > this.#timeoutMs && this.#mayFindMore()) {
+    else if (!this.isEnough(this.#expected)) this.#again();
+    // Unless a reachable owner was not asked, or has refused, another attempt would only add load to slow disks.
+    else if (nowMs - this.beganMs > this.#timeoutMs && (context.reachable(this.set) & ~this.#expected) !== 0) {
       this.#timeoutMs = Math.min(SERIAL_PHASE_MS_MAX, 2 * this.#timeoutMs);
       this.#again();
     }
   }
 
-  /**
-   * Whether a reachable owner was not asked, or has refused. If not, another attempt would only add load to the disks
-   * and links that are already slow.
-   */
-  #mayFindMore(): boolean {
-    return (this.#context.reachable(this.set) & ~this.#expected) !== 0;
+  get #isAsking(): boolean {
+    return this.#phase === 'reading' || this.#phase === 'preparing' || this.#phase === 'accepting';
   }
 
   /** The owners that have answered, or still may. */
@@ -235,252 +221,267 @@ export class RoundDriver extends Question implements SerialName {
     return this.asked & ~(this.failed & ~this.answered);
   }
 
-  /** Begins an attempt for the waiting operations: a read without a round if they only read, otherwise a round. */
-  #step(): void {
-    if (this.#waiting.length === 0) {
-      this.#phase = 'idle';
-      this.#context.forget(this);
-      this.#context.done(this);
+  /** Fails the waiting operations that `isMeant`; without an error, as past their deadline. */
+  #dropWaiting(isMeant: (operation: SerialOperation) => boolean, error?: ReplyError): void {
+    for (const operation of this.waiting.drain()) {
+      if (!isMeant(operation)) {
+        this.waiting.push(operation);
+        continue;
+      }
+      if (error === undefined) this.#context.expire(operation);
+      else this.#context.fail(operation, error);
+      this.#release(operation);
+    }
+  }
+
+  #release(operation: SerialOperation): void {
+    if (!operation.isWrite) this.reads--;
+    this.#context.release(operation);
+  }
+
+  /** Schedules the next attempt, or lets go of the key. */
+  #goOn(): void {
+    const context = this.#context;
+    if (this.waiting.size !== 0) {
+      this.#phase = 'due';
+      context.schedule(this);
       return;
     }
+    if (this.#isInDoubt) context.options.ballots.doubt(this.hash, context.options.store.lastLsn);
+    this.#isInDoubt = false;
+    this.#phase = 'idle';
+    this.#traces = undefined;
+    context.done(this);
+  }
+
+  /** Begins the attempt that is due: a read without a round if the operations only read, otherwise a round. */
+  step(): void {
+    if (this.#phase !== 'due') return;
     const context = this.#context;
     const alive = context.reachable(this.set);
     if (!this.isEnough(alive)) {
-      const error = unavailable(alive, this.quorum, this.set);
       // An operation that may have been accepted somewhere waits for its deadline, or for more owners.
-      for (const operation of this.#waiting.filter(({ isSent }) => !isSent)) context.fail(operation, error);
-      this.#waiting = this.#waiting.filter(({ isSent }) => isSent);
-      if (this.#waiting.length === 0) this.#step();
+      this.#dropWaiting(({ isSent }) => !isSent, unavailable(alive, this.quorum, this.set));
+      if (this.waiting.size === 0) this.#goOn();
       else this.#backOff();
-      return;
-    }
-    if (this.#attempts === 0 && this.#waiting.every(({ task }) => task.kind === 'read' || task.kind === 'sum'))
-      this.#read(alive);
-    else if (!this.#proposeUnderKeptPromise(alive)) this.#prepare(alive);
+    } else if (this.#attempts === 0 && this.reads === this.size && onlyRead(this.waiting.first)) this.#read(alive);
+    else if (!this.#isInDoubt && context.proposer.makeAtOnce(this, this.#attempts === 0)) {
+      this.#ballot = NO_BALLOT;
+      this.#propose(alive);
+    } else this.#prepare(alive);
   }
 
   #begin(phase: Phase): void {
     this.#phase = phase;
-    if (this.#traces.length !== 0) this.#mark(phase);
-    this.#phaseBeganMs = this.#context.options.turn.nowMs;
-    this.#states = [];
-    this.#context.begin(this);
+    if (this.#traces !== undefined) this.#mark(phase);
+    this.beganMs = this.#context.options.turn.nowMs;
   }
 
   #read(alive: number): void {
-    this.#begin('reading');
+    const { namespace, hash } = this;
+    const key = this.key.copy();
     // Reads that arrive later wait for the next attempt, since a write may have been acknowledged in between.
-    this.#batch = this.#waiting.splice(0);
-    const { id } = this;
-    this.#ask(alive, Opcode.serialRead, encodeSerialRead(this));
-    if (this.#asksSelf(alive, id)) {
-      this.#context.options.acceptor.read(this.namespace, this.hash, this.key, (answer) => this.#onOwn(id, answer));
-    }
+    for (const operation of this.waiting.drain()) this.batch.push(operation);
+    this.#begin('reading');
+    this.#ask(alive, Opcode.serialRead, encodeSerialRead({ namespace, key }), (answer) =>
+      this.#context.options.acceptor.read(namespace, hash, key, answer),
+    );
   }
 
-  /** Skips Prepare if the last round left a promise for this one; false if it did not. */
-  #proposeUnderKeptPromise(alive: number): boolean {
-    const kept = this.#context.takeKept(this);
-    if (kept === undefined) return false;
-    this.#ballot = kept.ballot;
-    this.#propose(kept.state, alive);
-    return true;
+  #onRead(): void {
+    const context = this.#context;
+    const state = decidedState(this.#answers, context.options.turn.wallMs);
+    if (state === undefined) {
+      this.#putBack();
+      this.#attempts = 1;
+      this.#goOn();
+      return;
+    }
+    const { draft } = context.proposer;
+    draft.loadState(this.namespace, state);
+    for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
+      apply(draft, operation, context.options);
+    }
+    this.#answerBatch();
   }
 
   #prepare(alive: number): void {
-    const counter = this.#context.options.lamport.next(this.#outbid.counter);
-    if (counter === 0) {
-      this.#onLeaseShort();
+    const { self, generation, lamport, acceptor } = this.#context.options;
+    const ballot = { counter: lamport.next(this.#outbid), node: self, generation };
+    if (ballot.counter === 0) {
+      this.#again();
       return;
     }
-    this.#begin('preparing');
-    const { id } = this;
-    const ballot = this.#ballotOf(counter);
+    const { namespace, hash } = this;
+    const key = this.key.copy();
     this.#ballot = ballot;
-    this.#ask(alive, Opcode.serialPrepare, encodeSerialPrepare({ namespace: this.namespace, ballot, key: this.key }));
-    if (this.#asksSelf(alive, id)) {
-      this.#context.options.acceptor.prepare(this.namespace, this.hash, this.key, ballot, (answer) =>
-        this.#onOwn(id, answer),
-      );
-    }
+    this.#begin('preparing');
+    this.#ask(alive, Opcode.serialPrepare, encodeSerialPrepare({ namespace, ballot, key }), (answer) =>
+      acceptor.prepare(namespace, hash, key, ballot, answer),
+    );
   }
 
-  #ballotOf(counter: number): Ballot {
-    const { self, generation } = this.#context.options;
-    return { counter, node: self, generation };
-  }
-
-  /** Proposes after a Prepare. If another node drove this busy key before, its clients may now send retries. */
-  #takeOver(base: SerialState, alive: number): void {
-    const isBusy = countOperations(base.operations) >= SERIAL_REMEMBERED;
-    if (isBusy && base.accepted.node !== this.#context.options.self) this.#context.expectCopies();
-    this.#propose(base, alive);
-  }
-
-  #propose(base: SerialState, alive: number): void {
-    const { lamport, turn } = this.#context.options;
-    // New stamps must be above all in the state. Check first that the clock's lease covers the whole batch.
-    const floor = Math.max(base.stamp.counter, this.#ballot.counter);
-    if (!lamport.hasStamps(floor, SERIAL_BATCH_MAX + 2)) {
-      this.#onLeaseShort();
+  #onPrepared(): void {
+    const context = this.#context;
+    const alive = context.reachable(this.set);
+    const { state, forgotten } = baseOf(this.#answers);
+    // With too few acceptors the proposal could not be decided, and its outcome would be unknown.
+    if (!this.isEnough(alive) || !context.proposer.hasStamps(state.stamp.counter)) {
+      this.#again();
       return;
     }
+    // If another node drove this busy key before, its clients may now send retries.
+    const isBusy = countOperations(state.operations) >= SERIAL_REMEMBERED;
+    if (isBusy && state.accepted.node !== context.options.self) context.expectRetries();
+    context.forget(this);
+    context.proposer.makePrepared(this, this.#ballot, state, forgotten);
+    this.#propose(alive);
+  }
+
+  /** Sends the proposer's draft: on the streams if this node can accept it, otherwise in frames of its own. */
+  #propose(alive: number): void {
+    const context = this.#context;
+    const { proposer, options } = context;
     this.#begin('accepting');
-    const { id } = this;
-    const kept = this.#context.remembers(this.size, countOperations(base.operations));
-    this.#batch = this.#waiting.splice(0, SERIAL_BATCH_MAX);
-    for (const operation of this.#batch) operation.since ||= floor;
-    const stamp = (): { counter: number; node: number } => {
-      return { counter: lamport.next(floor), node: this.#context.options.self };
-    };
-    const { state, results } = applyAll(this.namespace, adopt(base, turn.wallMs, stamp), this.#batch, stamp, kept);
-    this.#results = results;
-    for (const operation of this.#batch) operation.isSent = true;
-    const isSettling = this.#batch.every(({ task }) => task.kind === 'settle');
-    this.#next = isSettling ? this.#ballot : this.#ballotOf(lamport.next(floor));
-    const proposal = proposalOf(state, this.#ballot, this.#next);
-    this.#ask(alive, Opcode.serialAccept, encodeSerialAccept({ namespace: this.namespace, key: this.key, proposal }));
-    if (this.#asksSelf(alive, id)) {
-      this.#context.options.acceptor.accept(this.namespace, this.hash, this.key, proposal, (answer) =>
-        this.#onOwn(id, answer),
+    this.clear();
+    this.refused = 0;
+    this.lsn = proposer.stream(this);
+    if (this.lsn !== 0) {
+      this.asked = alive;
+      if (this.#traces !== undefined) for (const trace of this.#traces) options.traces.followWrite(trace, this.set);
+      context.onStreamed(this);
+    } else if (this.isOpening) this.#again();
+    else {
+      const { namespace, hash } = this;
+      const [key, proposal] = [this.key.copy(), proposer.draft.toState()];
+      this.#ask(alive, Opcode.serialAccept, encodeSerialAccept({ namespace, key, proposal }), (answer) =>
+        options.acceptor.accept(namespace, hash, key, proposal, answer),
       );
     }
   }
 
-  #onQuorum(): void {
-    switch (this.#phase) {
-      case 'reading':
-        this.#onRead();
-        return;
-      case 'preparing': {
-        const alive = this.#context.reachable(this.set);
-        // With too few acceptors the proposal could not be decided, and its outcome would be unknown.
-        if (this.isEnough(alive)) this.#takeOver(newestOf(this.#states), alive);
-        else this.#again();
-        return;
-      }
-      case 'accepting':
-        this.#onDecided();
-        return;
-      case 'idle':
-      case 'waiting':
-    }
+  override onEstablished(): void {
+    const context = this.#context;
+    if (context.proposer.makeFirm(this)) this.#propose(context.reachable(this.set));
+    else this.#again();
   }
 
-  /** If a quorum has voted for one ballot, its state is decided. Higher promises do not matter. */
-  #onRead(): void {
-    const [first, ...others] = this.#states;
-    const isDecided =
-      first.accepted.counter !== 0 &&
-      first.isVote &&
-      others.every(({ accepted, isVote }) => isVote && compareBallots(accepted, first.accepted) === 0);
-    const agreed = isDecided ? first : agreedVersion(this.#states);
-    // By this node's clock the value has expired, but the acceptors reported it. A round deletes it.
-    const isExpired =
-      agreed !== undefined && agreed.expiresAtMs !== 0 && agreed.expiresAtMs <= this.#context.options.turn.wallMs;
-    const operations = this.#batch.splice(0);
-    if (agreed === undefined || isExpired) {
-      this.#waiting.unshift(...operations);
-      this.#attempts = Math.max(this.#attempts, 1);
-      this.#step();
-      return;
-    }
-    const { results } = applyAll(this.namespace, agreed, operations, () => agreed.stamp, ALL_KEPT);
-    for (const [at, operation] of operations.entries()) this.#context.answer(operation, results[at], this);
-    this.#step();
-  }
-
-  #onDecided(): void {
-    const operations = this.#batch.splice(0);
-    // A quorum has promised the next ballot. This node's own acceptor need not have synced the state by
-    // now, but must have taken it, which `takeKept` checks.
-    if (compareBallots(this.#next, this.#ballot) > 0) {
-      this.#context.keep(this, { ballot: this.#next, accepted: this.#ballot });
-    }
+  override onDecided(holders: number): void {
+    this.answered = holders;
+    this.#isInDoubt = false;
     this.#attempts = 0;
-    this.#outbid = NO_BALLOT;
+    this.#outbid = 0;
     // The timeout shrinks step by step, or slow disks would time out again after each quick round.
-    const isQuick = 4 * (this.#context.options.turn.nowMs - this.#phaseBeganMs) < this.#timeoutMs;
-    if (isQuick) this.#timeoutMs = Math.max(SERIAL_PHASE_MS, this.#timeoutMs / 2);
-    for (const [at, operation] of operations.entries()) this.#context.answer(operation, this.#results[at], this);
-    this.#step();
+    if (this.#timeoutMs > SERIAL_PHASE_MS && 4 * (this.#context.options.turn.nowMs - this.beganMs) < this.#timeoutMs) {
+      this.#timeoutMs /= 2;
+    }
+    this.#answerBatch();
   }
 
-  #ask(alive: number, opcode: number, body: Uint8Array): void {
-    for (const [at, member] of this.set.members.entries()) {
-      if ((alive & (1 << at)) === 0 || at === this.set.selfIndex) continue;
-      if (!this.#context.send(this, member, opcode, body)) continue;
-      this.asked |= 1 << at;
-      for (const trace of this.#traces) this.#context.follow(member, trace);
+  #answerBatch(): void {
+    const context = this.#context;
+    context.forget(this);
+    for (let operation = this.batch.shift(); operation !== undefined; operation = this.batch.shift()) {
+      context.answer(operation, this);
+      this.#release(operation);
     }
+    this.#goOn();
+  }
+
+  /** Asks the other owners in a frame, and this node's own acceptor by `askSelf`. */
+  #ask(alive: number, opcode: number, body: Uint8Array, askSelf: (answer: OnAnswer) => void): void {
+    const context = this.#context;
+    const { members, selfIndex } = this.set;
+    this.#answers = [];
+    context.begin(this);
+    const { id } = this;
+    for (const [at, member] of members.entries()) {
+      if ((alive & (1 << at)) === 0 || at === selfIndex || !context.send(this, member, opcode, body)) continue;
+      this.asked |= 1 << at;
+      for (const trace of this.#traces ?? []) context.options.traces.followRound(member, trace);
+    }
+    if (selfIndex === -1) return;
+    this.asked |= 1 << selfIndex;
+    askSelf((answer) => {
+      if (id === this.id && isReplyError(answer)) this.lose(selfIndex);
+      else if (id === this.id && !isReplyError(answer)) this.onAnswer(selfIndex, answer);
+      context.options.turn.wake();
+    });
   }
 
   /** Notes a stage of the round in the trace of each traced operation. */
   #mark(stage: string): void {
-    this.#traces = this.#traces.filter(({ isOver }) => !isOver);
-    for (const trace of this.#traces) trace.mark(stage);
-  }
-
-  /** Marks this node's own acceptor as asked; false if it is no acceptor, or the question `id` is over already. */
-  #asksSelf(alive: number, id: number): boolean {
-    const { selfIndex } = this.set;
-    if (selfIndex === -1 || (alive & (1 << selfIndex)) === 0 || id !== this.id) return false;
-    this.asked |= 1 << selfIndex;
-    return true;
-  }
-
-  #onOwn(id: number, answer: SerialAnswer | ReplyError): void {
-    if (id === this.id) {
-      if (isReplyError(answer)) this.lose(this.set.selfIndex);
-      else this.onAnswer(this.set.selfIndex, answer);
-    }
-    this.#context.options.turn.wake();
-  }
-
-  /** Whether the owners that have answered, or still may, are a quorum. */
-  #mayBeEnough(): boolean {
-    return this.isEnough(this.#expected);
-  }
-
-  /** The clock has used up its lease, as happens on a node that has just joined. It gets more within moments. */
-  #onLeaseShort(): void {
-    this.#attempts++;
-    this.#backOff();
+    const traces = this.#traces?.filter(({ isOver }) => !isOver) ?? [];
+    for (const trace of traces) trace.mark(stage);
+    this.#traces = traces.length === 0 ? undefined : traces;
   }
 
   /** The attempt failed. Its operations go into another one, with a higher ballot. */
   #again(): void {
+    const { ballots, turn } = this.#context.options;
     this.#giveUp();
     this.#attempts++;
-    this.#backOff();
+    ballots.contend(this.hash, turn.nowMs);
+    if (this.size === 0) this.#goOn();
+    else this.#backOff();
   }
 
   #giveUp(): void {
+    this.#isInDoubt ||= this.#phase === 'preparing' || this.#phase === 'accepting';
+    if (this.#phase === 'accepting') {
+      const { self: node } = this.#context.options;
+      for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
+        operation.isRepeated = true;
+        const earlier = { counter: this.stampCounter, node, result: new SerialResult().copyFrom(operation.result) };
+        if (earlier.counter !== 0) operation.proposed = [...(operation.proposed ?? []), earlier];
+      }
+      this.#context.expectRetries();
+    }
+    this.#putBack();
+  }
+
+  /** Ends the attempt. The batch waits again, in front, except for the operations that `sweep` has answered. */
+  #putBack(): void {
     this.stop();
-    // Operations that `sweep` has answered are not repeated.
-    const batch = this.#batch.splice(0).filter(({ deadlineMs }) => deadlineMs !== Number.POSITIVE_INFINITY);
-    for (const operation of batch) operation.isRepeated = true;
-    if (batch.length !== 0) this.#context.expectCopies();
-    this.#waiting.unshift(...batch);
+    for (const operation of [...this.batch.drain(), ...this.waiting.drain()]) {
+      if (operation.deadlineMs === ANSWERED) this.#release(operation);
+      else this.waiting.push(operation);
+    }
     this.#phase = 'idle';
   }
 
   /** Several proposers on one key give way to each other by waiting for random times. */
   #backOff(): void {
+    const { timers, random } = this.#context.options;
     this.#phase = 'waiting';
-    this.#context.forget(this);
     const span = Math.min(SERIAL_BACKOFF_MS_MAX, SERIAL_BACKOFF_MS_MIN * 2 ** Math.min(this.#attempts, 10));
-    const waitMs = span * (0.1 + this.#context.options.random.uint32() / 2 ** 32);
-    this.#timer = this.#context.options.timers.start(waitMs, () => {
+    this.#timer = timers.start(span * (0.1 + random.uint32() / 2 ** 32), () => {
       this.#timer = undefined;
-      this.#step();
-      this.#context.options.turn.wake();
+      this.#goOn();
     });
   }
 
   stop(): void {
     if (this.#timer !== undefined) this.#context.options.timers.stop(this.#timer);
     this.#timer = undefined;
+    this.list?.remove(this);
     this.#context.forget(this);
   }
+}
+
+/** The deadline of an operation that was answered with an error while its round goes on. */
+export const ANSWERED: number = Number.POSITIVE_INFINITY;
+
+function has(first: SerialOperation | undefined, session: object, reads: boolean, writes: boolean): boolean {
+  let operation = first;
+  while (operation !== undefined && !(operation.target?.session === session && (operation.isWrite ? writes : reads))) {
+    operation = operation.next;
+  }
+  return operation !== undefined;
+}
+
+function onlyRead(first: SerialOperation | undefined): boolean {
+  let operation = first;
+  while (operation?.task === 'read' || operation?.task === 'sum') operation = operation.next;
+  return operation === undefined;
 }

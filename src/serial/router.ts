@@ -1,36 +1,33 @@
-import {
-  Consistency,
-  encodeCounterGet,
-  encodeKeyChange,
-  encodeSerialAdd,
-  encodeSerialRequest,
-  Namespace,
-  Opcode,
-  type OperationId,
-} from '@memdb/protocol';
+import { Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { SERIAL_EARLY_MAX, SERIAL_VALUES_BYTES_MAX } from '../model/limits.js';
-import type { Forwarder } from '../replies/forwarder.js';
-import type { Request } from '../replies/request.js';
+import type { Turn } from '../ports/turn.js';
+import type { Forwarder, SerialSender } from '../replies/forwarder.js';
+import type { Asker, Request } from '../replies/request.js';
 import { TOO_MANY_EARLY } from '../replies/serial-errors.js';
 import { LEASE_SHORT } from '../replies/write-errors.js';
+import type { Store } from '../storage/store.js';
+import { AnsweredIds } from './answered-ids.js';
+import type { Ballots } from './ballots.js';
 import type { SerialCoordinator } from './coordinator.js';
-import { heldBytesOf, isSerialWrite, type SerialAsker, type SerialOperation, serialOperation } from './operation.js';
-import { CONNECTIONS_MAX } from './remembered-operations.js';
+import { CONNECTIONS_MAX, SerialOperation } from './operation.js';
+import { setOperationId, writeOperation } from './operation-codec.js';
 
 export interface SerialRouterOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
+  readonly store: Store;
   readonly lamport: LamportClock;
-  readonly forwarder: Forwarder;
+  readonly turn: Turn;
+  readonly ballots: Ballots;
+  readonly forwarder: Forwarder<SerialOperation>;
   readonly coordinator: SerialCoordinator;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
 }
-
-const READ = { kind: 'read' } as const;
 
 /** An operation that was sent here in an epoch which this node is not in yet. */
 interface EarlyOperation {
@@ -39,14 +36,17 @@ interface EarlyOperation {
 }
 
 /**
- * Sends serial operations to the key's preferred owner, the first live one of its preference list, so that they share
- * rounds and do not outbid each other. If that owner is lost, they go on here or at another owner, under the same id.
+ * Sends a serial operation to the node that drives its key, so that operations share rounds and do not outbid each other
+ * (docs/design/serial-keys.md#who-drives-a-key). If that node is lost, it goes on here or at another owner, under the
+ * same id.
  *
  * Invariant: a forwarded operation is forwarded again only in an epoch that is not older than the sender's. So
  * operations do not circle between nodes that know different owners.
  */
-export class SerialRouter {
+export class SerialRouter implements SerialSender<SerialOperation> {
   readonly #options: SerialRouterOptions;
+  readonly #described: SerialOperation = new SerialOperation();
+  readonly #answered: AnsweredIds;
   #early: EarlyOperation[] = [];
   /** Bytes of the values in `#early`. */
   #earlyBytes = 0;
@@ -56,6 +56,8 @@ export class SerialRouter {
 
   constructor(options: SerialRouterOptions) {
     this.#options = options;
+    this.#answered = new AnsweredIds(options.lamport.current);
+    options.forwarder.sender = this;
   }
 
   /** Operations that wait for an epoch. */
@@ -66,97 +68,159 @@ export class SerialRouter {
   /** Another epoch is in force. */
   onEpoch(): void {
     this.#earlyBytes = 0;
-    for (const { operation, epoch } of this.#early.splice(0)) this.submit(operation, true, epoch);
+    for (const { operation, epoch } of this.#early.splice(0))
+      this.submit(operation, this.proposerOf(operation, true), epoch);
   }
 
   /** Fails the operations whose deadline has passed while they waited for an epoch. */
   sweep(nowMs: number): void {
     if (this.#early.length === 0) return;
+    const { coordinator } = this.#options;
     const due = this.#early.filter(({ operation }) => operation.deadlineMs <= nowMs);
     this.#early = this.#early.filter(({ operation }) => operation.deadlineMs > nowMs);
     for (const { operation } of due) {
-      this.#earlyBytes -= heldBytesOf(operation.task);
-      this.#options.coordinator.expire(operation);
+      this.#earlyBytes -= operation.heldBytes;
+      coordinator.expire(operation);
+      coordinator.pool.release(operation);
     }
-  }
-
-  /** Drives the operation here, or forwards it. `isForwarded`: another node, in `epoch`, chose this one to drive it. */
-  submit(operation: SerialOperation, isForwarded: boolean, epoch = 0): void {
-    const { self, sets, forwarder, coordinator } = this.#options;
-    const { target, opcode, correlation, deadlineMs, hash, task } = operation;
-    const member = this.proposerOf(hash, opcode, isForwarded || target === undefined);
-    if (member === self) {
-      coordinator.add(operation);
-      return;
-    }
-    if (target === undefined) return;
-    if (epoch > sets.epoch) {
-      // By this node's older epoch, the operation might go back to its sender. It waits for the newer epoch.
-      if (this.#early.length >= SERIAL_EARLY_MAX || this.#earlyBytes > SERIAL_VALUES_BYTES_MAX) {
-        coordinator.fail(operation, TOO_MANY_EARLY);
-        return;
-      }
-      this.#earlyBytes += heldBytesOf(task);
-      this.#early.push({ operation, epoch });
-      return;
-    }
-    const body = this.#bodyOf(operation);
-    if (body === undefined) {
-      coordinator.fail(operation, LEASE_SHORT);
-      return;
-    }
-    const isOwner = sets.ofHash(hash).coordinates;
-    const mayBeApplied = isSerialWrite(operation) && operation.isRepeated;
-    const resume = (): void => {
-      operation.isRepeated = true;
-      operation.isElsewhere = true;
-      this.submit(operation, true);
-    };
-    const owners = isOwner ? Uint16Array.of(member) : sets.preferenceOfHash(hash);
-    const serial = { isRepeated: mayBeApplied, resume: isOwner ? resume : undefined };
-    forwarder.forward({ target, opcode, correlation, deadlineMs }, owners, hash, body, serial);
-  }
-
-  /** Turns a plain write into a serial one. With an `id` it was sent to other owners before, and may be applied. */
-  submitWrite(request: Request, id: OperationId | undefined): void {
-    const { opcode, keyValue } = request;
-    const value = opcode === Opcode.delete ? undefined : keyValue.copyValue();
-    const task = { kind: 'write', value, expiresAtMs: keyValue.expiresAtMs } as const;
-    const name = { namespace: Namespace.key, key: keyValue.copyKey(), hash: keyValue.hash };
-    this.submit(serialOperation(name, task, request, id, id !== undefined), false);
-  }
-
-  /** Turns a plain read into a serial one. */
-  submitRead(asker: SerialAsker, key: Uint8Array, hash: number): void {
-    this.submit(serialOperation({ namespace: Namespace.key, key, hash }, READ, asker, undefined, false), false);
-  }
-
-  /** Finishes the quorum read of a counter: reads its register, and adds `entries`, the sum of its entries. */
-  submitSum(asker: SerialAsker, key: Uint8Array, hash: number, entries: bigint): void {
-    const task = { kind: 'sum', entries } as const;
-    const operation = serialOperation({ namespace: Namespace.counter, key, hash }, task, asker, undefined, false);
-    // It stays here, because another node would read the entries again.
-    this.submit(operation, true);
   }
 
   /**
-   * The member that should drive an operation on a key with this hash; `isChosen` if another node chose this one. While
-   * operations on the key are under way here, later ones stay here too, so that they cannot overtake them.
+   * Drives a pooled operation here, or forwards it; `member` is its `proposerOf`. `epoch` is that of the node which
+   * forwarded it, or 0. Hot.
    */
-  proposerOf(hash: number, opcode: number, isChosen: boolean): number {
-    const { self, sets, forwarder, coordinator } = this.#options;
-    if (!sets.ofHash(hash).coordinates) return forwarder.choose(sets.preferenceOfHash(hash));
+  submit(operation: SerialOperation, member: number, epoch: number): void {
+    const { self, sets, coordinator } = this.#options;
+    if (member === self) coordinator.add(operation);
+    else if (operation.target === undefined) coordinator.pool.release(operation);
+    else if (epoch <= sets.epoch) this.#forward(operation, member);
+    else if (this.#early.length >= SERIAL_EARLY_MAX || this.#earlyBytes > SERIAL_VALUES_BYTES_MAX) {
+      coordinator.refuse(operation, TOO_MANY_EARLY);
+    } else {
+      // By this node's older epoch, the operation might go back to its sender. It waits for the newer epoch.
+      this.#earlyBytes += operation.heldBytes;
+      this.#early.push({ operation, epoch });
+    }
+  }
+
+  #forward(operation: SerialOperation, member: number): void {
+    const { self, sets, lamport, forwarder, coordinator } = this.#options;
+    if (operation.isWrite && operation.sequence === 0) {
+      operation.sequence = lamport.next(0);
+      if (operation.sequence === 0) {
+        coordinator.refuse(operation, LEASE_SHORT);
+        return;
+      }
+      operation.sessionLow = self;
+      operation.sessionHigh = this.#numberOf(operation.target?.session ?? this);
+      this.#answered.begin(operation);
+    }
+    if (sets.format < FORMAT_SERIAL_STREAMS) operation.answeredUpTo = 0;
+    forwarder.forwardSerial(operation, member);
+  }
+
+  readonly write: SerialSender<SerialOperation>['write'] = writeOperation;
+
+  onEnded(operation: SerialOperation, isAnswered: boolean): void {
+    if (this.#hasOwnId(operation)) this.#answered.end(operation.sequence, isAnswered && !operation.isRepeated);
+    this.#options.coordinator.pool.release(operation);
+  }
+
+  nextOwner({ hash }: SerialOperation, lost: number): number {
+    const { self, sets, forwarder } = this.#options;
+    return sets.ofHash(hash).coordinates ? self : forwarder.choose(sets.preferenceOfHash(hash), lost);
+  }
+
+  onLost(operation: SerialOperation, next: number): void {
+    if (this.#hasOwnId(operation)) this.#answered.end(operation.sequence, false);
+    operation.isRepeated = true;
+    operation.isElsewhere = true;
+    this.submit(operation, next, 0);
+  }
+
+  #hasOwnId({ sequence, sessionLow, sessionHigh }: SerialOperation): boolean {
+    return sequence !== 0 && sessionHigh > 0 && sessionLow === this.#options.self;
+  }
+
+  /** A pooled operation for a plain request, which is to run serially. Hot. */
+  operationOf(request: Request): SerialOperation {
+    const { opcode, keyValue } = request;
+    const { bytes, view, hash } = keyValue;
+    const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
+    const described = this.#described;
+    if (isWrite) described.resetToWrite(opcode, keyValue.expiresAtMs);
+    else described.reset('read', Namespace.key);
+    if (opcode === Opcode.set) described.change.value.point(bytes, view, keyValue.valueStart, keyValue.valueLength);
+    described.key.point(bytes, view, keyValue.keyStart, keyValue.keyLength);
+    described.hash = hash;
+    return this.#options.coordinator.pool.copyOf(described.answerTo(request));
+  }
+
+  /** As `operationOf`, for a read of a key or the sum of a counter. */
+  readOf(asker: Asker, namespace: number, key: Uint8Array, hash: number): SerialOperation {
+    const described = this.#described.reset(namespace === Namespace.key ? 'read' : 'sum', namespace);
+    described.key.pointToAll(key);
+    described.hash = hash;
+    return this.#options.coordinator.pool.copyOf(described.answerTo(asker));
+  }
+
+  /** Turns a plain write into a serial one. With an `id` it was sent to other owners before, and may be applied. Hot. */
+  submitWrite(request: Request, id: OperationId | undefined): void {
+    const operation = this.operationOf(request);
+    if (id !== undefined) {
+      setOperationId(operation, id);
+      operation.isRepeated = true;
+      operation.isElsewhere = true;
+      // This node may not have heard yet who drives the key.
+      this.#options.ballots.contend(operation.hash, this.#options.turn.nowMs);
+    }
+    this.submit(operation, this.proposerOf(operation, false), 0);
+  }
+
+  /** Finishes the quorum read of a counter: reads its register, and adds `entries`, the sum of its entries. */
+  submitSum(asker: Asker, key: Uint8Array, hash: number, entries: bigint): void {
+    const operation = this.readOf(asker, Namespace.counter, key, hash);
+    operation.amount = entries;
+    // It stays here, because another node would read the entries again.
+    this.submit(operation, this.proposerOf(operation, true), 0);
+  }
+
+  /** The member that should drive an operation; `isChosen` if another node chose this one. Hot. */
+  proposerOf(operation: SerialOperation, isChosen: boolean): number {
+    const { self, sets, store, turn, ballots, forwarder, coordinator } = this.#options;
+    const { hash, key } = operation;
+    const set = sets.ofHash(hash);
+    if (!set.coordinates) return forwarder.choose(sets.preferenceOfHash(hash));
     // A serial quorumGet has no encoding in which it could be forwarded.
-    if (isChosen || opcode === Opcode.quorumGet || coordinator.isBusy(hash)) return self;
-    return this.preferredOwner(hash);
+    if (isChosen || set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
+    const isOpened = sets.format >= FORMAT_SERIAL_STREAMS;
+    if (isOpened && ballots.isContended(hash, turn.nowMs)) return this.preferredOwner(hash);
+    if (coordinator.driverOf(operation) !== undefined) return self;
+    if (!isOpened) return this.preferredOwner(hash);
+    if (!store.lookup(hash, key.view, key.start, key.length, operation.namespace) || !store.found.serial) return self;
+    const driver = store.found.head.promisedNode;
+    if (driver === self) return self;
+    // MemDB's own clients ask the preferred owner, so it takes their keys back rather than forward for good.
+    if (operation.isFromClient && sets.preferenceOfHash(hash)[0] === self) return self;
+    return this.isDriver(driver, hash) ? driver : this.preferredOwner(hash);
+  }
+
+  /** Whether the member is a live owner of a key with this hash. Hot. */
+  isDriver(member: number, hash: number): boolean {
+    const { members, owners } = this.#options.sets.ofHash(hash);
+    const at = members.indexOf(member);
+    return at !== -1 && (owners & (1 << at)) !== 0 && this.#isLive(member);
   }
 
   /** The first live owner of a key that this node owns. */
   preferredOwner(hash: number): number {
-    const { self, sets, links, forwarder } = this.#options;
-    const isLive = (member: number): boolean =>
-      member === self || (forwarder.answers(member) && links[member]?.isUp === true);
-    return sets.preferenceOfHash(hash).find(isLive) ?? self;
+    const { self, sets } = this.#options;
+    return sets.preferenceOfHash(hash).find((member) => this.#isLive(member)) ?? self;
+  }
+
+  #isLive(member: number): boolean {
+    const { self, links, forwarder } = this.#options;
+    return member === self || (links[member]?.isUp === true && forwarder.answers(member));
   }
 
   #numberOf(session: object): number {
@@ -165,37 +229,5 @@ export class SerialRouter {
     this.#lastNumber = (this.#lastNumber % CONNECTIONS_MAX) + 1;
     this.#numbers.set(session, this.#lastNumber);
     return this.#lastNumber;
-  }
-
-  /** Encodes the operation for forwarding. Undefined if it needs an id, and the clock's lease has none left now. */
-  #bodyOf(operation: SerialOperation): Uint8Array | undefined {
-    const { lamport, self } = this.#options;
-    const { task, namespace, key, target } = operation;
-    if (isSerialWrite(operation) && operation.id === undefined) {
-      const counter = lamport.next(0);
-      if (counter === 0) return undefined;
-      operation.id = { sequence: counter, sessionLow: self, sessionHigh: this.#numberOf(target?.session ?? this) };
-    }
-    const { id, isRepeated } = operation;
-    if (task.kind === 'add') return encodeSerialAdd({ name: key, amount: task.amount, id, isRepeated });
-    if (task.kind === 'sum') return encodeCounterGet(Consistency.quorum, key);
-    const bare = { namespace, key, ttlMs: 0, id: undefined, isRepeated: false, expected: undefined, value: undefined };
-    switch (task.kind) {
-      case 'read':
-      case 'settle':
-        return encodeSerialRequest(Object.assign(bare, { tellsDeadline: target?.tellsDeadline === true }), false);
-      case 'resolve':
-        return encodeSerialRequest({ ...bare, id: task.of }, false);
-      case 'change':
-        return encodeSerialRequest({ ...bare, id, isRepeated, value: encodeKeyChange(task.change) }, false);
-      case 'write':
-      case 'cas': {
-        const { expiresAtMs } = task;
-        const isCas = task.kind === 'cas';
-        const value = isCas ? task.next : task.value;
-        const expected = isCas ? task.expected : undefined;
-        return encodeSerialRequest({ namespace, key, ttlMs: 0, expiresAtMs, id, isRepeated, expected, value }, isCas);
-      }
-    }
   }
 }

@@ -1,70 +1,48 @@
+import { Namespace } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import {
-  SERIAL_LAGGING_AFTER_MS,
-  SERIAL_SETTLE_AFTER_MS,
-  SERIAL_SETTLE_KEYS_PER_TICK,
-  SERIAL_SETTLE_REST_MS,
-  SERIAL_SETTLE_SLOTS_PER_TICK,
-} from '../model/limits.js';
+import { Condition, Effect, Expiry, Tells } from '../model/change.js';
+import { SERIAL_LAGGING_AFTER_MS, SERIAL_SETTLE_KEYS_PER_TICK } from '../model/limits.js';
+import { RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
+import { headAt } from '../model/serial-record.js';
+import type { Turn } from '../ports/turn.js';
 import type { LaggingKey } from '../storage/index/lagging-keys.js';
-import type { UnsettledKey } from '../storage/index/serial-walk.js';
+import type { Segment } from '../storage/log/segment.js';
 import type { Store } from '../storage/store.js';
 import type { SerialCoordinator } from './coordinator.js';
-import { serialOperation } from './operation.js';
+import { SerialOperation } from './operation.js';
 import type { SerialRouter } from './router.js';
 
 export interface SerialSettlerOptions {
   readonly self: number;
   readonly store: Store;
   readonly sets: ReplicaSets;
+  readonly turn: Turn;
   readonly coordinator: SerialCoordinator;
   readonly router: SerialRouter;
 }
 
-/** Such a round is given up after this long; the next walk finds the key again. */
+/** Such a round is given up after this long; the key is found again later. */
 const SETTLE_TIMEOUT_MS = 2000;
 
 /**
- * Runs maintenance rounds, which no client asked for. Such a round completes one that a proposer left undecided,
- * deletes an expired value, or makes a deleted key forget its operations. The preferred owner of a key runs it. So does
- * an owner that lags, because its promise makes it refuse the state that the others have accepted.
+ * Runs maintenance rounds, which no client asked for. They bring an owner up to date whose promise makes it refuse the
+ * state that the others have, and delete values that have expired or are evicted.
  */
 export class SerialSettler {
   readonly #options: SerialSettlerOptions;
-  #found: UnsettledKey[] = [];
-  /** The end of the log is sampled every `SERIAL_SETTLE_AFTER_MS`. Records up to the previous sample are old. */
-  #sampledMs = 0;
-  #sampledLsn = 0;
-  #oldLsn = 0;
-  #restUntilMs = 0;
+  readonly #described: SerialOperation = new SerialOperation();
   /** When the round for each lagging key is due. */
   readonly #dueMs: WeakMap<LaggingKey, number> = new WeakMap();
 
   constructor(options: SerialSettlerOptions) {
     this.#options = options;
-    this.#sampledLsn = options.store.lastLsn;
-  }
-
-  tick(nowMs: number, wallMs: number): void {
-    const { store } = this.#options;
-    if (this.#sampledMs === 0) this.#sampledMs = nowMs;
-    if (nowMs - this.#sampledMs >= SERIAL_SETTLE_AFTER_MS) {
-      this.#oldLsn = this.#sampledLsn;
-      this.#sampledLsn = store.lastLsn;
-      this.#sampledMs = nowMs;
-    }
-    if (this.#found.length === 0 && nowMs >= this.#restUntilMs) this.#walk(nowMs, wallMs);
-    for (const found of this.#found.splice(0, SERIAL_SETTLE_KEYS_PER_TICK)) {
-      if (this.#isPreferred(found.hash)) this.#settle(found, nowMs);
-    }
-    if (store.lagging.size !== 0) this.#settleLagging(nowMs);
   }
 
   /**
    * Only a replica itself knows that it lags. If several do, the first in the preference list begins, and its round
    * brings the others up to date before they are due. After a failure, the next comparison finds the key again.
    */
-  #settleLagging(nowMs: number): void {
+  tick(nowMs: number): void {
     const { self, store, sets } = this.#options;
     let begun = 0;
     for (const lagging of store.lagging.all()) {
@@ -75,29 +53,39 @@ export class SerialSettler {
       this.#dueMs.set(lagging, dueMs);
       if (nowMs < dueMs || begun === SERIAL_SETTLE_KEYS_PER_TICK) continue;
       if (!store.lagging.take(lagging) || !sets.ofHash(lagging.hash).coordinates) continue;
-      this.#settle({ ...lagging, forgets: undefined }, nowMs);
+      this.#described.reset('settle', lagging.namespace).key.pointToAll(lagging.key);
+      this.#begin(lagging.hash);
       begun++;
     }
   }
 
-  /** Searches the next slice of the index. Pauses after a full pass, so that a small index is not searched in every tick. */
-  #walk(nowMs: number, wallMs: number): void {
-    const { serialWalk } = this.#options.store;
-    const { rounds } = serialWalk;
-    this.#found = serialWalk.step(SERIAL_SETTLE_SLOTS_PER_TICK, wallMs, this.#oldLsn);
-    if (serialWalk.rounds !== rounds) this.#restUntilMs = nowMs + SERIAL_SETTLE_REST_MS;
-  }
-
-  #settle(found: UnsettledKey, nowMs: number): void {
-    const { coordinator } = this.#options;
-    if (coordinator.isBusy(found.hash)) return;
-    const task = { kind: 'settle', forgets: found.forgets } as const;
-    const asker = { target: undefined, opcode: 0, correlation: 0, deadlineMs: nowMs + SETTLE_TIMEOUT_MS };
-    coordinator.add(serialOperation(found, task, asker, undefined, false));
-  }
-
-  #isPreferred(hash: number): boolean {
+  /** Whether this node is the one to delete the serial key whose record is at `offset`. */
+  drives({ view }: Segment, offset: number, hash: number): boolean {
     const { self, sets, router } = this.#options;
-    return sets.ofHash(hash).coordinates && router.preferredOwner(hash) === self;
+    const driver = headAt(view, offset).promisedNode;
+    return (
+      sets.ofHash(hash).coordinates && (router.isDriver(driver, hash) ? driver : router.preferredOwner(hash)) === self
+    );
+  }
+
+  /** Deletes the value in the verified record at `offset`, unless it is replaced first. False if the key is in use. */
+  remove({ bytes, view }: Segment, offset: number, hash: number): boolean {
+    const { change, key } = this.#described.reset('change', Namespace.key);
+    const { stampCounter, stampNode } = headAt(view, offset);
+    key.point(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
+    change.reset(Condition.stamp, Effect.remove, Expiry.keep, Tells.nothing);
+    change.stampCounter = stampCounter;
+    change.stampNode = stampNode;
+    return this.#begin(hash);
+  }
+
+  #begin(hash: number): boolean {
+    const { coordinator, turn } = this.#options;
+    const described = this.#described;
+    described.hash = hash;
+    described.deadlineMs = turn.nowMs + SETTLE_TIMEOUT_MS;
+    if (coordinator.driverOf(described) !== undefined) return false;
+    coordinator.add(coordinator.pool.copyOf(described));
+    return true;
   }
 }

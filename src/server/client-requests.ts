@@ -4,7 +4,6 @@ import {
   checkKeyRequest,
   decodeCounterAdd,
   decodeSerialAdd,
-  decodeSerialRequest,
   decodeWatchRequest,
   encodeTopology,
   Flag,
@@ -15,13 +14,12 @@ import {
   frameEpoch,
   frameFlags,
   frameOpcode,
-  isClientOperationId,
   keyRequestConsistency,
   keyRequestKeyLength,
   keyRequestKeyStart,
   keyRequestOptions,
+  Namespace,
   Opcode,
-  type OperationId,
   ProtocolError,
   RequestOption,
   readCounter,
@@ -34,6 +32,8 @@ import { operationOf } from '../model/operation-table.js';
 import { isDeadline } from '../model/record.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
+import { SerialOperation } from '../serial/operation.js';
+import { readOperation, setOperationId } from '../serial/operation-codec.js';
 import type { BackupRequests } from './backup-requests.js';
 import { Batch, type BatchRoom } from './batch.js';
 import type { ChangeRequests } from './change-requests.js';
@@ -81,6 +81,7 @@ const COUNTER_FIXED_BYTES = 4;
 export class ClientRequests {
   readonly #options: ClientRequestsOptions;
   readonly #request: Request = new Request();
+  readonly #operation: SerialOperation = new SerialOperation();
   readonly #batchRoom: BatchRoom = { bytes: 0 };
 
   constructor(options: ClientRequestsOptions) {
@@ -205,26 +206,23 @@ export class ClientRequests {
     return undefined;
   }
 
-  /** An operation on one key at consistency `serial`. */
+  /** An operation on one key at consistency `serial`. Hot. */
   #onSerial(request: Request, bytes: Uint8Array, view: DataView, body: number, end: number): ReplyError | undefined {
-    const { opcode } = request;
-    const isCas = opcode === Opcode.cas;
-    const hasValue = isCas || opcode === Opcode.set || opcode === Opcode.change;
-    const serial = decodeSerialRequest(bytes, view, body, end, isCas, hasValue);
-    const reads = opcode === Opcode.get || opcode === Opcode.contains;
-    if (!request.isForwarded && !(reads ? serial.id === undefined : this.#isSoundId(request, serial.id))) {
-      return BAD_OPERATION_ID;
-    }
-    request.tellsDeadline = serial.tellsDeadline === true;
-    this.#options.operations.runSerially(request, serial);
+    readOperation(this.#operation, request, bytes, view, body, end);
+    return this.#runSerially(request, this.#operation);
+  }
+
+  #runSerially(request: Request, operation: SerialOperation): ReplyError | undefined {
+    const isSound = operation.task === 'read' ? operation.sequence === 0 : this.#isSoundId(request, operation);
+    if (!request.isForwarded && !isSound) return BAD_OPERATION_ID;
+    this.#options.operations.runSerially(request, operation);
     return undefined;
   }
 
   /** A serial write, or a resolve, needs an id from a client whose sequence is not above the frame's counter. */
-  #isSoundId({ opcode, token }: Request, id: OperationId | undefined): boolean {
-    if (id === undefined || !isClientOperationId(id)) return false;
+  #isSoundId({ token }: Request, { task, sequence, isFromClient }: SerialOperation): boolean {
     // A resolve may come from another process than the operation did, and no node may have seen that sequence yet.
-    return id.sequence <= token || (opcode === Opcode.resolve && this.#options.lamport.observeClient(id.sequence));
+    return isFromClient && (sequence <= token || (task === 'resolve' && this.#options.lamport.observeClient(sequence)));
   }
 
   #onCounter(request: Request, bytes: Uint8Array, view: DataView, body: number, end: number): ReplyError | undefined {
@@ -232,10 +230,13 @@ export class ClientRequests {
     const { opcode, keyValue } = request;
     const isAdd = opcode === Opcode.counterAdd;
     if (isAdd && end > body && view.getUint8(body) === Consistency.serial) {
-      const add = decodeSerialAdd(bytes, view, body, end);
-      if (!request.isForwarded && !this.#isSoundId(request, add.id)) return BAD_OPERATION_ID;
-      operations.addSerially(request, add);
-      return undefined;
+      const { name, amount, id, isRepeated } = decodeSerialAdd(bytes, view, body, end);
+      const operation = this.#operation.reset('add', Namespace.counter);
+      operation.key.pointToAll(name);
+      operation.amount = amount;
+      operation.isRepeated = isRepeated;
+      if (id !== undefined) setOperationId(operation, id);
+      return this.#runSerially(request, operation);
     }
     const add = isAdd ? decodeCounterAdd(view, body, end) : undefined;
     if (add === undefined) checkKeyRequest(view, body - FRAME_HEADER_BYTES, end);

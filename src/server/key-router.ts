@@ -2,11 +2,11 @@ import {
   Consistency,
   expiryOption,
   KEY_REQUEST_FIXED_BYTES,
+  Namespace,
   Opcode,
   OutgoingBuffer,
   RequestOption,
   TTL_BYTES,
-  viewOf,
   writeCounter,
 } from '@memdb/protocol';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
@@ -17,12 +17,13 @@ import type { KeyWrites } from '../keys/writes.js';
 import { HashChains } from '../model/hash-chains.js';
 import type { KeyValue } from '../model/key-value.js';
 import { ORDER_WAITING_BYTES_MAX } from '../model/limits.js';
+import { Span } from '../model/span.js';
 import type { Forwarder } from '../replies/forwarder.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { Asker, Request } from '../replies/request.js';
 import type { Traces } from '../replies/traces.js';
 import type { SerialCoordinator } from '../serial/coordinator.js';
-import { heldBytesOf, isSerialWrite, type SerialOperation, writtenBytes } from '../serial/operation.js';
+import type { SerialOperation } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
 import { EARLIER_UNANSWERED, EVICTION_TOO_SLOW, NOT_REPLICA, TOO_MANY_BEHIND } from './refusals.js';
@@ -35,7 +36,7 @@ export interface KeyRouterOptions {
   readonly localReads: LocalReads;
   readonly coordinator: SerialCoordinator;
   readonly router: SerialRouter;
-  readonly forwarder: Forwarder;
+  readonly forwarder: Forwarder<SerialOperation>;
   /** Undefined when nothing is evicted. */
   readonly evictor: Evictor | undefined;
   readonly store: Store;
@@ -66,6 +67,7 @@ interface Line {
 const LINE_BUCKETS = 256;
 /** Memory that a waiting operation takes beside its key and values. */
 const FIXED_BYTES = 500;
+const KEY = new Span();
 
 /**
  * Routes the operations on keys that `Operations` has checked: to the plain writes or reads of this node, to a serial
@@ -111,7 +113,12 @@ export class KeyRouter {
   /** Hot. */
   #awaitsRoom({ opcode, keyValue }: Request): boolean {
     const { evictor } = this.#options;
-    return evictor !== undefined && opcode === Opcode.set && evictor.isAwaitedBy(keyValue, keyValue.valueLength);
+    const { bytes, view, keyStart, keyLength, valueLength } = keyValue;
+    return (
+      evictor !== undefined &&
+      opcode === Opcode.set &&
+      evictor.isAwaitedBy(keyValue.hash, KEY.point(bytes, view, keyStart, keyLength), valueLength)
+    );
   }
 
   #runInOrder(request: Request): void {
@@ -124,33 +131,42 @@ export class KeyRouter {
     this.#wait(keyValue.hash, { target, deadlineMs, bytes, begin: () => this.#begin(copy), fail });
   }
 
-  /** An operation at consistency `serial`. */
-  runSerially(operation: SerialOperation, { target, isForwarded, epoch }: Request): void {
-    const { self, router, coordinator } = this.#options;
-    const { task, opcode, key, hash, deadlineMs } = operation;
-    const isWrite = isSerialWrite(operation);
-    const begin = (): boolean => {
-      const member = router.proposerOf(hash, opcode, isForwarded);
-      if (!this.#mayBegin(target.session, hash, isWrite, true, member, isForwarded)) return false;
-      if (member === self && this.#awaitsRoomSerially(operation)) return false;
-      router.submit(operation, isForwarded, epoch);
-      return true;
-    };
+  /** An operation at consistency `serial`, whose key and values point into the request. Hot. */
+  runSerially(described: SerialOperation, { target, isForwarded, epoch }: Request): void {
+    const { router, coordinator } = this.#options;
+    const operation = coordinator.pool.copyOf(described);
+    const { task, hash } = operation;
     // Adds to a counter commute, and a resolve asks about another operation.
-    if (task.kind === 'add' || task.kind === 'resolve') router.submit(operation, isForwarded, epoch);
-    else if (this.#hasLine(target.session, hash) || !begin()) {
-      const fail = (error: ReplyError): void => coordinator.fail(operation, error);
-      this.#wait(hash, { target, deadlineMs, bytes: key.length + heldBytesOf(task), begin, fail });
+    if (task === 'add' || task === 'resolve')
+      router.submit(operation, router.proposerOf(operation, isForwarded), epoch);
+    else if (this.#hasLine(target.session, hash) || !this.#beginSerially(operation, target, isForwarded, epoch)) {
+      this.#waitSerially(operation, target, isForwarded, epoch, false);
     }
   }
 
-  #awaitsRoomSerially({ key, hash, task, isRepeated }: SerialOperation): boolean {
-    const { evictor } = this.#options;
-    const bytes = evictor === undefined || isRepeated ? 0 : writtenBytes(task);
-    return (
-      bytes !== 0 &&
-      evictor?.isAwaitedBy({ hash, view: viewOf(key), keyStart: 0, keyLength: key.length }, bytes) === true
-    );
+  /** Begins a pooled operation; false if an earlier one of its session has to end first, or eviction. Hot. */
+  #beginSerially(operation: SerialOperation, { session }: ReplyTarget, isForwarded: boolean, epoch: number): boolean {
+    const { self, router, evictor } = this.#options;
+    const { key, hash, isWrite } = operation;
+    const member = router.proposerOf(operation, isForwarded);
+    if (!this.#mayBegin(session, hash, isWrite, true, member, isForwarded)) return false;
+    const bytes = evictor === undefined || member !== self || operation.isRepeated ? 0 : operation.writtenBytes;
+    if (bytes !== 0 && evictor?.isAwaitedBy(hash, key, bytes) === true) return false;
+    router.submit(operation, member, epoch);
+    return true;
+  }
+
+  #waitSerially(
+    operation: SerialOperation,
+    target: ReplyTarget,
+    isForwarded: boolean,
+    epoch: number,
+    isFirst: boolean,
+  ): void {
+    const { key, hash, deadlineMs, heldBytes } = operation;
+    const begin = (): boolean => this.#beginSerially(operation, target, isForwarded, epoch);
+    const fail = (error: ReplyError): void => this.#options.coordinator.refuse(operation, error);
+    this.#wait(hash, { target, deadlineMs, bytes: key.length + heldBytes, begin, fail }, isFirst);
   }
 
   /**
@@ -158,21 +174,15 @@ export class KeyRouter {
    * session may become rounds at another node, so the read waits for them, in front of the operations that wait for it.
    */
   onSerial(asker: Asker, key: Uint8Array, hash: number): void {
-    const { router, replies } = this.#options;
-    const { target, opcode, correlation, deadlineMs } = asker;
-    const begin = (): boolean => {
-      const mayBegin = this.#mayBegin(target.session, hash, false, true, router.proposerOf(hash, opcode, false), false);
-      if (mayBegin) router.submitRead(asker, key, hash);
-      return mayBegin;
-    };
-    const fail = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
-    if (!begin()) this.#wait(hash, { target, deadlineMs, bytes: key.length, begin, fail }, true);
+    const operation = this.#options.router.readOf(asker, Namespace.key, key, hash);
+    if (!this.#beginSerially(operation, asker.target, false, 0))
+      this.#waitSerially(operation, asker.target, false, 0, true);
   }
 
   /** Begins the operation; false if an earlier one of its session has to end first. Hot. */
   #begin(request: Request): boolean {
     const { opcode, consistency, isForwarded, keyValue } = request;
-    const { self, sets, forwarder, router } = this.#options;
+    const { self, sets, forwarder, router, coordinator } = this.#options;
     const { hash } = keyValue;
     const { session } = request.target;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
@@ -188,13 +198,13 @@ export class KeyRouter {
       // On a key that is known to be serial, it can follow the earlier serial operations on their route.
       if (!set.coordinates || !this.#isSerial(keyValue)) return false;
     }
-    const proposer = router.proposerOf(hash, opcode, false);
-    if (!this.#mayBegin(session, hash, isWrite, true, proposer, isForwarded)) return false;
-    if (proposer === self && this.#awaitsRoom(request)) return false;
-    // The client gave it no id, so its coordinator does.
-    if (isWrite) router.submitWrite(request, undefined);
-    else router.submitRead(request, keyValue.copyKey(), hash);
-    return true;
+    const operation = router.operationOf(request);
+    const proposer = router.proposerOf(operation, false);
+    const mayBegin = this.#mayBegin(session, hash, isWrite, true, proposer, isForwarded);
+    const isBegun = mayBegin && !(proposer === self && this.#awaitsRoom(request));
+    if (isBegun) router.submit(operation, proposer, 0);
+    else coordinator.pool.release(operation);
+    return isBegun;
   }
 
   #isSerial({ hash, view, keyStart, keyLength }: KeyValue): boolean {
@@ -229,7 +239,7 @@ export class KeyRouter {
     const { hash } = keyValue;
     const body = this.#body;
     writeKeyBody(body, request);
-    forwarder.forward(request, sets.preferenceOfHash(hash), hash, body.bytes.subarray(0, body.end));
+    forwarder.forward(request, sets.preferenceOfHash(hash), hash, body);
     body.clearAndShrink();
   }
 

@@ -40,8 +40,8 @@ export class Lookahead {
       const next = at + view.getUint32(at, true) + 4;
       if (next > end || next < at + FRAME_HEADER_BYTES) break;
       const opcode = frameOpcode(view, at);
-      // The four operations whose key stands at the same place; a batch warms nothing.
-      if (opcode >= Opcode.get && opcode <= Opcode.contains) {
+      // The operations whose key stands at the same place; a batch warms nothing.
+      if ((opcode >= Opcode.get && opcode <= Opcode.contains) || opcode === Opcode.cas || opcode === Opcode.change) {
         const body = at + FRAME_HEADER_BYTES;
         const keyLength = view.getUint16(body + KEY_LENGTH_AT, true);
         if (body + KEY_AT + keyLength > next) break;

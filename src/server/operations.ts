@@ -7,19 +7,19 @@ import {
   keyHash,
   Namespace,
   Opcode,
-  type SerialAdd,
-  type SerialRequest,
+  OutgoingBuffer,
   type WatchRequest,
 } from '@memdb/protocol';
+import { Expiry } from '../model/change.js';
 import { levelOf } from '../model/operation-table.js';
-import { deadlineAfter, isDeadline, nameHash } from '../model/record.js';
+import { deadlineAfter, isDeadline } from '../model/record.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { OperationLog } from '../replies/operation-log.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
 import { type Request, RequestTarget } from '../replies/request.js';
-import { longestValue, type SerialTask, serialOperation, serialTask } from '../serial/operation.js';
+import type { SerialOperation } from '../serial/operation.js';
 import type { Watches } from '../watch/watches.js';
 import { OperationMetrics } from './operation-metrics.js';
 import {
@@ -86,7 +86,7 @@ export class Operations {
     const replication = this.#options.replication();
     return replication === undefined
       ? 0
-      : replication.serial.coordinator.unanswered + replication.forwarder.serialUnderWay;
+      : replication.serial.coordinator.pending + replication.forwarder.serialUnderWay;
   }
 
   /** Whether a write can carry any deadline to every node that is connected. */
@@ -135,32 +135,45 @@ export class Operations {
     return undefined;
   }
 
-  /** An operation at consistency `serial`. If it writes, it has an id from its client, by which a retry is known. */
-  runSerially(request: Request, serial: SerialRequest): void {
-    const refusal = this.#runSerially(request, serial);
+  /**
+   * An operation at consistency `serial` on a key or counter. `request` says where the answer goes, and when a value
+   * expires. Its key is not hashed yet. Hot.
+   */
+  runSerially(request: Request, operation: SerialOperation): void {
+    const refusal = this.#runSerially(request, operation);
     if (refusal !== undefined) this.refuse(request, refusal);
   }
 
-  #runSerially(request: Request, serial: SerialRequest): ReplyError | undefined {
-    const { opcode } = request;
-    const { namespace, key, ttlMs, id, isRepeated } = serial;
+  #runSerially(request: Request, operation: SerialOperation): ReplyError | undefined {
+    const { opcode, ttlMs, expiresAtMs } = request;
+    const { task, namespace, key, change } = operation;
     const limits = this.#options.limits();
-    const stores = opcode === Opcode.set || opcode === Opcode.cas || opcode === Opcode.change;
     this.metrics.count(opcode, Consistency.serial);
     if (key.length === 0) return KEY_EMPTY;
+    const stores = operation.isWrite && opcode !== Opcode.delete;
     if (key.length > limits.keyBytesMax && stores) return keyTooLarge(key.length, limits);
     if (ttlMs !== 0 && !isSoundTtl(ttlMs)) return badTtl(ttlMs);
-    if (serial.expiresAtMs !== undefined && !isDeadline(serial.expiresAtMs)) return badDeadline(serial.expiresAtMs);
-    const expiresAtMs = ttlMs === 0 ? (serial.expiresAtMs ?? 0) : deadlineAfter(this.#options.turn.beginMs, ttlMs);
-    const task = serialTask(opcode, serial, expiresAtMs, limits.valueBytesMax);
-    const valueLength = longestValue(task);
+    if (expiresAtMs !== 0 && !isDeadline(expiresAtMs)) return badDeadline(Math.max(0, expiresAtMs));
+    const valueLength = Math.max(change.compared.length, change.value.length);
     if (valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_FOUNDED;
-    if (namespace !== Namespace.key && opcode !== Opcode.resolve) return NO_OPTIONS;
-    // A resolve names the operation that it asks about, and has no id of its own.
-    const named = { id: task.kind === 'resolve' ? undefined : id, isRepeated };
-    this.#submit(request, namespace, key, task, named, replication);
+    if (namespace !== Namespace.key && task !== 'resolve' && task !== 'add') return NO_OPTIONS;
+    if (task === 'change' && change.expiry === Expiry.at && (ttlMs !== 0 || expiresAtMs !== 0)) {
+      change.expiresAtMs = ttlMs === 0 ? expiresAtMs : deadlineAfter(this.#options.turn.beginMs, ttlMs);
+    }
+    operation.valueBytesMax = limits.valueBytesMax;
+    const { bytes, view, start, length } = key;
+    const { hashSeed } = replication;
+    operation.hash =
+      namespace === Namespace.key
+        ? keyHash(bytes, view, start, length, hashSeed)
+        : counterHash(bytes, view, start, length, hashSeed);
+    request.keyValue.hash = operation.hash;
+    request.consistency = Consistency.serial;
+    if (request.tellsDeadline) request.target = new RequestTarget(request.target, true);
+    this.#sample(request, 'serial', replication);
+    replication.keys.runSerially(operation.answerTo(request), request);
     return undefined;
   }
 
@@ -188,10 +201,12 @@ export class Operations {
     const { target } = request;
     if (!set.coordinates) {
       const name = keyValue.copyKey();
-      const body =
+      const body = new OutgoingBuffer();
+      body.append(
         amount === undefined
           ? encodeCounterGet(consistency, name)
-          : encodeCounterAdd(consistency, name, signed(amount));
+          : encodeCounterAdd(consistency, name, signed(amount)),
+      );
       replication.forwarder.forward(request, replication.sets.preferenceOfHash(hash), hash, body);
       return undefined;
     }
@@ -221,40 +236,6 @@ export class Operations {
     const watches = this.#options.watches();
     if (watches === undefined) this.refuse(request, NOT_FOUNDED);
     else watches.watch(request, asked);
-  }
-
-  /** An add at consistency `serial`, which goes to the register of the counter. */
-  addSerially(request: Request, add: SerialAdd): void {
-    const refusal = this.#addSerially(request, add);
-    if (refusal !== undefined) this.refuse(request, refusal);
-  }
-
-  #addSerially(request: Request, add: SerialAdd): ReplyError | undefined {
-    const { name, amount } = add;
-    const limits = this.#options.limits();
-    this.metrics.count(request.opcode, Consistency.serial);
-    if (name.length === 0) return KEY_EMPTY;
-    if (name.length > limits.keyBytesMax) return keyTooLarge(name.length, limits);
-    const replication = this.#options.replication();
-    if (replication === undefined) return NOT_FOUNDED;
-    this.#submit(request, Namespace.counter, name, { kind: 'add', amount }, add, replication);
-    return undefined;
-  }
-
-  #submit(
-    request: Request,
-    namespace: number,
-    key: Uint8Array,
-    task: SerialTask,
-    { id, isRepeated }: Pick<SerialAdd, 'id' | 'isRepeated'>,
-    replication: ReplicationComponents,
-  ): void {
-    const hash = nameHash(namespace, key, replication.hashSeed);
-    request.keyValue.hash = hash;
-    request.consistency = Consistency.serial;
-    if (request.tellsDeadline) request.target = new RequestTarget(request.target, true);
-    this.#sample(request, 'serial', replication);
-    replication.keys.runSerially(serialOperation({ namespace, key, hash }, task, request, id, isRepeated), request);
   }
 
   /** Times and traces the operation if it is its turn to be sampled. Hot. */

@@ -32,8 +32,10 @@ import type { ScanPages } from '../keys/scan-pages.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
+import type { Turn } from '../ports/turn.js';
 import type { ComparisonReplica } from '../replicas/comparison/replica.js';
 import { IncomingStream } from '../replicas/incoming-stream.js';
+import type { Purger } from '../replicas/purge/purger.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { type Replies, refusal } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
@@ -71,6 +73,8 @@ export interface PeerRequestsOptions {
   /** A member reports by how many keys it exceeds its limits. */
   readonly onPressure: (member: number, keys: number) => void;
   readonly clock: Clock;
+  readonly turn: Turn;
+  readonly purger: () => Purger | undefined;
   readonly traces: () => Traces | undefined;
 }
 
@@ -101,7 +105,7 @@ export class PeerRequests {
     switch (operationOf(opcode)?.part) {
       case 'streams':
         if (opcode !== Opcode.streamRun) throw new ProtocolError('bad-request', start, 'a streamAck is no request');
-        session.stream ??= new IncomingStream(store, replies, session);
+        session.stream ??= new IncomingStream(store, replies, session, this.#options.turn);
         session.stream.onRun(this.#options.epoch(), bytes, view, start, end);
         return;
       case 'replica': {
@@ -165,6 +169,9 @@ export class PeerRequests {
       }
       case 'transfers':
         this.#onTransfer(session, bytes, view, start, end);
+        return;
+      case 'purge':
+        this.#onPurge(session, bytes, view, start, end);
         return;
       case 'comparison':
         this.#onAudit(session, view, start, end);
@@ -238,6 +245,15 @@ export class PeerRequests {
       const body = start + FRAME_HEADER_BYTES;
       audit.onRequest(session, frameOpcode(view, start), frameCorrelation(view, start), view, body, end);
     }
+  }
+
+  #onPurge(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const purger = this.#options.purger();
+    const opcode = frameOpcode(view, start);
+    const body = { bytes, view, start: start + FRAME_HEADER_BYTES, end };
+    if (opcode !== Opcode.purgeSurvey) {
+      if (frameEpoch(view, start) === this.#options.epoch()) purger?.onNotice(opcode, body);
+    } else if (this.#admits(session, view, start)) purger?.onSurvey(session, frameCorrelation(view, start), body);
   }
 
   #onTransfer(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {

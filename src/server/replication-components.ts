@@ -7,17 +7,20 @@ import { CounterAdds } from '../counters/adds.js';
 import { CounterReads } from '../counters/reads.js';
 import { CounterReplica } from '../counters/replica.js';
 import { type EvictionLimits, Evictor } from '../keys/evictor.js';
+import { Expiry } from '../keys/expiry.js';
 import { LocalReads } from '../keys/local-reads.js';
 import { KeyReads } from '../keys/reads.js';
+import { Remover } from '../keys/remover.js';
 import type { Replica } from '../keys/replica.js';
 import { ScanPages } from '../keys/scan-pages.js';
 import { Scans } from '../keys/scans.js';
 import { KeyWrites } from '../keys/writes.js';
 import { recordHash } from '../model/counter-entry.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { EXPIRY_SLOTS_PER_TICK, SWEEP_INTERVAL_MS, WARM_KEYS_MIN } from '../model/limits.js';
+import { type PurgePace, SWEEP_INTERVAL_MS, WARM_KEYS_MIN } from '../model/limits.js';
 import { operationOf } from '../model/operation-table.js';
-import { RecordKind } from '../model/record.js';
+import { isConsensus, RecordKind } from '../model/record.js';
+import { headAt } from '../model/serial-record.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -26,6 +29,7 @@ import type { Turn } from '../ports/turn.js';
 import { Comparison } from '../replicas/comparison/comparison.js';
 import { CURSOR_SAVE_INTERVAL_MS } from '../replicas/cursors.js';
 import { OutgoingStream } from '../replicas/outgoing-stream.js';
+import { Purger } from '../replicas/purge/purger.js';
 import { StreamPositions } from '../replicas/stream-positions.js';
 import { Forwarder } from '../replies/forwarder.js';
 import type { HeldReplies } from '../replies/held-replies.js';
@@ -34,7 +38,9 @@ import type { Replies } from '../replies/replies.js';
 import { Traces } from '../replies/traces.js';
 import { NODE_REMOVED } from '../replies/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
+import { Ballots } from '../serial/ballots.js';
 import { SerialCoordinator } from '../serial/coordinator.js';
+import type { SerialOperation } from '../serial/operation.js';
 import { SerialRouter } from '../serial/router.js';
 import { SerialSettler } from '../serial/settler.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
@@ -61,6 +67,7 @@ export interface ReplicationComponentsOptions {
   readonly generation: number;
   /** The most operations that a serial key remembers. */
   readonly operationsMax: number;
+  readonly purgePace: PurgePace;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
@@ -77,7 +84,7 @@ export class ReplicationComponents {
   readonly hashSeed: number;
   readonly writes: KeyWrites;
   readonly reads: KeyReads;
-  readonly forwarder: Forwarder;
+  readonly forwarder: Forwarder<SerialOperation>;
   readonly traces: Traces;
   readonly counters: { readonly adds: CounterAdds; readonly reads: CounterReads; readonly replica: CounterReplica };
   readonly serial: {
@@ -88,6 +95,8 @@ export class ReplicationComponents {
   readonly #settler: SerialSettler;
   readonly keys: KeyRouter;
   readonly audit: Comparison;
+  readonly purger: Purger;
+  readonly #expiry: Expiry;
   readonly #evictor: Evictor | undefined;
   /** Makes this replica's pages of scans. */
   readonly scanPages: ScanPages;
@@ -118,12 +127,13 @@ export class ReplicationComponents {
     const { replies, turn, eviction } = options;
     const onReturned = (): void => this.onReturned();
     const traces = new Traces({ ...options, log: options.operationLog });
-    const forwarder = new Forwarder({ ...options, traces });
+    const forwarder = new Forwarder<SerialOperation>({ ...options, traces });
     this.traces = traces;
     this.forwarder = forwarder;
-    const shared = { ...options, sets, streams, hashSeed, traces, forwarder, onReturned };
+    const ballots = new Ballots(sets.partitions, store.lastLsn);
+    const shared = { ...options, sets, streams, hashSeed, traces, forwarder, ballots, onReturned };
 
-    const acceptor = new SerialAcceptor(store, replies, hashSeed, turn);
+    const acceptor = new SerialAcceptor(store, replies, hashSeed, turn, ballots);
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
     const router = new SerialRouter({ ...shared, coordinator });
     this.serial = { acceptor, coordinator, router };
@@ -132,7 +142,17 @@ export class ReplicationComponents {
     this.writes = new KeyWrites({ ...shared, onSerial: (request, id) => router.submitWrite(request, id) });
     this.reads = new KeyReads({ ...shared, onSerial: (asker, key, hash) => this.keys.onSerial(asker, key, hash) });
     const { writes, reads } = this;
-    const evictor = eviction && new Evictor({ ...shared, limits: eviction });
+    this.purger = new Purger({
+      ...shared,
+      pendingLsn: (set) => writes.oldestLsnOf(set),
+      closeBallots: (partition, counter, cutoffMs) => {
+        ballots.close(partition, counter, cutoffMs);
+        return coordinator.oldestIn(partition) ?? counter;
+      },
+    });
+    const remover = new Remover({ ...shared, serial: this.#settler });
+    this.#expiry = new Expiry({ ...shared, remover, isPurgeBlocked: () => this.purger.isBlocked });
+    const evictor = eviction && new Evictor({ ...shared, remover, expiry: this.#expiry, limits: eviction });
     this.#evictor = evictor;
     const localReads = new LocalReads(options);
     this.keys = new KeyRouter({ ...shared, writes, reads, localReads, coordinator, router, evictor });
@@ -191,6 +211,7 @@ export class ReplicationComponents {
     this.serial.router.onEpoch();
     this.scans.onEpoch();
     this.audit.onEpoch(topology);
+    this.purger.onEpoch(topology);
     this.#evictor?.onLiveness();
     this.writes.release();
     this.counters.adds.release();
@@ -206,9 +227,11 @@ export class ReplicationComponents {
     return this.streams[member]?.cursor ?? 0;
   }
 
-  /** Whether a write to a key of the partition, or an add to a counter, is under way here. */
+  /** Whether a write, a round or an add to a counter is under way here in the partition. */
   hasPendingIn(partition: number): boolean {
-    return this.writes.hasPendingIn(partition) || this.counters.adds.hasPendingIn(partition);
+    const { writes, counters, serial } = this;
+    const hasRound = serial.coordinator.oldestIn(partition) !== undefined;
+    return hasRound || writes.hasPendingIn(partition) || counters.adds.hasPendingIn(partition);
   }
 
   /** The LSN after which an owner of a partition gets this node's writes by stream. The simulator checks it. */
@@ -235,7 +258,8 @@ export class ReplicationComponents {
 
   /** The lowest LSN that is still read from the log. */
   get readLsn(): number {
-    return this.streams.reduce((lowest, stream) => Math.min(lowest, stream?.readLsn ?? lowest), this.writes.readLsn);
+    const pending = Math.min(this.writes.readLsn, this.serial.coordinator.streamed.readLsn);
+    return this.streams.reduce((lowest, stream) => Math.min(lowest, stream?.readLsn ?? lowest), pending);
   }
 
   get evictions(): number {
@@ -247,6 +271,7 @@ export class ReplicationComponents {
     if (this.#sweepTimer !== undefined) timers.stop(this.#sweepTimer);
     if (this.#cursorTimer !== undefined) timers.stop(this.#cursorTimer);
     this.audit.stop();
+    this.purger.stop();
     this.#evictor?.stop();
     this.scanPages.stop();
     this.serial.coordinator.stop();
@@ -261,6 +286,7 @@ export class ReplicationComponents {
   onDown(link: PeerLink): void {
     this.streams[link.number]?.close();
     this.audit.onDown(link);
+    this.purger.onDown(link.number);
     this.serial.coordinator.onLost(link.number);
   }
 
@@ -283,6 +309,7 @@ export class ReplicationComponents {
     // Traces first: an answer ends its trace, which would then lack the time of the sync.
     this.traces.onDurable(lsn);
     this.writes.release();
+    this.serial.coordinator.streamed.release();
     this.reads.onDurable(lsn);
     this.scans.onDurable(lsn);
     this.#releaseCounters();
@@ -329,6 +356,9 @@ export class ReplicationComponents {
       case 'comparison':
         this.audit.onReply(link, bytes, view, start, end);
         return true;
+      case 'purge':
+        this.purger.onReply(link, bytes, view, start, end);
+        return true;
       // Replies to forwarded requests.
       case 'keys':
       case 'serial':
@@ -354,6 +384,7 @@ export class ReplicationComponents {
   /** End of turn: the records of this turn leave for the peers. */
   flush(): void {
     this.keys.flush();
+    this.serial.coordinator.flush();
     this.counters.adds.flush(this.#onCountersSynced);
     for (const stream of this.streams) stream?.flush();
   }
@@ -372,10 +403,14 @@ export class ReplicationComponents {
         timers,
         cursor: this.#positions.cursorOf(number),
         concerns: (bytes, view, cursor) => this.#concerns(number, bytes, view, cursor),
-        onRefused: (peer, lsn, held, serial) => this.writes.onRefused(peer, lsn, held, serial),
+        onRefused: (peer, lsn, held, serial) => {
+          this.writes.onRefused(peer, lsn, held, serial);
+          if (serial) this.serial.coordinator.streamed.onRefused(peer, lsn, held.counter);
+        },
         onProgress: () => {
           this.traces.onAcknowledged(number, stream.acknowledgedLsn);
           this.writes.release();
+          this.serial.coordinator.streamed.release();
           this.counters.adds.release();
         },
       });
@@ -411,8 +446,8 @@ export class ReplicationComponents {
   /** Whether a record in the log is one that this node coordinated for a peer. */
   #concerns(peer: number, bytes: Uint8Array, view: DataView, cursor: LogCursor): boolean {
     const isPlain = cursor.kind === RecordKind.value || cursor.kind === RecordKind.tombstone;
-    if (!isPlain && cursor.kind !== RecordKind.counterEntry) return false;
     if (cursor.node !== this.#options.self) return false;
+    if (!isPlain && cursor.kind !== RecordKind.counterEntry && !isProposal(view, cursor)) return false;
     const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, this.hashSeed);
     if (!this.sets.ofHash(hash).members.includes(peer)) return false;
     return cursor.lsn > this.#positions.from(peer, partitionOfHash(hash, this.sets.partitions));
@@ -428,11 +463,11 @@ export class ReplicationComponents {
     this.counters.reads.sweep(nowMs);
     this.forwarder.sweep(nowMs);
     this.#evictor?.tick();
-    this.#options.store.expired.step(EXPIRY_SLOTS_PER_TICK, turn.wallMs);
+    this.#expiry.tick();
     this.scans.sweep(nowMs);
     this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep(nowMs);
-    this.#settler.tick(nowMs, turn.wallMs);
+    this.#settler.tick(nowMs);
     this.keys.sweep(nowMs);
     this.#sweepTimer = timers.start(SWEEP_INTERVAL_MS, this.#sweep);
   };
@@ -442,4 +477,10 @@ export class ReplicationComponents {
     this.#options.turn.wake();
     this.#cursorTimer = this.#options.timers.start(CURSOR_SAVE_INTERVAL_MS, this.#saveCursors);
   };
+}
+
+/** Whether a record is a proposal as it travels on the streams, and no promise or copy. */
+function isProposal(view: DataView, { kind, offset }: LogCursor): boolean {
+  const head = isConsensus(kind) ? headAt(view, offset) : undefined;
+  return head?.isVote === true && head.promisesNext;
 }

@@ -4,8 +4,8 @@ import type { Store } from './store.js';
 
 /**
  * Stores the records `bytes[start, end)` that this node requested from a peer, salted as if at offset 0 of generation
- * 0. Skips versions that are already held. Stores nothing if there is no room (returns false) or a record does not
- * verify (throws `ProtocolError`). See `RecordRun` for `isJoining`.
+ * 0. Stores nothing if there is no room (returns false) or a record does not
+ * verify (throws `ProtocolError`). `isJoining`: they are a transfer (`RecordRun.source`).
  */
 export function ingestRecords(
   store: Store,
@@ -16,7 +16,8 @@ export function ingestRecords(
   isJoining: boolean = false,
 ): boolean {
   try {
-    return store.ingestRun({ bytes, view, start, end, generation: 0, offset: 0, skipsHeld: true, isJoining }, () => {});
+    const source = isJoining ? 'transfer' : 'copy';
+    return store.ingestRun({ bytes, view, start, end, generation: 0, offset: 0, source, wallMs: 0 }, () => {});
   } catch (error) {
     if (error instanceof StorageError && error.code === 'bad-run') {
       throw new ProtocolError('bad-request', start, error.message);

@@ -10,7 +10,6 @@ import {
   paddedRecordBytes,
   RECORD_HEADER_BYTES,
   RecordKind,
-  recordCounter,
   recordKeyLength,
   recordKindLength,
   recordLsnLow,
@@ -20,7 +19,6 @@ import { type KeyDirectory, Verdict } from './index/key-directory.js';
 import type { SerialIntake } from './index/serial-intake.js';
 import type { ActiveLog } from './log/active-log.js';
 import { BATCH_HEADER_BYTES } from './log/batch-header.js';
-import type { Segment } from './log/segment.js';
 import { segmentPath } from './log/segment-header.js';
 import { StorageError } from './log/storage-error.js';
 
@@ -33,13 +31,14 @@ export interface RecordRun {
   /** Generation and offset of the run in the peer's segment. The checksums are salted with them. */
   readonly generation: number;
   readonly offset: number;
-  /** Check each record first, and copy none that is held or superseded. For runs that may be mostly known. */
-  readonly skipsHeld: boolean;
   /**
-   * This node is joining the owners: it keeps serial states below its promise too, as no vote, and takes over their
-   * promises. Otherwise they count as relayed Accepts.
+   * How serial states count. On a `stream` they are the sender's own proposals, so each is an Accept. A `copy` is a
+   * relayed Accept. In a `transfer` this node is joining the owners: it keeps states below its promise too, as no vote,
+   * and takes over their promises.
    */
-  readonly isJoining: boolean;
+  readonly source: 'stream' | 'copy' | 'transfer';
+  /** Unix milliseconds, by which a stream's openings are judged. */
+  readonly wallMs: number;
 }
 
 /** Records whose keys are looked up together, see `KeyIndex.warm`. */
@@ -47,14 +46,18 @@ const WARM_RECORDS_MAX = 64;
 
 /**
  * Called for each refused record, with its LSN at the sender (low 32 bits) and the stamp that supersedes it. `serial`
- * is true if the reason is that the key is serial here, possibly by a bare promise.
+ * is true if the reason is that the key is serial here, possibly by a bare promise. For a refused proposal, `counter` is
+ * that of the promised ballot.
  */
 export type OnRefused = (senderLsnLow: number, counter: number, node: number, serial: boolean) => void;
 
 /**
- * Appends a peer's runs to the log. Records are verified in the receive buffer, copied in groups, and salted for their
- * new place, so nothing is hashed twice. The sender's batch headers and meta records are skipped. Hot:
- * `test/micro/storage.ts` watches it.
+ * Appends a peer's runs to the log. Records are verified in the receive buffer, and salted for their new place, so
+ * nothing is hashed twice. The sender's batch headers and meta records are skipped.
+ *
+ * Invariant: a record that is refused, or held already, does not reach the log. Recovery admits every record there.
+ *
+ * Hot: `test/micro/storage.ts` watches it.
  */
 export class RunIntake {
   readonly #directory: KeyDirectory;
@@ -63,8 +66,9 @@ export class RunIntake {
   readonly #hashes: Float64Array = new Float64Array(WARM_RECORDS_MAX);
   /** Bytes of the largest record in the run that was verified last. */
   largest = 0;
-  /** Whether that run brings entries of counters. */
+  /** Whether that run brings entries of counters, and serial states. */
   bringsEntries = false;
+  bringsSerial = false;
 
   constructor(directory: KeyDirectory, log: ActiveLog, serial: SerialIntake) {
     this.#serial = serial;
@@ -80,6 +84,7 @@ export class RunIntake {
     let largest = 0;
     let at = start;
     this.bringsEntries = false;
+    this.bringsSerial = false;
     while (at < end) {
       if (end - at < RECORD_HEADER_BYTES) throw badRun(at - start, 'it ends inside a record');
       const kindLength = recordKindLength(view, at);
@@ -100,6 +105,7 @@ export class RunIntake {
       if (isData(kind)) {
         if (keyLength === 0 || !isUnderstood(view, at)) throw badRun(at - start, 'a record is not understood');
         if (kind === RecordKind.counterEntry) this.bringsEntries = true;
+        if (isConsensus(kind)) this.bringsSerial = true;
         // The stored state may also carry this acceptor's own promise.
         const stored = isConsensus(kind) ? size + BALLOT_BYTES : size;
         bytes += stored;
@@ -115,107 +121,85 @@ export class RunIntake {
 
   /** Stores a run that `verify` accepted and for which there is room. */
   store(run: RecordRun, onRefused: OnRefused): void {
-    const { bytes, view, start, end, skipsHeld, isJoining } = run;
-    const log = this.#log;
+    const { view, end } = run;
     this.#directory.beginRun();
-    let at = start;
-    let groupStart = start;
-    let free = 0;
-    while (at < end) {
-      const kindLength = recordKindLength(view, at);
-      const size = paddedRecordBytes(lengthOf(kindLength));
-      // A version below a floor must not reach the log. Once the tombstone is gone, nothing would hide it from
-      // recovery, which admits every record in the log.
-      const judged = skipsHeld || recordCounter(view, at) <= this.#directory.floors.highestCounter;
-      const kind = kindOf(kindLength);
-      if (isVersion(kind) && this.#serial.concerns(bytes, view, at, isJoining)) {
-        this.#copyGroup(run, groupStart, at, onRefused);
-        const isTaken = this.#serial.take(bytes, view, at, isJoining);
-        if (!isTaken) onRefused(recordLsnLow(view, at), 0, 0, true);
-        groupStart = at + size;
-        free = 0;
-      } else if (!isData(kind) || (judged && this.#isHeld(bytes, view, at, onRefused))) {
-        this.#copyGroup(run, groupStart, at, onRefused);
-        groupStart = at + size;
-        free = 0;
-      } else if (groupStart === at || size > free) {
-        this.#copyGroup(run, groupStart, at, onRefused);
-        groupStart = at;
-        // Rolls over to the next segment when this record does not fit.
-        log.place(size, end - at);
-        free = log.freeBytes - size;
-      } else {
-        free -= size;
+    let hashed = 0;
+    let used = 0;
+    for (let at = run.start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {
+      const kind = kindOf(recordKindLength(view, at));
+      if (!isData(kind)) continue;
+      if (used === hashed) {
+        hashed = this.#warm(run, at);
+        used = 0;
       }
-      at += size;
+      const hash = this.#hashes[used++];
+      const isTaken = isConsensus(kind)
+        ? this.#takesState(run, at, hash, onRefused)
+        : this.#takesVersion(run, at, hash, onRefused);
+      if (isTaken) this.#copy(run, at, hash);
     }
-    this.#copyGroup(run, groupStart, end, onRefused);
   }
 
-  #isHeld(bytes: Uint8Array, view: DataView, at: number, onRefused: OnRefused): boolean {
+  /** Whether a serial state is to be copied as it is. If not, it was dealt with. */
+  #takesState(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
+    const serial = this.#serial;
+    if (run.source !== 'stream') serial.takeCopy(run, at, hash, run.source === 'transfer');
+    else if (serial.isPlainlyAccepted(run.view, at, hash)) return true;
+    else if (!serial.takeProposal(run, at, hash, run.wallMs)) {
+      onRefused(recordLsnLow(run.view, at), serial.promisedCounter, 0, true);
+    }
+    return false;
+  }
+
+  /** Whether a plain version or counter entry is newer than what is held. If not, it was dealt with. */
+  #takesVersion(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
     const directory = this.#directory;
-    const hash = directory.hashAt({ bytes, view }, at);
+    const { view } = run;
     const verdict = directory.judge(view, at, hash);
-    if (verdict === Verdict.newest) return false;
-    this.#onHeld(verdict, view, at, recordLsnLow(view, at), onRefused);
-    if (verdict === Verdict.superseded && directory.heldSerial) this.#serial.onPlainRefused(hash, bytes, view, at);
-    return true;
-  }
-
-  /** The record lost against a held version. If that one is newer, `onRefused` reports its stamp. */
-  #onHeld(verdict: number, view: DataView, at: number, senderLsnLow: number, onRefused: OnRefused): void {
-    const directory = this.#directory;
+    if (verdict === Verdict.newest) return true;
     directory.verifyHeld();
     // A later state of a counter entry includes the earlier one, so nothing was refused.
-    if (verdict !== Verdict.superseded || kindOf(recordKindLength(view, at)) === RecordKind.counterEntry) return;
-    onRefused(senderLsnLow, directory.heldCounter, directory.heldNode, directory.heldSerial);
+    if (verdict === Verdict.duplicate || !isVersion(kindOf(recordKindLength(view, at)))) return false;
+    const { heldCounter, heldNode, heldSerial } = directory;
+    if (heldSerial && run.source === 'transfer') this.#serial.takeCopy(run, at, hash, true);
+    else {
+      onRefused(recordLsnLow(view, at), heldCounter, heldNode, heldSerial);
+      if (heldSerial) this.#serial.onPlainRefused(run, at, hash);
+    }
+    return false;
   }
 
-  /** Hashes the keys of the next records in `[at, stop)`, has the index warmed for them, and returns how many. */
-  #warm(segment: Segment, at: number, stop: number): number {
+  /** Hashes the keys of the next records from `start` on, has the index warmed for them, and returns how many. */
+  #warm(run: RecordRun, start: number): number {
     const directory = this.#directory;
+    const { view, end } = run;
     let count = 0;
-    let offset = at;
-    while (offset < stop && count < WARM_RECORDS_MAX) {
-      this.#hashes[count++] = directory.hashAt(segment, offset);
-      offset += paddedRecordBytes(lengthOf(recordKindLength(segment.view, offset)));
+    let at = start;
+    while (at < end && count < WARM_RECORDS_MAX) {
+      const kindLength = recordKindLength(view, at);
+      if (isData(kindOf(kindLength))) this.#hashes[count++] = directory.hashAt(run, at);
+      at += paddedRecordBytes(lengthOf(kindLength));
     }
     directory.index.warm(this.#hashes, count, false);
     return count;
   }
 
-  /** Copies consecutive records at once, then gives each its LSN and salt, and admits it to the index. */
-  #copyGroup(run: RecordRun, start: number, end: number, onRefused: OnRefused): void {
-    if (start >= end) return;
-    const { bytes, view, generation } = run;
+  /** Copies the record whose key was searched last, gives it its LSN and salt, and admits it to the index. */
+  #copy(run: RecordRun, at: number, hash: number): void {
+    const { bytes, view } = run;
     const log = this.#log;
-    const directory = this.#directory;
+    const size = paddedRecordBytes(lengthOf(recordKindLength(view, at)));
+    const offset = log.place(size, run.end - at);
     const segment = log.active;
     const own = segment.view;
-    const first = segment.tail;
-    copyBytes(segment.bytes, own, first, bytes, view, start, end - start);
-    const stop = first + end - start;
-    // Add this to an offset in the segment to get the offset at the sender.
-    const senderAhead = run.offset + (start - run.start) - first;
-    let at = first;
-    let hashed = 0;
-    let warmed = 0;
-    while (at < stop) {
-      if (warmed === hashed) {
-        hashed = this.#warm(segment, at, stop);
-        warmed = 0;
-      }
-      const size = paddedRecordBytes(lengthOf(recordKindLength(own, at)));
-      const senderLsnLow = recordLsnLow(own, at);
-      const lsn = log.lastLsn + 1;
-      own.setUint32(at, lsn, true);
-      const change = recordSalt(segment.generation, at, lsn) - recordSalt(generation, at + senderAhead, senderLsnLow);
-      own.setInt32(at + 4, (own.getInt32(at + 4, true) + change) | 0, true);
-      log.advance(size);
-      const verdict = directory.admit(segment, at, this.#hashes[warmed++]);
-      if (verdict !== Verdict.newest) this.#onHeld(verdict, own, at, senderLsnLow, onRefused);
-      at += size;
-    }
+    copyBytes(segment.bytes, own, offset, bytes, view, at, size);
+    const lsnLow = (log.lastLsn + 1) >>> 0;
+    const theirs = recordSalt(run.generation, run.offset + at - run.start, recordLsnLow(view, at));
+    own.setUint32(offset, lsnLow, true);
+    const checksum = view.getInt32(at + 4, true) + recordSalt(segment.generation, offset, lsnLow) - theirs;
+    own.setInt32(offset + 4, checksum | 0, true);
+    log.advance(size);
+    this.#directory.admitFound(segment, offset, hash);
   }
 }
 

@@ -1,7 +1,8 @@
-import { copyBytes, Namespace, type SerialState, viewOf } from '@memdb/protocol';
+import { copyBytes, Namespace, type SerialHead, type SerialState, viewOf } from '@memdb/protocol';
 import { contentHash, copyHashed } from '../model/content-hash.js';
 import { EVICTION_CEILING_START_PART, entriesSlack } from '../model/limits.js';
 import {
+  consensusKind,
   expiryBytes,
   paddedRecordBytes,
   RECORD_HEADER_BYTES,
@@ -12,6 +13,7 @@ import {
   writeDeadline,
   writeRecordHeader,
 } from '../model/record.js';
+import type { Span } from '../model/span.js';
 import { Compactor } from './compaction/compactor.js';
 import { CounterEntries } from './index/counter-entries.js';
 import { EvictionCandidates } from './index/eviction-candidates.js';
@@ -26,7 +28,6 @@ import { decodePlacement, encodePlacement, PLACEMENT_META, type Placement } from
 import { rebuild } from './index/rebuild.js';
 import { SerialIntake } from './index/serial-intake.js';
 import { SerialStates } from './index/serial-states.js';
-import { SerialWalk } from './index/serial-walk.js';
 import { ActiveLog, type LogFiles } from './log/active-log.js';
 import { BufferPool } from './log/buffer-pool.js';
 import { LogCursor } from './log/log-cursor.js';
@@ -78,8 +79,6 @@ export class Store {
   /** The result of the last `lookup`. */
   readonly found: FoundRecord = new FoundRecord();
   readonly expired: ExpiredKeys;
-  /** Finds serial keys that need a round to clean up. */
-  readonly serialWalk: SerialWalk;
   /** Serial keys whose newer copies were refused because of this node's promises. */
   get lagging(): LaggingKeys {
     return this.#serialIntake.lagging;
@@ -108,11 +107,10 @@ export class Store {
     this.#options = options;
     this.bounds = { memoryBytesMax: options.memoryBytesMax, entriesMax: options.entriesMax };
     this.#directory = recovered.directory;
-    this.audit = new VersionAudit(recovered.directory, this);
+    this.audit = new VersionAudit(recovered.directory, this, (...key) => this.#serialIntake.onBarePromise(...key));
     this.expired = new ExpiredKeys(recovered.directory);
-    this.serialWalk = new SerialWalk(recovered.directory);
-    this.candidates = new EvictionCandidates(recovered.directory);
-    if (options.eviction === 'lru') recovered.directory.index.trackUse();
+    this.candidates = new EvictionCandidates(recovered.directory, options.eviction === 'allkeys-lru');
+    if (options.eviction !== 'reject') recovered.directory.index.trackUse();
     this.#pool = pool;
     this.#announcedLsn = recovered.lastLsn;
     this.#committedLsn = recovered.lastLsn;
@@ -261,7 +259,7 @@ export class Store {
   get isFull(): boolean {
     const { entriesMax } = this.bounds;
     if (entriesMax === 0) return false;
-    return this.keys >= entriesMax + (this.#options.eviction === 'lru' ? entriesSlack(entriesMax) : 0);
+    return this.keys >= entriesMax + (this.#options.eviction === 'reject' ? 0 : entriesSlack(entriesMax));
   }
 
   /** Bytes that count against the memory bound: touched memory of segments, and the index. */
@@ -394,6 +392,35 @@ export class Store {
   }
 
   /**
+   * Appends this acceptor's next state of the key of the last `lookup`, and returns its LSN. The caller has checked the
+   * acceptor's rules, and `room`. Hot.
+   */
+  appendSerial(namespace: number, hash: number, key: Span, head: SerialHead, operations: Span, value: Span): number {
+    const log = this.#log;
+    const length = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
+    const size = paddedRecordBytes(length);
+    const offset = log.place(size);
+    const segment = log.active;
+    const { bytes, view } = segment;
+    const lsnLow = (log.lastLsn + 1) >>> 0;
+    view.setUint32(offset + size - 4, 0, true);
+    view.setUint32(offset, lsnLow, true);
+    const kind = consensusKind(namespace);
+    writeRecordHeader(view, offset, kind, length, key.length, head.acceptedCounter, head.acceptedNode, 0);
+    const operationsAt = head.write(view, key.copyTo(bytes, view, offset + RECORD_HEADER_BYTES));
+    value.copyTo(bytes, view, operations.copyTo(bytes, view, operationsAt));
+    const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(segment.generation, offset, lsnLow);
+    view.setInt32(offset + 4, checksum | 0, true);
+    const lsn = log.advance(size);
+    this.#directory.admitFound(segment, offset, hash);
+    const { appended } = this;
+    appended.segment = segment;
+    appended.offset = offset;
+    appended.bytes = size;
+    return lsn;
+  }
+
+  /**
    * Stores a run of records from a peer. Each record is verified and gets a local LSN. `onRefused` is called for each
    * that is superseded here; a duplicate counts as stored. The memory bound does not apply.
    *
@@ -410,11 +437,14 @@ export class Store {
     return true;
   }
 
-  /**
-   * Stores another replica's state of a serial key or counter register. Call `room` first. See `RecordRun.isJoining`.
-   */
-  takeSerial(namespace: number, hash: number, key: Uint8Array, copy: SerialState, isJoining: boolean): void {
-    this.#serialIntake.takeState(namespace, hash, key, copy, isJoining);
+  /** Whether the run that `ingestRun` was given last had a serial state. */
+  get hasIngestedSerial(): boolean {
+    return this.#intake.bringsSerial;
+  }
+
+  /** Stores the state of a serial key or counter register that a former owner hands over. Call `room` first. */
+  takeTransferred(namespace: number, hash: number, key: Uint8Array, copy: SerialState): void {
+    this.#serialIntake.takeTransferred(namespace, hash, key, copy);
   }
 
   /**

@@ -1,4 +1,6 @@
-import { compareStamps, keyHash, Namespace, SerialContent, serialContent, serialStamp } from '@memdb/protocol';
+import { keyHash, Namespace, NO_BASE, SerialContent } from '@memdb/protocol';
+import { kindOfContent } from '../model/acceptor-rules.js';
+import { isRecordPurgedBy } from '../model/purge-rules.js';
 import {
   isConsensus,
   kindOf,
@@ -9,11 +11,26 @@ import {
   recordKindLength,
   recordNode,
 } from '../model/record.js';
-import { serialBodyAt } from '../model/serial-record.js';
-import { encodeFloor, type Floor, floorMetaName, isRecordPurgedBy, type KeptFloor } from './index/floors.js';
+import { headAt } from '../model/serial-record.js';
+import {
+  encodeFloor,
+  type Floor,
+  floorMetaName,
+  higherFloor,
+  type KeptFloor,
+  NO_FLOOR,
+  risesAbove,
+  SERIAL_PURGES_META,
+} from './index/floors.js';
 import type { KeyDirectory } from './index/key-directory.js';
 import { AUDIT_TABLE_WORDS, bucketOfHash, toggle } from './index/partition-digests.js';
-import { FLOOR_RECORD_BYTES, planPurge } from './index/purge.js';
+import {
+  FLOOR_RECORD_BYTES,
+  PartitionSurvey,
+  type Survey,
+  type SurveyBounds,
+  type SurveyRequest,
+} from './index/purge.js';
 import type { Room } from './log/options.js';
 import type { Segment } from './log/segment.js';
 import { damagedMemory, verifyRecord } from './log/verify-record.js';
@@ -28,6 +45,8 @@ export interface ListedVersion {
 
 /** Receives a requested record, `segment.bytes[offset, offset + bytes)`. Returns false to stop. */
 export type OnRecord = (segment: Segment, offset: number, bytes: number) => boolean;
+
+type OnKey = (hash: number, segment: Segment, offset: number) => void;
 
 /** The part of the store that floors are written through. */
 export interface MetaKeeper {
@@ -45,12 +64,15 @@ export interface MetaKeeper {
 export class VersionAudit {
   readonly #directory: KeyDirectory;
   readonly #metas: MetaKeeper;
-  /** Set by `tableOf`: equal tables prove that the peer has this log's versions up to this LSN. */
-  comparableLsn: number = Number.POSITIVE_INFINITY;
+  readonly #onBare: OnKey;
   /** Nothing above this LSN may be purged yet, because watchers may not have seen it. */
   purgeableLsn: number = Number.POSITIVE_INFINITY;
+  /** For the same reason an expired value stays this long. */
+  expiredKeptMs = 0;
 
-  constructor(directory: KeyDirectory, metas: MetaKeeper) {
+  /** `onBare` is called for each bare promise in a bucket that is listed. */
+  constructor(directory: KeyDirectory, metas: MetaKeeper, onBare: OnKey) {
+    this.#onBare = onBare;
     this.#directory = directory;
     this.#metas = metas;
   }
@@ -61,7 +83,8 @@ export class VersionAudit {
   }
 
   floorOf(partition: number): Floor {
-    return this.#directory.floors.of(partition);
+    const { lsn: _, ...floor } = this.#directory.floors.of(partition);
+    return floor;
   }
 
   /** Removes a key's tombstone from the index; in the log it still hides older versions. False if there is none. */
@@ -74,7 +97,18 @@ export class VersionAudit {
     return true;
   }
 
-  /** Number of tombstones and expiring values in the partition: the versions that may be purged one day. */
+  /** Whether the partition may have keys that are deleted, or expired at `wallMs`. */
+  hasGone(partition: number, wallMs: number): boolean {
+    const { mortal, firstGoneMs } = this.#directory.versions;
+    return mortal[partition] !== 0 && firstGoneMs[partition] <= wallMs;
+  }
+
+  /** See `VersionTable.mortalsAdded`. */
+  get mortalsAdded(): number {
+    return this.#directory.versions.mortalsAdded;
+  }
+
+  /** Number of deleted and expiring keys in the partition: those that may be purged one day. */
   mortalOf(partition: number): number {
     return this.#directory.versions.mortal[partition];
   }
@@ -108,35 +142,31 @@ export class VersionAudit {
     return { first, second };
   }
 
-  /**
-   * A copy of the partition's table, without the versions that this replica's floor or the peer's (`other`) purges.
-   * Sets `comparableLsn`.
-   */
+  /** A copy of the partition's table, without the versions that this replica's floor or the peer's (`other`) purges. */
   tableOf(partition: number, other: Floor): Int32Array {
     const { versions, index, segments, floors } = this.#directory;
     const base = partition * AUDIT_TABLE_WORDS;
     const table = versions.words.slice(base, base + AUDIT_TABLE_WORDS);
     const own = floors.of(partition);
-    this.comparableLsn = Number.POSITIVE_INFINITY;
-    const rises = compareStamps(other.counter, other.node, own.counter, own.node) > 0 || other.cutoffMs > own.cutoffMs;
-    if (versions.mortal[partition] === 0 || !(rises || versions.late[partition] === 1)) return table;
+    if (versions.mortal[partition] === 0 || !(risesAbove(other, own) || versions.late[partition] === 1)) return table;
     index.each(partition, (hash, location) => {
       const segment = segments.segmentAt(location);
       const { view } = segment;
       const offset = segments.offsetAt(location);
-      const released = isRecordPurgedBy(other, view, offset);
-      if (released || isRecordPurgedBy(own, view, offset)) {
-        // It arrived below this replica's floor. The peer may lack it, and would then accept older versions.
-        if (!released) this.comparableLsn = Math.min(this.comparableLsn, segment.lsnAt(offset) - 1);
+      if (isRecordPurgedBy(other, view, offset) || isRecordPurgedBy(own, view, offset)) {
         toggle(table, 0, hash, segment.kindAt(offset), view, offset);
       }
     });
     return table;
   }
 
-  /** Every newest version of a bucket, tombstones at or below a floor included; at most `limit`. */
-  list(partition: number, bucket: number, limit: number): ListedVersion[] {
-    const { index, segments, versions } = this.#directory;
+  /**
+   * Every newest version of a bucket; at most `limit`. Tombstones at or below a floor are included, but no serial state
+   * that this replica's floor or the peer's (`other`) purges.
+   */
+  list(partition: number, bucket: number, limit: number, other: Floor = NO_FLOOR): ListedVersion[] {
+    const { index, segments, versions, floors } = this.#directory;
+    const floor = higherFloor(floors.of(partition), other);
     const listed: ListedVersion[] = [];
     const table = new Int32Array(AUDIT_TABLE_WORDS);
     let last: { readonly segment: Segment; readonly offset: number } | undefined;
@@ -149,7 +179,9 @@ export class VersionAudit {
       // The digest covers neither the plain version under a bare promise nor the id of a counter entry.
       const isBare = isConsensus(kind) && recordCounter(segment.view, offset) === 0;
       if (isBare || kind === RecordKind.counterEntry) verifyRecord(segment, offset);
-      if (listed.length < limit) listed.push(this.#listed(hash, segment, offset));
+      if (isBare) this.#onBare(hash, segment, offset);
+      const isListed = listed.length < limit && !isPurgedState(floor, segment, offset);
+      if (isListed) listed.push(this.#listed(hash, segment, offset));
       last = { segment, offset };
     });
     const at = bucket * 2;
@@ -160,14 +192,16 @@ export class VersionAudit {
     return listed;
   }
 
-  /** This replica's versions of the same keys and counter entries. */
+  /** This replica's versions of the same keys and counter entries, as a transfer lists them. */
   likeThose(partition: number, versions: readonly ListedVersion[]): ListedVersion[] {
-    const { index, segments } = this.#directory;
+    const { index, segments, floors } = this.#directory;
     const listed: ListedVersion[] = [];
     for (const hash of new Set(versions.map((version) => version.hash))) {
       index.eachOfHash(hash, (location) => {
-        const version = this.#listed(hash, segments.segmentAt(location), segments.offsetAt(location));
-        if (version.kind !== RecordKind.counterEntry) listed.push(version);
+        const [segment, offset] = [segments.segmentAt(location), segments.offsetAt(location)];
+        if (segment.kindAt(offset) === RecordKind.counterEntry) return;
+        if (!isPurgedState(floors.of(partition), segment, offset))
+          listed.push(this.#listed(hash, segment, offset, true));
       });
     }
     const entries = new Set(versions.filter(isEntry).map(({ hash }) => hash));
@@ -190,49 +224,63 @@ export class VersionAudit {
     });
   }
 
-  #listed(hash: number, { bytes, view }: Segment, offset: number): ListedVersion {
-    return listedVersion(bytes, view, offset, hash, this.#directory.hashSeed);
+  #listed(hash: number, segment: Segment, offset: number, isTransfer = false): ListedVersion {
+    return listedVersion(segment, offset, hash, this.#directory.hashSeed, isTransfer);
+  }
+
+  /** The first step of a purge. */
+  survey(request: SurveyRequest, bounds: SurveyBounds): Survey {
+    return new PartitionSurvey(this.#directory, request, bounds);
   }
 
   /**
-   * Purges a partition's tombstones and expired values, and raises its floor. All other owners are known to hold this
-   * log up to `evidenceLsn`, with their clocks at `clock` or above. Deadlines up to `cutoffMs` (wall clock) count as
-   * passed. Returns the number of versions erased; 0 if there are none, or no room for the floor's record.
+   * Raises a partition's floor to one on which all owners have agreed, and erases what it covers among the records up
+   * to `lsn`. Returns their number; undefined if there is no room for the floor's record. That record also logs the
+   * erasure: recovery erases the same versions again.
    */
-  purge(partition: number, evidenceLsn: number, cutoffMs: number, clock: number): number {
-    if (this.#metas.room(FLOOR_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return 0;
-    const plan = planPurge(this.#directory, partition, Math.min(evidenceLsn, this.purgeableLsn), cutoffMs);
-    if (plan === undefined) return 0;
-    // A node's clock is past every version that it holds. A later write there must not be stamped below the floor.
-    if (plan.floor.counter > clock) throw new Error(`floor ${plan.floor.counter} is above an owner's clock, ${clock}`);
-    // The record of the floor also logs the erasure: recovery erases the same versions again.
-    const erased = this.#raiseFloor(partition, plan.floor);
-    if (erased !== plan.versions) {
-      throw new Error(`partition ${partition}: a purge of ${plan.versions} versions on evidence erased ${erased}`);
-    }
-    return plan.versions;
+  purge(partition: number, agreed: Floor, lsn: number): number | undefined {
+    const own = this.#directory.floors.of(partition);
+    const floor = { ...higherFloor(own, agreed), lsn: Math.max(own.lsn, Math.min(lsn, this.purgeableLsn)) };
+    return this.#log(partition, floor) ? this.#directory.purge(partition, floor) : undefined;
   }
 
   /**
-   * Adopts another owner's floor if this replica has none. Erases nothing: versions at or below the floor go with the
-   * first purge. False when there is no room for its record.
+   * Adopts what another owner's floor says about serial keys, which is true wherever it is known. Erases nothing. False
+   * when there is no room for its record.
+   */
+  adoptSerialFloor(partition: number, { serial, cutoffMs }: Floor): boolean {
+    return serial === undefined || this.#adopt(partition, { ...NO_FLOOR, serial, cutoffMs });
+  }
+
+  /**
+   * As `adoptSerialFloor`, for a whole floor, unless this replica has one already.
    *
    * Call it only after taking everything that the owner held when it already had that floor. Only then does this node
    * know the outcome of every write at or below it (docs/design/owners.md#moving-partitions). Adopting the floor with
    * less loses acknowledged writes.
    */
   adoptFloor(partition: number, floor: Floor): boolean {
-    const own = this.floorOf(partition);
-    if (own.counter !== 0 || own.cutoffMs !== 0 || (floor.counter === 0 && floor.cutoffMs === 0)) return true;
-    if (this.#metas.room(FLOOR_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return false;
-    this.#raiseFloor(partition, { ...floor, lsn: 0 });
+    return this.floorOf(partition).counter !== 0 || this.#adopt(partition, floor);
+  }
+
+  #adopt(partition: number, other: Floor): boolean {
+    const { floors, versions } = this.#directory;
+    const own = floors.of(partition);
+    if (!risesAbove(other, own)) return true;
+    const floor = { ...higherFloor(own, other), lsn: own.lsn };
+    if (!this.#log(partition, floor)) return false;
+    floors.raise(partition, floor);
+    versions.late[partition] = 1;
     return true;
   }
 
-  /** Appends the floor to the log and erases what it covers. Returns the number of versions erased. */
-  #raiseFloor(partition: number, floor: KeptFloor): number {
-    this.#metas.putMeta(floorMetaName(partition), encodeFloor(floor));
-    return this.#directory.purge(partition, floor);
+  #log(partition: number, floor: KeptFloor): boolean {
+    const metas = this.#metas;
+    if (metas.room(FLOOR_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return false;
+    const isFirst = floor.serial !== undefined && this.#directory.metas.lsnOf(SERIAL_PURGES_META) === 0;
+    if (isFirst) metas.putMeta(SERIAL_PURGES_META, Uint8Array.of(1));
+    metas.putMeta(floorMetaName(partition), encodeFloor(floor));
+    return true;
   }
 
   /** Passes the records of these versions to `onRecord`, as far as the index still holds them. */
@@ -244,9 +292,11 @@ export class VersionAudit {
       index.eachOfHash(version.hash, (location) => {
         const segment = segments.segmentAt(location);
         const offset = segments.offsetAt(location);
-        const held = this.#listed(version.hash, segment, offset);
-        if (held.counter !== version.counter || held.node !== version.node) return;
-        if (held.kind !== RecordKind.counterEntry) found.push({ segment, offset });
+        const isWanted = (isTransfer: boolean): boolean => {
+          const held = this.#listed(version.hash, segment, offset, isTransfer);
+          return held.counter === version.counter && held.node === version.node && !isEntry(held);
+        };
+        if (isWanted(false) || isWanted(true)) found.push({ segment, offset });
       });
     }
     const entries = new Set(wanted.filter(isEntry).map(nameOf));
@@ -270,20 +320,34 @@ function nameOf({ hash, counter, node }: ListedVersion): string {
   return `${hash} ${counter} ${node}`;
 }
 
-/** Describes the record at `offset`, whose key has `hash`, for a list. */
+/** Whether the record is an accepted state that the floor covers. Lists leave it out, since it counts as absent. */
+export function isPurgedState(floor: Floor, segment: Segment, offset: number): boolean {
+  const { view } = segment;
+  const isAccepted = segment.kindAt(offset) === RecordKind.serial && recordCounter(view, offset) !== 0;
+  return isAccepted && isRecordPurgedBy(floor, view, offset);
+}
+
+/**
+ * Describes the record at `offset`, whose key has `hash`, for a list. A transfer lists an opening as its base, which is
+ * how it ranks, and sends the opening itself along with the promises.
+ */
 export function listedVersion(
-  bytes: Uint8Array,
-  view: DataView,
+  { bytes, view }: Segment,
   offset: number,
   hash: number,
   hashSeed: number,
+  isTransfer: boolean,
 ): ListedVersion {
   const kind = kindOf(recordKindLength(view, offset));
-  if (isConsensus(kind) && recordCounter(view, offset) === 0) {
-    // A bare promise is local to this acceptor. Other replicas may lack only the plain version under it.
-    const body = serialBodyAt(view, offset);
-    const plain = serialContent(view, body) === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
-    return { hash, ...serialStamp(view, body, 0, 0), kind: plain };
+  const head = isConsensus(kind) ? headAt(view, offset) : undefined;
+  // A bare promise is local to this acceptor. Other replicas may lack only the plain version under it.
+  if (head?.acceptedCounter === 0) {
+    return { hash, counter: head.stampCounter, node: head.stampNode, kind: kindOfContent(head.content) };
+  }
+  if (isTransfer && head !== undefined && head.baseContent !== NO_BASE) {
+    const isVersion = head.baseContent !== SerialContent.never;
+    const [counter, node] = isVersion ? [head.baseCounter, head.baseNode] : [0, 0];
+    return { hash, counter, node, kind: kindOfContent(head.baseContent) };
   }
   const isOfCounter = kind === RecordKind.counterEntry;
   const keyStart = offset + RECORD_HEADER_BYTES;

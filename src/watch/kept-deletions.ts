@@ -2,8 +2,8 @@ import { DELETIONS_KEPT_SHORT_MS } from '../model/limits.js';
 import type { Store } from '../storage/store.js';
 
 /**
- * Keeps the deletions of the last minute from being purged while watchers follow this log, and for a minute after. A
- * watcher that comes back within that time goes on without a gap (docs/design/watch.md#gaps).
+ * Keeps what was deleted or has expired in the last minute from being purged while watchers follow this log, and for a
+ * minute after. A watcher that comes back within that time goes on without a gap (docs/design/watch.md#gaps).
  */
 export class KeptDeletions {
   readonly #store: Store;
@@ -25,10 +25,11 @@ export class KeptDeletions {
   /** Allows the purge of deletions that are old enough. Returns false once none are held back. */
   tick(nowMs: number): boolean {
     if (this.#marks.length === 0) return false;
-    const keptMs = this.#store.isShortOfMemory ? Math.min(this.#keptMs, DELETIONS_KEPT_SHORT_MS) : this.#keptMs;
+    const keptMs = this.#keptNowMs;
     if (nowMs - this.#followedMs > keptMs) {
       this.#marks = [];
       this.#store.audit.purgeableLsn = Number.POSITIVE_INFINITY;
+      this.#store.audit.expiredKeptMs = 0;
       return false;
     }
     while (this.#marks.length > 1 && nowMs - this.#marks[1].atMs >= keptMs) this.#marks.shift();
@@ -39,5 +40,10 @@ export class KeptDeletions {
   #mark(atMs: number): void {
     this.#marks.push({ atMs, lsn: this.#store.lastLsn });
     this.#store.audit.purgeableLsn = this.#marks[0].lsn;
+    this.#store.audit.expiredKeptMs = this.#keptNowMs;
+  }
+
+  get #keptNowMs(): number {
+    return this.#store.isShortOfMemory ? Math.min(this.#keptMs, DELETIONS_KEPT_SHORT_MS) : this.#keptMs;
   }
 }

@@ -185,3 +185,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
             exp_annotations: { summary: the certificate of a1 expires in 10d 0h 0m 0s }
+
+  - name: purges are blocked, and memory lasts ten minutes on one node and a week on another
+    interval: 1m
+    input_series:
+      - { series: 'memdb_purge_blocked_full_in_seconds{job="memdb",instance="a1"}', values: "600x10" }
+      - { series: 'memdb_purge_blocked_full_in_seconds{job="memdb",instance="a2"}', values: "604800x10" }
+      - { series: 'memdb_purge_blocked_full_in_seconds{job="memdb",instance="b1"}', values: "-1x10" }
+    alert_rule_test:
+      - alertname: MemDbPurgeBlocked
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1 }
+            exp_annotations: { summary: "a1 cannot purge deleted keys, and its memory is full in 10m 0s: bring back or remove the member that is away" }

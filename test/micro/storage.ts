@@ -164,12 +164,12 @@ function runs(): void {
   const receiver = Store.open(options(undefined));
   const count = Math.min(keyCount, 500_000);
   for (let key = 0; key < count; key++) put(sender, key, key + 1);
-  for (const skipHeld of [false, true]) {
+  for (const isHeld of [false, true]) {
     const cursor = sender.logCursor(0);
     let { segment } = cursor;
     let start = 0;
     let end = 0;
-    timed(skipHeld ? 'run of a peer, all held' : 'run of a peer, 64 KiB', count, () => {
+    timed(isHeld ? 'run of a peer, all held' : 'run of a peer, 64 KiB', count, () => {
       while (cursor.next()) {
         if (cursor.segment !== segment || end - start > 65_536) {
           receiver.ingestRun(
@@ -180,8 +180,8 @@ function runs(): void {
               end,
               generation: segment.generation,
               offset: start,
-              skipsHeld: skipHeld,
-              isJoining: false,
+              source: 'stream',
+              wallMs: 0,
             },
             () => {},
           );
@@ -199,8 +199,8 @@ function runs(): void {
           end,
           generation: segment.generation,
           offset: start,
-          skipsHeld: skipHeld,
-          isJoining: false,
+          source: 'stream',
+          wallMs: 0,
         },
         () => {},
       );

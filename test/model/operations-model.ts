@@ -2,30 +2,35 @@ import {
   clientOperationId,
   encodeSerialState,
   FRESH_SERIAL_STATE,
-  Namespace,
+  fillSerialHead,
   NO_OPERATIONS,
-  Opcode,
   type OperationId,
   operationIdOfStamp,
   Resolution,
   SERIAL_OPERATIONS_MIN,
   SerialContent,
+  SerialHead,
   type SerialState,
+  viewOf,
 } from '@memdb/protocol';
-import { adopt, applyAll, proposalOf } from '../../src/serial/apply.js';
-import { type SerialResult, type SerialTask, serialOperation } from '../../src/serial/operation.js';
+import { FORMAT_SERIAL_STREAMS } from '../../src/model/cluster-format.js';
+import { retryBoundOf } from '../../src/model/purge-rules.js';
+import type { SerialOperation } from '../../src/serial/operation.js';
+import { LoneProposer, operationOf, writeOf } from '../support/serial-rounds.js';
 import type { Model } from './explore.js';
 
 /**
  * What becomes of an operation whose copies come to several coordinators, late, or after it was given up
  * (docs/design/serial-keys.md#an-operation-has-its-effect-once), by the code that applies them. That rounds follow each
  * other is taken for granted here (`mixed-model.ts`); between them others write the key, so often that it forgets, and
- * delete it.
+ * delete it, and it is purged.
  *
  * The client's operation C turns `a` into `b`. W is a plain write of `a` that was under way when the key became serial: its
  * coordinator makes it a round.
  */
 export interface OperationsRules {
+  /** Of the cluster. */
+  readonly format: number;
   /** A plain version that the first round takes over enters with its stamp as the id of an operation. */
   readonly isAdoptedNamed: boolean;
   /** A state keeps ids at all. */
@@ -38,15 +43,19 @@ export interface OperationsRules {
   readonly isResolvedKept: boolean;
   /** Who has sent an operation again does not go by an answer to the first copy. */
   readonly isFirstAnswerDropped: boolean;
+  /** The floor keeps how far the operations of a purged key are forgotten. */
+  readonly isPurgedKept: boolean;
 }
 
 export const OPERATIONS_RULES: OperationsRules = {
+  format: FORMAT_SERIAL_STREAMS,
   isAdoptedNamed: true,
   areIdsKept: true,
   isForgettingKept: true,
   areCopiesMarked: true,
   isResolvedKept: true,
   isFirstAnswerDropped: true,
+  isPurgedKept: true,
 };
 
 /** What somebody was told of an operation; `open` while that is nothing. */
@@ -58,6 +67,7 @@ interface Operation {
 }
 
 interface State {
+  /** A purged key has accepted nothing, and its stamp and `forgotten` are those of the floor. */
   readonly key: SerialState;
   readonly client: Operation;
   readonly plain: Operation;
@@ -78,11 +88,9 @@ const A: Uint8Array = Buffer.from('a');
 const B: Uint8Array = Buffer.from('b');
 const PLAIN_STAMP = { counter: 3, node: 1 };
 const PLAIN_ID: OperationId = operationIdOfStamp(PLAIN_STAMP);
-const WRITE_A: SerialTask = { kind: 'write', value: A, expiresAtMs: 0 };
-const DELETE: SerialTask = { kind: 'write', value: undefined, expiresAtMs: 0 };
-const COMPARE: SerialTask = { kind: 'cas', expected: A, next: B, expiresAtMs: 0 };
-const KEPT = { most: SERIAL_OPERATIONS_MIN, old: 0 };
-const FLOOD: readonly SerialTask[] = Array.from({ length: SERIAL_OPERATIONS_MIN }, () => WRITE_A);
+const FLOOD: readonly Uint8Array[] = Array.from({ length: SERIAL_OPERATIONS_MIN + 1 }, () => A);
+/** By format. */
+const PROPOSERS: readonly LoneProposer[] = [0, 1, 2].map((format) => new LoneProposer(format));
 
 export function operationsModel(rules: OperationsRules): Model {
   const names = new Map<string, number>();
@@ -117,9 +125,10 @@ function brokenOf(name: string, { effects, told }: Operation): string | undefine
 /** The first round found W at a majority, or did not. */
 function begin(rules: OperationsRules, isAdopted: boolean, sequence: number): State {
   const plain = { ...FRESH_SERIAL_STATE, content: SerialContent.value, stamp: PLAIN_STAMP, value: A };
-  const adopted = adopt(isAdopted ? plain : FRESH_SERIAL_STATE, 0, () => PLAIN_STAMP);
-  const ballot = { counter: PLAIN_STAMP.counter + 1, node: 1, generation: 1 };
-  const key = proposalOf(rules.isAdoptedNamed ? adopted : { ...adopted, operations: NO_OPERATIONS }, ballot, ballot);
+  const found = isAdopted ? plain : { ...FRESH_SERIAL_STATE, stamp: PLAIN_STAMP };
+  const adopted = PROPOSERS[rules.format].propose(found, operationOf('settle'));
+  // A later round would name the version that it finds.
+  const key = rules.isAdoptedNamed ? adopted : { ...adopted, operations: NO_OPERATIONS, stamp: adopted.accepted };
   return {
     key,
     client: { effects: 0, told: 'open' },
@@ -140,7 +149,7 @@ function next(rules: OperationsRules, state: State, to: To): void {
   const { client, firstAnswer, isSentAgain, writes, floods, deletions } = state;
   const id = clientOperationId(state.sequence, 1, 1);
   if (state.isFirstLate) {
-    const { key, told, effects } = decide(rules, state.key, COMPARE, id, false);
+    const { key, told, effects } = decide(rules, state.key, writeOf(B, id, A), false);
     const after = { ...state, key, isFirstLate: false, client: { ...client, effects: client.effects + effects } };
     to({ ...after, firstAnswer: told }, `the first copy of C comes: ${told}`);
   }
@@ -151,28 +160,32 @@ function next(rules: OperationsRules, state: State, to: To): void {
     if (!isSentAgain) to({ ...state, isSentAgain: true }, 'C is sent again');
   }
   if (isSentAgain) {
-    const { key, told, effects } = decide(rules, state.key, COMPARE, id, rules.areCopiesMarked);
+    const { key, told, effects } = decide(rules, state.key, writeOf(B, id, A), rules.areCopiesMarked);
     const after = { ...client, effects: client.effects + effects };
     to({ ...state, key, client: after }, 'another copy of C comes, and nobody hears what becomes of it');
     if (client.told === 'open') to({ ...state, key, client: { ...after, told } }, `another copy of C comes: ${told}`);
   }
   if (client.told === 'open' || client.told === 'unknown') {
-    const resolved = decide(rules, state.key, { kind: 'resolve', of: id }, undefined, false);
+    const resolved = decide(rules, state.key, operationOf('resolve', id), false);
     const key = rules.isResolvedKept ? resolved.key : state.key;
     // From here on nobody sends it, or waits for it; what was sent may come nevertheless.
     to({ ...state, key, client: { ...client, told: resolved.told } }, `C is resolved: ${resolved.told}`);
   }
-  const plain = decide(rules, state.key, WRITE_A, PLAIN_ID, true);
+  const plain = decide(rules, state.key, writeOf(A, PLAIN_ID), true);
   const effects = state.plain.effects + plain.effects;
   to({ ...state, key: plain.key, plain: { effects, told: plain.told } }, `W comes as a round: ${plain.told}`);
-  const others = (...tasks: readonly SerialTask[]): SerialState =>
-    tasks.reduce((key, task) => decide(rules, key, task, undefined, false).key, state.key);
-  if (writes > 0) to({ ...state, key: others(WRITE_A), writes: writes - 1 }, 'somebody writes a');
+  const others = (...values: readonly (Uint8Array | undefined)[]): SerialState =>
+    values.reduce((key, value) => decide(rules, key, writeOf(value), false).key, state.key);
+  if (writes > 0) to({ ...state, key: others(A), writes: writes - 1 }, 'somebody writes a');
   if (floods > 0) to({ ...state, key: others(...FLOOD), floods: floods - 1 }, 'many write a');
   if (deletions > 0) {
-    const deleted = others(DELETE);
-    const { key } = decide(rules, deleted, { kind: 'settle', forgets: deleted.accepted }, undefined, false);
-    to({ ...state, key, deletions: deletions - 1 }, 'it is deleted, and grows small');
+    const deleted = others(undefined);
+    to({ ...state, key: deleted, deletions: deletions - 1 }, 'it is deleted');
+    if (rules.format < FORMAT_SERIAL_STREAMS) return;
+    const bound = retryBoundOf(fillSerialHead(new SerialHead(), deleted), viewOf(deleted.operations), 0);
+    const stamp = { counter: deleted.promised.counter + 1, node: 0 };
+    const key = { ...FRESH_SERIAL_STATE, stamp, forgotten: rules.isPurgedKept ? bound : 0 };
+    to({ ...state, key, deletions: deletions - 1 }, 'it is deleted, and purged');
   }
 }
 
@@ -182,45 +195,28 @@ interface Decided {
   readonly effects: number;
 }
 
-/** A round that carries one operation, as `SerialKey` makes it. */
-function decide(
-  rules: OperationsRules,
-  base: SerialState,
-  task: SerialTask,
-  id: OperationId | undefined,
-  isRepeated: boolean,
-): Decided {
-  const name = { namespace: Namespace.key, key: new Uint8Array(0), hash: 0 };
-  const asker = { target: undefined, opcode: Opcode.cas, correlation: 0, deadlineMs: 0 };
-  const operation = serialOperation(name, task, asker, id, isRepeated);
-  // Who applies an operation, or cancels one, has a clock above its id.
-  const { sequence } = (task.kind === 'resolve' ? task.of : id) ?? PLAIN_ID;
-  const clock = Math.max(base.accepted.counter, base.stamp.counter, sequence);
-  const ballot = { counter: clock + 1, node: 1, generation: 1 };
-  const stamp = { counter: ballot.counter + 1, node: 1 };
-  const { state, results } = applyAll(Namespace.key, base, [operation], () => stamp, KEPT);
-  const told = toldBy(results[0], isRepeated);
-  // Nothing has changed but the ballot: the same state, for all that follows.
-  if (state === base) return { key: base, told, effects: 0 };
+/** A round that carries one operation. */
+function decide(rules: OperationsRules, base: SerialState, operation: SerialOperation, isRepeated: boolean): Decided {
+  operation.isRepeated = operation.isElsewhere = isRepeated;
+  const isPurged = base.accepted.counter === 0;
+  const found = isPurged ? { ...base, forgotten: 0 } : base;
+  const state = PROPOSERS[rules.format].propose(found, operation, isPurged ? base.forgotten : 0);
+  const told = toldBy(operation, isRepeated);
+  const effects = state.stamp.counter > state.accepted.counter ? 1 : 0;
   const operations = rules.areIdsKept ? state.operations : NO_OPERATIONS;
-  const forgotten = rules.areIdsKept && rules.isForgettingKept ? state.forgotten : 0;
-  const key = proposalOf({ ...state, operations, forgotten }, ballot, ballot);
-  return { key, told, effects: state.stamp === stamp ? 1 : 0 };
+  // Nothing has changed but the ballot: the same state, for all that follows.
+  if (effects === 0 && Buffer.compare(operations, base.operations) === 0) return { key: base, told, effects };
+  const isKept = rules.areIdsKept && rules.isForgettingKept;
+  const forgetting = isKept ? {} : { forgotten: 0, forgottenRetries: state.forgottenRetries && 0 };
+  return { key: { ...state, operations, ...forgetting }, told, effects };
 }
 
 /** What the coordinator answers with. */
-function toldBy(result: SerialResult, isRepeated: boolean): Told {
-  switch (result.kind) {
-    case 'compared':
-      return result.applied ? 'applied' : 'not-applied';
-    case 'resolved':
-      if (result.resolution === Resolution.unknown) return 'unknown';
-      return result.resolution === Resolution.applied ? 'applied' : 'not-applied';
-    case 'cancelled':
-      return 'not-applied';
-    case 'forgotten':
-      return isRepeated ? 'unknown' : 'not-applied';
-    default:
-      return 'applied';
+function toldBy({ task, result }: SerialOperation, isRepeated: boolean): Told {
+  if (task === 'resolve') {
+    if (Number(result.number) === Resolution.unknown) return 'unknown';
+    return Number(result.number) === Resolution.applied ? 'applied' : 'not-applied';
   }
+  if (result.kind === 'forgotten' && isRepeated) return 'unknown';
+  return result.kind === 'applied' ? 'applied' : 'not-applied';
 }

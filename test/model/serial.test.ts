@@ -28,9 +28,11 @@ for (const [what, rules] of BREAKS) {
 }
 
 test('an operation has its effect at most once, and what is said of it stays true, however often and late it comes', (t) => {
-  const { states, broken, trace } = explore(operationsModel(OPERATIONS_RULES));
-  t.log(`${states} states`);
-  t.is(broken, undefined, trace.join('\n'));
+  for (const format of [1, 2]) {
+    const { states, broken, trace } = explore(operationsModel({ ...OPERATIONS_RULES, format }));
+    t.log(`format ${format}: ${states} states`);
+    t.is(broken, undefined, trace.join('\n'));
+  }
 });
 
 const OPERATION_BREAKS: readonly (readonly [string, Partial<OperationsRules>])[] = [
@@ -40,6 +42,7 @@ const OPERATION_BREAKS: readonly (readonly [string, Partial<OperationsRules>])[]
   ['copies that are not told from the first one', { areCopiesMarked: false }],
   ['an operation that is resolved and not cancelled', { isResolvedKept: false }],
   ['an answer to the first copy after another was sent', { isFirstAnswerDropped: false }],
+  ['a purge that leaves no trace of the operations', { isPurgedKept: false }],
 ];
 for (const [what, rules] of OPERATION_BREAKS) {
   test(`an operation is done twice, or something false is said of it, by ${what}`, (t) => {

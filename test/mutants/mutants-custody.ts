@@ -1,6 +1,6 @@
 import type { Mutant } from './mutants.js';
 
-const EVICTOR = 'dist/src/keys/evictor.js';
+const REMOVER = 'dist/src/keys/remover.js';
 
 /** Planted in what lets keys go, finds flipped bits, and takes backups. */
 export const CUSTODY_MUTANTS: readonly Mutant[] = [
@@ -16,7 +16,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     name: 'eviction-with-the-next-stamp',
     why: 'An eviction has a stamp above that of the value, which another write may have.',
     workload: 'lru',
-    file: EVICTOR,
+    file: REMOVER,
     find: 'store.append(RecordKind.tombstone, counter, node,',
     replace: 'store.append(RecordKind.tombstone, counter + 1, node,',
   },
@@ -49,8 +49,8 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     why: 'Of two versions in a backup the older one is restored.',
     workload: 'backup',
     file: 'dist/src/cli/backup/newest-index.js',
-    find: 'return order > 0 ||',
-    replace: 'return order < 0 ||',
+    find: 'else if (!replacesInLog(version,',
+    replace: 'else if (replacesInLog(version,',
   },
   {
     name: 'backup-of-what-was-given-away',

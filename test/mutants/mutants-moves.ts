@@ -4,7 +4,7 @@ const TRANSFERS = 'dist/src/cluster/rebalance';
 const PLAN = `${TRANSFERS}/transfer-plan.js`;
 const LEAVING = `${TRANSFERS}/give-away.js`;
 const PEER_REQUESTS = 'dist/src/server/peer-requests.js';
-const AUDIT = 'dist/src/replicas/comparison/comparison.js';
+const PURGER = 'dist/src/replicas/purge/purger.js';
 
 /** Planted in what moves partitions: quorums of two sets of owners, transfers, handing over, purging meanwhile. */
 export const MOVE_MUTANTS: readonly Mutant[] = [
@@ -109,17 +109,25 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     name: 'purge-beside-a-former-owner',
     why: 'Deletions are purged although a node that owned the partition may still hold what they hide.',
     workload: 'moves',
-    file: AUDIT,
-    find: 'new Set([...set.members, ...(former.get(partition) ?? [])]);',
-    replace: 'new Set(set.members);',
+    file: PURGER,
+    find: 'const isSettled = former.length === 0 &&',
+    replace: 'const isSettled =',
   },
   {
     name: 'purge-while-a-partition-moves',
     why: 'Deletions are purged without evidence about the owners of a change that is pending.',
     workload: 'moves',
-    file: AUDIT,
-    find: 'new Set([...set.members, ...',
-    replace: 'new Set([...sets.preference(partition), ...',
+    file: PURGER,
+    find: '&& sets.ofPartition(partition).next === 0;',
+    replace: ';',
+    also: [
+      {
+        file: PURGER,
+        find: 'set.members.filter((member) => member !== self)',
+        replace: '[...sets.preference(partition)].filter((member) => member !== self)',
+      },
+      { file: 'dist/src/replicas/purge/purge-replica.js', find: 'set.next !== 0 ||', replace: '' },
+    ],
   },
   {
     name: 'old-log-for-a-new-owner',

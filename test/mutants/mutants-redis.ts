@@ -10,9 +10,9 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     why: 'A partition moves without the promises of its owners.',
     workload: 'redis-moves',
     file: 'dist/src/storage/index/serial-intake.js',
-    find: 'if (isJoining) {',
+    find: 'const held = this.#own(namespace, hash, key);',
     replace:
-      'if (isJoining && (copy.accepted.counter !== 0 || own.promised.counter !== 0)) { copy = { ...copy, promised: copy.accepted };',
+      'const held = this.#own(namespace, hash, key); if (sent.accepted.counter === 0 && held.promised.counter === 0) { if (isNewerCopy(sent, held)) this.#states.keepPlain(hash, key, sent); return; } sent = { ...sent, promised: sent.accepted };',
   },
   {
     name: 'late-answer-is-a-fast-clock',
@@ -43,16 +43,16 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     why: 'A round that is repeated judges a refused write anew, after the later writes of its first proposal.',
     workload: 'redis-moves',
     file: APPLY,
-    find: 'if (earlier !== undefined) return earlier.result;',
-    replace: '',
+    find: 'if (operation.proposed !== undefined && isProposed(draft, operation))',
+    replace: "if (operation.proposed?.[0].result.kind === 'applied' && isProposed(draft, operation))",
   },
   {
     name: 'retry-comes-after-a-later-write',
     why: 'A write that is sent again to another owner is applied after a later one of its connection.',
     workload: 'redis',
     file: APPLY,
-    find: 'if (remembered.hasLater(id))',
-    replace: 'if (false)',
+    find: 'sequence !== 0 && remembered.hasLater(operation)',
+    replace: 'false',
   },
   {
     name: 'write-follows-a-forwarded-read',

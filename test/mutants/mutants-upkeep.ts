@@ -1,7 +1,7 @@
 import type { Mutant } from './mutants.js';
 
 const CATALOG = 'dist/src/storage/index/key-directory.js';
-const PURGER = 'dist/src/replicas/comparison/purger.js';
+const PURGE = 'dist/src/replicas/purge/purge-round.js';
 
 /** Planted in what keeps replicas equal and logs short: comparison, purge, expiry, compaction; and in scans. */
 export const UPKEEP_MUTANTS: readonly Mutant[] = [
@@ -23,20 +23,19 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purge-without-evidence',
-    why: 'A replica purges without having compared with every other owner.',
-    workload: 'purge',
-    file: PURGER,
-    find: 'evidenceLsn = Math.min(evidenceLsn, peers[member]?.evidenceOf(partition) ?? 0);',
-    replace: '',
+    why: 'The owners purge although their digests differ.',
+    workload: 'quick-purges',
+    file: PURGE,
+    find: "return hasNoBucket(this.#buckets) ? 'agreed' : 'again';",
+    replace: "return 'agreed';",
   },
   {
     name: 'purge-on-the-evidence-of-one',
-    why: 'A replica purges when it compared equal with one of the other owners.',
-    workload: 'purge',
-    file: PURGER,
-    find: 'evidenceLsn = Math.min(evidenceLsn, peers[member]?.evidenceOf(partition) ?? 0);',
-    replace:
-      'evidenceLsn = Math.min(store.syncedLsn, Math.max(...others.get(partition).map((m) => peers[m]?.evidenceOf(partition) ?? 0)));',
+    why: 'The owners purge once two of them have equal digests.',
+    workload: 'quick-purges',
+    file: PURGE,
+    find: 'differingBuckets(replies.map(',
+    replace: 'differingBuckets(replies.slice(0, 2).map(',
   },
   {
     name: 'purged-tombstone-dropped-in-compaction',

@@ -90,15 +90,15 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     name: 'forwarder-resends-write',
     why: 'A plain write is sent to another owner when the connection to the first is lost.',
     file: 'dist/src/replies/forwarder.js',
-    find: 'forwarded.body = write && !isSerial ? undefined :',
-    replace: 'forwarded.body = false ? undefined :',
+    find: 'if (isRead(opcode)) forwarded.body =',
+    replace: 'forwarded.body =',
   },
   {
     name: 'forwarder-overtakes-itself',
     why: 'A write is forwarded to another owner while an earlier one of its connection waits for the first.',
     workload: 'pipelines',
     file: 'dist/src/replies/forwarder.js',
-    find: 'const isSameRoute = earlier.member === member && earlier.isSerial === isSerial;',
+    find: 'const isSameRoute = earlier.member === member && (earlier.operation !== undefined) === isSerial;',
     replace: 'const isSameRoute = true;',
   },
   {

@@ -5,6 +5,8 @@ import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
 import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
+import { OPENING_MUTANTS } from './mutants-openings.js';
+import { PURGE_MUTANTS } from './mutants-purges.js';
 import { READ_MUTANTS } from './mutants-reads.js';
 import { REDIS_MUTANTS } from './mutants-redis.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
@@ -49,6 +51,8 @@ export const MUTANTS: readonly Mutant[] = [
   ...EPOCH_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
   ...SERIAL_MUTANTS,
+  ...OPENING_MUTANTS,
+  ...PURGE_MUTANTS,
   ...WISH_MUTANTS,
   ...SERVER_MUTANTS,
   ...WATCH_MUTANTS,

@@ -177,12 +177,12 @@ test('three stores that count, send each other their logs, crash and drop partit
           store.world.settle();
           break;
         case 'send':
-          peer.catchUp(store, true);
+          peer.catchUp(store);
           peer.world.settle();
           break;
         case 'resend':
           // Late, and again, from the middle of the log on.
-          peer.catchUp(store, false, Math.floor(store.world.store.lastLsn / 2));
+          peer.catchUp(store, Math.floor(store.world.store.lastLsn / 2));
           peer.world.settle();
           break;
         case 'crash':
@@ -190,7 +190,7 @@ test('three stores that count, send each other their logs, crash and drop partit
           break;
         case 'drop': {
           // The peer holds it all first: then the partition moves on, and may come back.
-          peer.catchUp(store, true);
+          peer.catchUp(store);
           peer.world.settle();
           let dropped = false;
           store.world.store.drop(other, () => {
@@ -207,8 +207,8 @@ test('three stores that count, send each other their logs, crash and drop partit
           break;
       }
     }
-    for (const from of stores) for (const to of stores) if (from !== to) to.catchUp(from, true);
-    for (const from of stores) for (const to of stores) if (from !== to) to.catchUp(from, true);
+    for (const from of stores) for (const to of stores) if (from !== to) to.catchUp(from);
+    for (const from of stores) for (const to of stores) if (from !== to) to.catchUp(from);
     for (const [counter, expected] of model.entries()) {
       for (const store of stores) t.is(store.value(`counter ${counter}`), expected, `counter ${counter}`);
     }

@@ -1,5 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
+import { versionOf } from '../../src/cli/backup/backup-version.js';
+import { LogPurges } from '../../src/cli/backup/log-purges.js';
 import { NewestIndex } from '../../src/cli/backup/newest-index.js';
 import type { DescribedRecord } from '../../src/storage/recovery/log-inspect.js';
 
@@ -14,24 +16,27 @@ test('passes over any records find the newest version of every key exactly once,
   fc.assert(
     fc.property(fc.array(record, { maxLength: 1500 }), fc.integer({ min: 200, max: 40_000 }), (records, bytesMax) => {
       const model = new Map<string, { order: number; deleted: boolean; place: string }>();
-      const described = records.map(({ key, counter, node, deleted, file }, offset) => {
+      const inOrder = records.toSorted((left, right) => left.file - right.file);
+      const described = inOrder.map(({ key, counter, node, deleted, file }, offset) => {
         const name = `k${key}`.padEnd(1 + (key % 60), '.');
         const order = counter * 10 + node;
         const held = model.get(name);
-        if (held === undefined || order > held.order) model.set(name, { order, deleted, place: `${file}:${offset}` });
+        const isEviction = order === held?.order && deleted && !held.deleted;
+        if (held === undefined || order > held.order || isEviction)
+          model.set(name, { order, deleted, place: `${file}:${offset}` });
         const kind: DescribedRecord['kind'] = deleted ? 'tombstone' : 'value';
         const fields = { offset, bytes: 0, lsn: 0, counter, node, value: new Uint8Array() };
         return { file, record: { ...fields, kind, key: Buffer.from(name) } };
       });
       const found: string[] = [];
+      const purges = new LogPurges(new Map());
       let deleted = 0;
       for (let low = 0; low < 2 ** 32; ) {
         const index = new NewestIndex(low, bytesMax);
-        for (const { file, record: one } of described) index.add(one, file);
+        for (const { file, record: one } of described) index.add(one.key, file, versionOf(one, file, purges));
         const values = index.values();
         found.push(...values.map(({ file, offset }) => `${file}:${offset}`));
-        deleted += index.deleted;
-        t.is(index.count, values.length + index.deleted);
+        deleted += index.count - values.length;
         t.deepEqual(
           values,
           [...values].sort((left, right) => left.file - right.file || left.offset - right.offset),

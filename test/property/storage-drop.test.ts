@@ -131,7 +131,7 @@ test('a dropped partition has no floor, and that of an earlier time does not com
   const world = new StorageWorld(1, { partitions: 1 });
   world.delete('gone', 40);
   world.settle();
-  t.is(world.store.audit.purge(0, world.store.lastLsn, 0, 100), 1);
+  t.is(world.purge(), 1);
   world.store.drop(0, () => {});
   t.deepEqual(world.store.audit.floorOf(0), NO_FLOOR);
   world.set('back', 'older than the floor', 7);

@@ -81,7 +81,7 @@ test('runs of a peer with records of all sizes find room in small files', (t) =>
     receiver.untilRoom(LARGEST_BYTES);
     t.true(
       receiver.store.ingestRun(
-        { bytes, view, start, end, generation, offset: start, skipsHeld: false, isJoining: false },
+        { bytes, view, start, end, generation, offset: start, source: 'stream', wallMs: 0 },
         () => t.fail('refused'),
       ),
     );

@@ -51,7 +51,7 @@ function run(seed: number): number {
     else if (dice < 68) world.store.commit();
     else if (dice < 76) {
       const partition = partitionOfHash(world.hashOf(`key ${random.below(60)}`), PARTITIONS);
-      purged += world.store.audit.purge(partition, world.store.syncedLsn, 0, Number.MAX_SAFE_INTEGER);
+      purged += world.purge({ partition, keptLsn: world.store.syncedLsn });
     } else if (dice < 78) {
       const snapshot = world.store.snapshot();
       if (snapshot !== undefined) snapshots.push(snapshot);

@@ -21,7 +21,7 @@ test('a deleted value of a segment that a start has cut stays deleted', (t) => {
   world.settle();
   world.crash({ powerLoss: false });
   world.open();
-  t.is(world.store.audit.purge(0, world.store.lastLsn, 5000, Number.MAX_SAFE_INTEGER), 2);
+  t.is(world.purge(), 2);
   const before = world.metric('compaction_groups_total');
   world.settle();
   world.run(3000);

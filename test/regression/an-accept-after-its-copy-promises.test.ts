@@ -2,6 +2,7 @@ import { type Ballot, FRESH_SERIAL_STATE, Namespace, SerialContent, type SerialS
 import test from 'ava';
 import type { Replies } from '../../src/replies/replies.js';
 import { SerialAcceptor } from '../../src/serial/acceptor.js';
+import { Ballots } from '../../src/serial/ballots.js';
 import { bytesOf, StorageWorld, viewOf } from '../support/storage-world.js';
 
 const KEY = bytesOf('k');
@@ -18,7 +19,13 @@ test('an Accept of what came as a copy before promises the next ballot of its pr
   world.untilRoom(4096);
   const hash = world.hashOf('k');
   const { hashSeed } = world.store.placement;
-  const acceptor = new SerialAcceptor(world.store, undefined as unknown as Replies, hashSeed, { wallMs: 0 });
+  const acceptor = new SerialAcceptor(
+    world.store,
+    undefined as unknown as Replies,
+    hashSeed,
+    { wallMs: 0, nowMs: 0 },
+    new Ballots(1, 0),
+  );
   const said: unknown[] = [];
   const proposal: SerialState = {
     ...FRESH_SERIAL_STATE,
@@ -29,7 +36,7 @@ test('an Accept of what came as a copy before promises the next ballot of its pr
     stamp: { counter: chosen.counter, node: chosen.node },
     value: bytesOf('chosen'),
   };
-  world.store.takeSerial(Namespace.key, hash, KEY, proposal, false);
+  world.takeState('k', proposal, 'copy');
   acceptor.accept(Namespace.key, hash, KEY, proposal, (answer) => said.push(answer));
   world.settle();
   t.deepEqual(said.pop(), { kind: 'accepted' });

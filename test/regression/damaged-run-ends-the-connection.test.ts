@@ -7,6 +7,7 @@ import {
 } from '@memdb/protocol';
 import test from 'ava';
 import { RECORD_HEADER_BYTES, RecordKind, writeRecordHeader } from '../../src/model/record.js';
+import { Turn } from '../../src/ports/turn.js';
 import { IncomingStream } from '../../src/replicas/incoming-stream.js';
 import { ReplySink, testReplies } from '../support/reply-sink.js';
 import { StorageWorld } from '../support/storage-world.js';
@@ -15,7 +16,8 @@ import { StorageWorld } from '../support/storage-world.js';
 test('a run whose checksums do not match ends the connection that brought it, not the node', (t) => {
   const world = new StorageWorld(1);
   const sink = new ReplySink();
-  const stream = new IncomingStream(world.store, testReplies(), sink);
+  const { timers, clock } = world.world.createPorts('receiver');
+  const stream = new IncomingStream(world.store, testReplies(), sink, new Turn(timers, clock));
   const bytes = new Uint8Array(FRAME_HEADER_BYTES + STREAM_RUN_HEADER_BYTES + RECORD_HEADER_BYTES + 4);
   const view = new DataView(bytes.buffer);
   view.setUint8(5, Opcode.streamRun);

@@ -14,7 +14,7 @@ test('a version below the floor does not reach the log, and so not the index of 
   receiver.delete('dead', 10);
   receiver.settle();
   const { store } = receiver;
-  t.is(store.audit.purge(0, store.lastLsn, 0, 2 ** 50), 1);
+  t.is(receiver.purge(), 1);
   const before = store.lastLsn;
   const cursor = sender.store.logCursor(0);
   t.true(cursor.next());
@@ -28,13 +28,13 @@ test('a version below the floor does not reach the log, and so not the index of 
       end: offset + bytes,
       generation: segment.generation,
       offset,
-      skipsHeld: false,
-      isJoining: false,
+      source: 'stream',
+      wallMs: 0,
     },
     (_lsn, counter) => refused.push(counter),
   );
   t.true(stored);
-  t.deepEqual(refused, [10]);
+  t.deepEqual(refused, [11]);
   t.is(store.lastLsn, before);
   receiver.settle();
   receiver.crash({ powerLoss: true });

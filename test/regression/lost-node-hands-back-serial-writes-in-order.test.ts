@@ -21,19 +21,22 @@ for (const [where, nodes] of [
     const key = keyAt(cluster, nodes === 3);
     const session = new SimSession(cluster);
     const line = session.to('n1');
+    // The first write makes n2 the key's proposer.
+    const fields = {
+      namespace: Namespace.key,
+      key: Buffer.from(key),
+      ttlMs: 0,
+      isRepeated: false,
+      expected: undefined,
+    };
+    const first = session.to('n2');
+    first.serial(Opcode.set, { ...fields, id: clientOperationId(++first.counter, 3, 4), value: fields.key }, () => {});
+    world.run(world.nowMs + 100);
     world.cut('n1', 'n2');
     const answers: string[] = [];
     for (let count = 1; count <= 5; count++) {
       line.counter++;
-      const request = {
-        namespace: Namespace.key,
-        key: Buffer.from(key),
-        ttlMs: 0,
-        id: clientOperationId(line.counter, 1, 2),
-        isRepeated: false,
-        expected: undefined,
-        value: Buffer.from(`value-${count}`),
-      };
+      const request = { ...fields, id: clientOperationId(line.counter, 1, 2), value: Buffer.from(`value-${count}`) };
       line.serial(Opcode.set, request, ({ error }) => answers.push(`${count} ${error?.code ?? 'done'}`), 20_000);
     }
     world.run(world.nowMs + 100);

@@ -35,7 +35,7 @@ test('a purged tombstone outlives the files of older segments, not only their me
   put('third', 80);
   put('stays-too', 170);
   world.settle();
-  t.is(world.store.audit.purge(0, world.store.lastLsn, 5000, Number.MAX_SAFE_INTEGER), 1);
+  t.is(world.purge(), 1);
   for (const prefix of ['first', 'third']) {
     put(prefix, 80);
     world.settle();

@@ -8,6 +8,7 @@ import {
   type SerialState,
 } from '@memdb/protocol';
 import test from 'ava';
+import { isFirmState } from '../../src/model/acceptor-rules.js';
 import { LEVEL } from '../simulator/actors/bare-client.js';
 import { type HashedKey, keyWithOwners } from '../simulator/checks/hashed-key.js';
 import { SimChange } from '../simulator/world/sim-change.js';
@@ -20,7 +21,8 @@ const RELEASES = { 'this release': FEATURES_KNOWN, 'an older release': FEATURES_
 for (const [release, features] of Object.entries(RELEASES)) {
   test(`a lone Accept does not replace a write that new owners acknowledged, with a source of ${release}`, (t) => {
     const world = new SimWorld(1);
-    const cluster = new SimCluster(world, { nodes: 4, founders: 3, features: new Map([['n1', features]]) });
+    const formats = new Map(features === FEATURES_KNOWN ? [] : [['n1', 1]]);
+    const cluster = new SimCluster(world, { nodes: 4, founders: 3, features: new Map([['n1', features]]), formats });
     const founders = ['n1', 'n2', 'n3'];
     cluster.start(founders);
     cluster.awaitReady(founders);
@@ -30,12 +32,12 @@ for (const [release, features] of Object.entries(RELEASES)) {
     const key = keyWithOwners(cluster, ([first]) => first === 'n3');
     const client = session.to('n3');
 
-    // n3 prepares with n1 alone, stores its own Accept, and restarts before n1 has that.
+    // n3 has the promise of n1 alone, stores its own Accept, and restarts before n1 has that.
     for (const name of ['n2', 'n4']) world.cut('n3', name);
     const request = { namespace: Namespace.key, key: key.bytes, ttlMs: 0, isRepeated: false, expected: undefined };
     const id = clientOperationId(++client.counter, 1, 2);
     client.serial(Opcode.cas, { ...request, id, value: Buffer.from('lone') }, () => {});
-    t.true(world.runUntil(() => stateAt(cluster, 'n3', key).accepted.counter !== 0, world.nowMs + 2000));
+    t.true(world.runUntil(() => isFirmState(stateAt(cluster, 'n3', key)), world.nowMs + 2000));
     world.cut('n3', 'n1');
     world.run(world.nowMs + 100);
     cluster.crash('n3');

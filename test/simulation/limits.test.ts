@@ -1,4 +1,4 @@
-import { type ClusterHealth, clusterHealth, type LimitReport, type NodeHealth } from '@memdb/protocol';
+import { type ClusterHealth, clusterHealth, type LimitReport, type NodeHealth, type PurgeBlock } from '@memdb/protocol';
 import test from 'ava';
 import { SimCluster, type SimClusterOptions } from '../simulator/world/sim-cluster.js';
 import { SimSession } from '../simulator/world/sim-session.js';
@@ -10,6 +10,7 @@ const SMALL = { nodes: 1, partitions: 4, segmentBytes: MiB / 4, valueBytesMax: 1
 interface Status {
   readonly ready: true | string;
   readonly limits: LimitReport[];
+  readonly purgeBlock?: PurgeBlock;
   readonly members: { number: number; reachable: boolean }[];
 }
 
@@ -25,11 +26,11 @@ function started(options: SimClusterOptions) {
     wait: (ms: number) => world.run(world.nowMs + ms),
     limit: (name: string) => status().limits.find((limit) => limit.name === name) as LimitReport,
     logged: (name: string) => telemetry.lines.filter(({ fields }) => fields.limit === name).map(({ event }) => event),
-    health: (): ClusterHealth => {
-      const nodes = cluster.names.map((name): [number, NodeHealth] => {
-        const { ready, limits, members } = status(name);
+    health: (names = cluster.names): ClusterHealth => {
+      const nodes = names.map((name): [number, NodeHealth] => {
+        const { ready, limits, members, purgeBlock } = status(name);
         const missing = members.filter(({ reachable }) => !reachable).map(({ number }) => number);
-        return [cluster.node(name).number, { serves: ready === true, limits, missing }];
+        return [cluster.node(name).number, { serves: ready === true, limits, missing, purgeBlock }];
       });
       return clusterHealth(cluster.topology ?? (undefined as never), new Map(nodes));
     },
@@ -172,4 +173,36 @@ test('a node that the others cannot dial names the address to open, in its log a
     /^node 1 runs, but does not connect to this node at closed:\d+: open that port/,
   );
   t.is(lone.ports('n2').telemetry.logged('address-unreachable'), 1);
+});
+
+test('while a member is away, status and a metric say how long the memory lasts', (t) => {
+  const { cluster, session, health, wait, telemetry, limit } = started({
+    ...SMALL,
+    nodes: 3,
+    memoryBytesMax: 16 * MiB,
+  });
+  const fullIn = () => telemetry.metric('purge_blocked_full_in_seconds') ?? Number.NaN;
+  let keys = 0;
+  /** Deletes a key of 1,000 bytes each second. */
+  const churn = (seconds: number): void => {
+    for (let at = 0; at < seconds; at++) {
+      t.is(session.delete('n1', `${keys++}`.padEnd(1000)).error, undefined);
+      wait(1000);
+    }
+  };
+  churn(10);
+  t.deepEqual([health().warnings, fullIn()], [[], -1]);
+  cluster.crash('n3');
+  churn(80);
+  const { used, max } = limit('max_memory');
+  t.true(Math.abs(fullIn() / ((max - used) / 1030) - 1) < 0.1, `${fullIn()} s`);
+  t.regex(
+    health(['n1', 'n2']).warnings.join(),
+    /^nodes 1, 2: deleted .* storage.max_memory \(16.*\) is reached in 4 hours$/,
+  );
+  wait(70_000);
+  t.regex(health(['n1', 'n2']).warnings.join(), /does not grow now$/);
+  cluster.start(['n3']);
+  wait(20_000);
+  t.deepEqual([health().warnings, fullIn()], [[], -1]);
 });

@@ -34,6 +34,22 @@ function floorAt({ cluster }: Running, name: string, key: string): number {
   return storeOf(cluster, name).audit.floorOf(partitionOf(cluster, key)).counter;
 }
 
+/** The owners of a key, the one that runs its purges first. */
+function ownersOf({ cluster }: Running, key: string): string[] {
+  const members = cluster.node('n1').replication?.sets.preference(partitionOf(cluster, key)) ?? [];
+  return [...members].map((member) => cluster.nameOf(member) ?? '');
+}
+
+/** Heals the link between two nodes, and waits until each reaches the other. */
+function meet({ world, cluster }: Running, one: string, other: string): void {
+  const reaches = (from: string, to: string): boolean =>
+    cluster.node(from).membership?.reachable(cluster.node(to).number) === true;
+  world.heal(one, other);
+  if (!world.runUntil(() => reaches(one, other) && reaches(other, one), world.nowMs + 20_000)) {
+    throw new Error(`${one} and ${other} do not meet`);
+  }
+}
+
 function isolate({ world, cluster }: Running, name: string): void {
   for (const other of cluster.names) if (other !== name) world.cut(name, other);
 }
@@ -142,49 +158,40 @@ test('a node whose peer purged does not drop its own copy, and an acknowledged w
   const { cluster, session, world } = run;
   session.delete('n1', 'd', LEVEL.all);
   const [key] = keysBeside(cluster, 'd', 'r', 1);
-  // R0 = n1 can compare with both, n2 and n3 cannot compare with each other: n1 alone purges.
-  world.cut('n2', 'n3');
-  t.true(world.runUntil(() => floorAt(run, 'n1', 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
-  t.is(floorAt(run, 'n2', 'd'), 0);
-  // r is acknowledged by n3 and n2 while n1 is away.
-  isolate(run, 'n1');
-  world.heal('n2', 'n3');
-  t.true(world.runUntil(() => cluster.node('n3').membership?.reachable(2) === true, world.nowMs + 10_000));
-  t.is(session.set('n3', key, 'r').error, undefined);
-  // n1 comes back below nobody's floor but its own; n3 leaves before n1 hears of r.
-  isolate(run, 'n3');
-  world.heal('n1', 'n2');
-  t.true(world.runUntil(() => cluster.node('n1').membership?.reachable(2) === true, world.nowMs + 10_000));
-  t.is(session.get('n1', key).value, 'r');
+  const [first, second, third] = ownersOf(run, 'd');
+  // The first owner purges, and is cut off before it tells the others.
+  t.true(world.runUntil(() => floorAt(run, first, 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
+  isolate(run, first);
+  for (const other of [second, third]) world.reset(first, other);
+  t.is(session.set(third, key, 'r').error, undefined);
+  world.run(world.nowMs + 10_000);
+  t.is(floorAt(run, second, 'd'), 0);
+  // It comes back with a floor that nobody else has; the third owner leaves before the first hears of r.
+  isolate(run, third);
+  meet(run, first, second);
+  t.is(session.get(first, key).value, 'r');
   world.run(world.nowMs + PURGED_WITHIN_MS);
-  for (const name of ['n1', 'n2']) t.is(session.get(name, key).value, 'r');
-});
-
-test('a floor is never taken over from a peer, and an acknowledged write is read', (t) => {
-  const run = running(21);
-  const { cluster, session, world } = run;
-  const deletion = session.delete('n1', 'd', LEVEL.all);
-  const [key] = keysBeside(cluster, 'd', 'r', 1);
-  // R1 = n2 never compares with R2 = n3; R0 = n1 compares with n2 first.
-  world.cut('n2', 'n3');
-  world.cut('n1', 'n3');
-  const compared = (): boolean =>
-    (cluster.node('n1').replication?.audit.peers[2]?.evidenceOf(partitionOf(cluster, 'd')) ?? 0) > 0;
-  t.true(world.runUntil(compared, world.nowMs + PURGED_WITHIN_MS));
-  world.cut('n1', 'n2');
-  // r, with a stamp below the deletion's, from n3 reaches n1: acknowledged by both.
-  for (const name of ['n1', 'n3']) smuggle(cluster, name, key, 'r', deletion.counter - 1);
-  world.heal('n1', 'n3');
-  t.true(world.runUntil(() => floorAt(run, 'n1', 'd') >= deletion.counter, world.nowMs + PURGED_WITHIN_MS));
-  // n2 meets n1, whose floor is above its own, while n3 is away; it is asked at once.
-  isolate(run, 'n3');
-  world.heal('n1', 'n2');
-  t.true(world.runUntil(() => cluster.node('n2').membership?.reachable(1) === true, world.nowMs + 10_000));
-  t.is(session.get('n2', key).value, 'r');
-  world.run(world.nowMs + PURGED_WITHIN_MS);
-  t.is(floorAt(run, 'n2', 'd'), 0, 'n2 has no evidence about n3');
-  t.is(session.get('n2', key, LEVEL.one).value, 'r', 'and was repaired');
+  for (const name of [first, second]) t.is(session.get(name, key).value, 'r');
+  t.is(floorAt(run, second, 'd'), 0, 'a floor is not taken over from a peer');
   world.heal();
   t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
-  for (const name of cluster.names) t.is(session.get(name, key).value, 'r');
+  for (const name of cluster.names) t.is(session.get(name, key, LEVEL.one).value, 'r');
+});
+
+test('no floor passes an acknowledged write that one owner lacks', (t) => {
+  for (const lacking of [0, 1, 2]) {
+    const run = running(21);
+    const { cluster, session, world } = run;
+    const deletion = session.delete('n1', 'd', LEVEL.all);
+    const [key] = keysBeside(cluster, 'd', 'r', 1);
+    const owners = ownersOf(run, 'd');
+    // It comes just before the purge would, so that anti-entropy has not repaired it by then.
+    const trial = running(21);
+    trial.session.delete('n1', 'd', LEVEL.all);
+    t.true(trial.world.runUntil(() => floorAt(trial, owners[0], 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
+    world.run(trial.world.nowMs - 50);
+    for (const name of owners) if (name !== owners[lacking]) smuggle(cluster, name, key, 'r', deletion.counter - 1);
+    t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+    for (const name of owners) t.is(session.get(name, key, LEVEL.one).value, 'r', name);
+  }
 });

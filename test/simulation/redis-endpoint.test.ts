@@ -1,61 +1,14 @@
 import test from 'ava';
-import type { Words } from '../redis/raw-redis.js';
-import { RedisConnection } from '../simulator/actors/redis-connection.js';
 import { keyWithOwners } from '../simulator/checks/hashed-key.js';
 import { OK, PEEK, SWAP } from '../simulator/checks/redis-model.js';
+import { RedisStage } from '../simulator/world/redis-stage.js';
 import { SimChange } from '../simulator/world/sim-change.js';
-import { SimCluster, type SimClusterOptions } from '../simulator/world/sim-cluster.js';
-import { SimWorld } from '../simulator/world/sim-world.js';
 
 const NIL = '$-1\r\n';
 const MiB = 2 ** 20;
 
-/** A cluster with Redis endpoints, and a program that has one connection to each node. */
-class Stage {
-  readonly world = new SimWorld(1);
-  readonly cluster: SimCluster;
-  readonly #ports = this.world.createPorts('program');
-  readonly #connections = new Map<string, RedisConnection>();
-
-  constructor(options: SimClusterOptions) {
-    this.cluster = new SimCluster(this.world, { ...options, redis: true });
-    this.cluster.start();
-    this.cluster.awaitReady();
-    this.world.chains++;
-  }
-
-  /** Sends a pipeline; the list fills with its replies. */
-  send(node: string, commands: readonly Words[]): (string | undefined)[] {
-    const connection = this.#connections.get(node) ?? new RedisConnection(this.#ports, node);
-    this.#connections.set(node, connection);
-    this.world.runUntil(() => connection.isReady, this.world.nowMs + 1000);
-    const replies: (string | undefined)[] = [];
-    connection.send(commands, (_, reply) => replies.push(reply));
-    return replies;
-  }
-
-  async call(node: string, ...commands: Words[]): Promise<(string | undefined)[]> {
-    const replies = this.send(node, commands);
-    await this.until(() => replies.length === commands.length);
-    return replies;
-  }
-
-  async until(isDone: () => boolean): Promise<void> {
-    const endMs = this.world.nowMs + 10_000;
-    while (!isDone()) {
-      if (this.world.nowMs > endMs) throw new Error('still waiting after 10 s');
-      await this.world.play(this.world.nowMs + 0.1);
-    }
-  }
-
-  valueAt(node: string, { hash, view, bytes }: ReturnType<typeof keyWithOwners>): string | undefined {
-    const state = this.cluster.node(node).store?.serial.read(0, hash, view, 0, bytes.length);
-    return state && Buffer.from(state.value).toString();
-  }
-}
-
 test('forwarded reads and serial commands leave a frozen owner within a second', async (t) => {
-  const stage = new Stage({ nodes: 4 });
+  const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
   const [plain, serial] = ['plain', 'serial'].map((prefix) => {
     return keyWithOwners(cluster, (owners) => owners[0] === 'n4' && !owners.includes('n1'), prefix).key;
@@ -73,7 +26,7 @@ test('forwarded reads and serial commands leave a frozen owner within a second',
 });
 
 test('a lock holds to its end at a node that was cut off', async (t) => {
-  const stage = new Stage({ nodes: 3 });
+  const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
   const { key } = keyWithOwners(cluster, ([first]) => first === 'n1');
   await world.play(world.nowMs + 2000);
@@ -88,7 +41,7 @@ test('a lock holds to its end at a node that was cut off', async (t) => {
 });
 
 test('a read follows the write before it while its partition moves and the own disk is slow', async (t) => {
-  const stage = new Stage({ nodes: 4 });
+  const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
   const change = new SimChange(cluster);
   change.begin('n1', [change.leaveOf('n4')], cluster.names);
@@ -100,7 +53,7 @@ test('a read follows the write before it while its partition moves and the own d
 });
 
 test('a round that is repeated in a new epoch keeps the order of a refused write and the next one', async (t) => {
-  const stage = new Stage({ nodes: 4 });
+  const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
   const change = new SimChange(cluster);
   const hashed = keyWithOwners(cluster, ([first]) => first === 'n4');
@@ -121,9 +74,12 @@ test('a round that is repeated in a new epoch keeps the order of a refused write
 });
 
 test('a refused write whose answer is lost with its owner is not applied after the next one', async (t) => {
-  const stage = new Stage({ nodes: 3 });
+  const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
   const hashed = keyWithOwners(cluster, ([first]) => first === 'n3');
+  // This makes n3 the key's proposer.
+  await stage.call('n3', ['SET', hashed.key, 'v', 'NX'], ['DEL', hashed.key]);
+  await world.play(world.nowMs + 50);
   const replies = stage.send('n1', [
     ['GETDEL', hashed.key],
     ['INCR', hashed.key],
@@ -137,8 +93,20 @@ test('a refused write whose answer is lost with its owner is not applied after t
   t.deepEqual(await stage.call('n1', ['GET', hashed.key]), ['$1\r\n1\r\n']);
 });
 
+test('WATCH of an absent key notices a set and a delete that were purged since', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { world, cluster } = stage;
+  t.deepEqual(await stage.call('n1', ['WATCH', 'key']), [OK]);
+  await stage.call('n2', ['SET', 'key', 'v', 'NX'], ['DEL', 'key']);
+  const isPurged = () => cluster.names.every((name) => cluster.node(name).store?.serial.keys === 0);
+  t.true(world.runUntil(isPurged, world.nowMs + 60_000));
+  t.deepEqual(await stage.call('n3', ['WATCH', 'key']), [OK]);
+  t.is((await stage.call('n1', ['MULTI'], ['SET', 'key', 'late'], ['EXEC']))[2], '*-1\r\n');
+  t.is((await stage.call('n3', ['MULTI'], ['SET', 'key', 'new'], ['EXEC']))[2], `*1\r\n${OK}`);
+});
+
 test('a script sees what the script before it on its connection wrote, whenever it arrives', async (t) => {
-  const stage = new Stage({ nodes: 3 });
+  const stage = new RedisStage({ nodes: 3 });
   for (let step = 0; step < 40; step++) {
     stage.send('n1', [['EVAL', SWAP, '1', `key-${step}`, 'v']]);
     await stage.world.play(stage.world.nowMs + step / 3);
@@ -147,7 +115,7 @@ test('a script sees what the script before it on its connection wrote, whenever 
 });
 
 test('a script does not begin while an earlier read of its connection is unanswered', async (t) => {
-  const stage = new Stage({ nodes: 3 });
+  const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
   await stage.call('n1', ['SET', 'key', 'before']);
   for (const name of ['n2', 'n3']) world.pause(name);
@@ -165,7 +133,7 @@ test('a script does not begin while an earlier read of its connection is unanswe
 for (const nodes of [1, 3]) {
   test(`writes wait for eviction to make room, on ${nodes} nodes`, async (t) => {
     const limits = { memoryBytesMax: 4 * MiB, eviction: 'lru', segmentBytes: MiB / 2, valueBytesMax: 65_536 } as const;
-    const stage = new Stage({ nodes, replicationFactor: nodes, durability: 'none', ...limits });
+    const stage = new RedisStage({ nodes, replicationFactor: nodes, durability: 'none', ...limits });
     const value = 'x'.repeat(32_768);
     const replies = new Set<string | undefined>();
     for (let at = 0; at < 400; at += 20) {
@@ -178,7 +146,7 @@ for (const nodes of [1, 3]) {
 
 test('a write gets OOM at once when nothing can be evicted', async (t) => {
   const limits = { memoryBytesMax: 2 * MiB, eviction: 'lru', segmentBytes: MiB / 2, valueBytesMax: 65_536 } as const;
-  const stage = new Stage({ nodes: 1, replicationFactor: 1, ...limits });
+  const stage = new RedisStage({ nodes: 1, replicationFactor: 1, ...limits });
   for (let index = 0; ; index++) {
     const beganMs = stage.world.nowMs;
     const [reply] = await stage.call('n1', ['SET', `lock-${index}`, 'x'.repeat(32_768), 'NX']);

@@ -1,6 +1,7 @@
 import {
   clientOperationId,
   counterHash,
+  countOperations,
   isRegisterState,
   Namespace,
   Opcode,
@@ -9,7 +10,6 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import test from 'ava';
-import { serialOperation } from '../../src/serial/operation.js';
 import { type BareReply, LEVEL } from '../simulator/actors/bare-client.js';
 import { SimCluster, type SimClusterOptions } from '../simulator/world/sim-cluster.js';
 import { SimSession } from '../simulator/world/sim-session.js';
@@ -218,25 +218,16 @@ test('serial adds need no disk', (t) => {
 test('an add in the round in which its register forgets old operations leaves a register that all can read', (t) => {
   const registers = new Registers(21);
   const { cluster, world, hash } = registers;
-  // Nobody had added: all that the register knows is that this one never will.
-  t.is(registers.resolve('n1', registers.make(5n)), Resolution.notApplied);
-  world.run(world.nowMs + 1000);
-  const state = cluster.node('n1').store?.serial.read(Namespace.counter, hash, viewOf(NAME), 0, NAME.length);
-  for (const name of NODES) cluster.crash(name);
-  cluster.start();
-  cluster.awaitReady();
+  // Nobody had added: all that the register knows is that these never will.
+  for (let count = 0; count < 11; count++) t.is(registers.resolve('n1', registers.make(5n)), Resolution.notApplied);
+  world.run(world.nowMs + 70_000);
   const { id, amount } = registers.make(7n);
-  const coordinator = cluster.node('n2').replication?.serial.coordinator;
-  for (const task of [{ kind: 'settle', forgets: state?.accepted } as const, { kind: 'add', amount } as const]) {
-    const named = task.kind === 'add' ? id : undefined;
-    const asker = { target: undefined, opcode: 0, correlation: 0, deadlineMs: Number.POSITIVE_INFINITY };
-    const register = { namespace: Namespace.counter, key: NAME, hash };
-    coordinator?.add(serialOperation(register, task, asker, named, false));
-  }
+  t.is(registers.add('n2', { name: NAME, amount, id, isRepeated: false }).number, 7n);
   world.run(world.nowMs + 1000);
   for (const name of NODES) {
     const after = cluster.node(name).store?.serial.read(Namespace.counter, hash, viewOf(NAME), 0, NAME.length);
     t.true(after !== undefined && isRegisterState(after), name);
+    t.is(after && countOperations(after.operations), 8, name);
   }
   t.is(registers.add('n3', { name: NAME, amount, id, isRepeated: true }).number, 7n);
   for (const node of NODES) t.is(registers.get(node).number, 7n);

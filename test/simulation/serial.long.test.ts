@@ -3,7 +3,6 @@ import {
   clientOperationId,
   keyHash,
   Namespace,
-  NO_OPERATIONS,
   Opcode,
   type OperationId,
   Resolution,
@@ -11,11 +10,11 @@ import {
   type SerialState,
 } from '@memdb/protocol';
 import test from 'ava';
-import { serialOperation } from '../../src/serial/operation.js';
 import { type BareReply, LEVEL } from '../simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../simulator/world/sim-cluster.js';
 import { SimSession } from '../simulator/world/sim-session.js';
 import { SimWorld } from '../simulator/world/sim-world.js';
+import { operationOf } from '../support/serial-rounds.js';
 import { viewOf } from '../support/storage-world.js';
 import { TEST_KEYS } from '../support/test-keys.js';
 
@@ -252,9 +251,7 @@ test('nor is it any older when its first round came too late', (t) => {
     client.counter = Math.max(client.counter, far.id?.sequence ?? 0);
     client.serial(Opcode.set, far, (reply) => replies.push(reply));
     world.run(world.nowMs + 50);
-    const task = { kind: 'settle', forgets: undefined } as const;
-    const asker = { target: undefined, opcode: 0, correlation: 0, deadlineMs: world.nowMs + 1000 };
-    const round = serialOperation({ namespace: Namespace.key, key: KEY, hash }, task, asker, undefined, false);
+    const round = Object.assign(operationOf('settle'), { hash, deadlineMs: world.nowMs + 1000 });
     cluster.node(one).replication?.serial.coordinator.add(round);
     world.run(world.nowMs + 50);
     world.heal();
@@ -406,7 +403,7 @@ test('in steady state a write takes one question to the acceptors, and what wait
   t.is(serial.session.get('n3', 'k').value, 'w99', 'in the order of the connection');
 });
 
-test('an expired value of a serial key is deleted by a round, and a deletion grows small when nobody asks any more', (t) => {
+test('an expired value of a serial key is absent, and its deletion is purged when nobody asks any more', (t) => {
   const serial = new Serial(6);
   serial.ask('n1', Opcode.cas, { ...serial.cas(undefined, 'short'), ttlMs: 500 });
   t.is(serial.session.get('n2', 'k').value, 'short');
@@ -417,8 +414,7 @@ test('an expired value of a serial key is deleted by a round, and a deletion gro
   serial.world.run(serial.world.nowMs + 120_000);
   for (const name of serial.cluster.names) {
     const { store } = serial.cluster.node(name);
-    t.deepEqual(store?.serial.read(Namespace.key, serial.hash, viewOf(KEY), 0, 1).operations, NO_OPERATIONS);
-    t.is(store?.serial.tombstones, 1);
+    t.is(store?.serial.keys, 0);
   }
   t.true(serial.session.get('n1', 'k').absent);
 });

@@ -152,7 +152,7 @@ class Contest {
 
   get isDriven(): boolean {
     const { replication } = this.#cluster.node(this.#driver);
-    return replication?.serial.coordinator.isBusy(this.#hash) === true;
+    return replication?.serial.coordinator.underWay.hasNone(this.#hash) === false;
   }
 
   /** An epoch in which the others alone own all keys is in force where this one is driven. */
@@ -235,6 +235,10 @@ test('an expired value that was being deleted over slow lines as they broke keep
   const { world, cluster } = scene;
   const pending = (): number =>
     cluster.names.reduce((sum, name) => sum + (cluster.node(name).replication?.serial.coordinator.pending ?? 0), 0);
+  // A round deletes an expired value only while watches follow the log.
+  for (const name of cluster.names) {
+    Object.defineProperty(cluster.node(name).store?.audit, 'expiredKeptMs', { value: 60_000 });
+  }
   let isOver = false;
   contest.set(
     () => {

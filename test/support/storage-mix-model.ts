@@ -76,12 +76,12 @@ export class StorageMixModel {
     return order > 0 || (order === 0 && isEviction);
   }
 
-  /** The partition was purged on evidence up to an LSN; returns how many versions that erases. */
-  purge(partition: number, floor: Floor, evidenceLsn: number, lsn: number): number {
+  /** The partition was purged up to an LSN; returns how many versions that erases. */
+  purge(partition: number, floor: Floor, purgedLsn: number, lsn: number): number {
     let erased = 0;
     for (const name of this.in(partition)) {
       const held = this.held(name);
-      if (name.startsWith('c') || held.state === undefined || held.lsn > evidenceLsn || !isPurgedBy(floor, held.state))
+      if (!name.startsWith('k') || held.state === undefined || held.lsn > purgedLsn || !isPurgedBy(floor, held.state))
         continue;
       this.set(name, { lsn, state: undefined });
       erased++;
@@ -108,11 +108,14 @@ export class StorageMixModel {
   }
 }
 
-/** Whether a floor lets go of a plain version. */
+/** Whether a floor lets go of a plain version, or of a serial state that remembers no operation. */
 export function isPurgedBy(floor: Floor, state: SerialState): boolean {
   const { stamp, promised, content, expiresAtMs } = state;
-  if (promised.counter !== 0 || compareStamps(stamp.counter, stamp.node, floor.counter, floor.node) > 0) return false;
-  return content === SerialContent.tombstone || (expiresAtMs !== 0 && expiresAtMs <= floor.cutoffMs);
+  const isBelow =
+    promised.counter === 0
+      ? compareStamps(stamp.counter, stamp.node, floor.counter, floor.node) <= 0
+      : Math.max(promised.counter, stamp.counter) < (floor.serial?.counter ?? 0);
+  return isBelow && (content !== SerialContent.value || (expiresAtMs !== 0 && expiresAtMs <= floor.cutoffMs));
 }
 
 export function plainState(

@@ -12,6 +12,7 @@ import { contentHash } from '../../src/model/content-hash.js';
 import { ENTRY_ID_BYTES, RecordKind, recordBytes } from '../../src/model/record.js';
 import type { Disk } from '../../src/ports/disk.js';
 import { DiskError } from '../../src/ports/disk.js';
+import { NO_FLOOR } from '../../src/storage/index/floors.js';
 import type { LogSnapshot } from '../../src/storage/log/log-snapshot.js';
 import { MANIFEST_PATH } from '../../src/storage/log/manifest.js';
 import { StorageError } from '../../src/storage/log/storage-error.js';
@@ -51,8 +52,8 @@ export class StorageMix {
   readonly #states: Sent[] = [];
   readonly #sums: Map<string, { counter: number; sum: number; lsn: number }[]> = new Map();
   #snapshots: { readonly snapshot: LogSnapshot; readonly hashes: number[] }[] = [];
-  /** Evidence only grows. */
-  #evidence: number[] = [];
+  /** By partition: the LSN up to which it was purged. */
+  #purgedLsns: number[] = [];
   #dropping: Set<number> = new Set();
   #clock = 10;
   #nowMs = 1;
@@ -266,8 +267,8 @@ export class StorageMix {
           end,
           generation: segment.generation,
           offset: start,
-          skipsHeld: isCompared,
-          isJoining: false,
+          source: isCompared ? 'copy' : 'stream',
+          wallMs: 0,
         },
         () => {},
       )
@@ -343,15 +344,18 @@ export class StorageMix {
     if (this.#states.length === 0) return;
     const { name, state } = random.pick(this.#states);
     if (this.#dropping.has(model.partitionOf(name))) return;
-    const isJoining = random.chance(0.3);
-    const own = model.held(name).state ?? FRESH_SERIAL_STATE;
     const isRegister = name.startsWith('r');
+    const floor = isRegister ? NO_FLOOR : model.floor(model.partitionOf(name));
+    const own = model.held(name).state ?? FRESH_SERIAL_STATE;
+    // A transfer brings nothing that a purge has passed.
+    const isJoining = random.chance(0.3) && state.accepted.counter >= (floor.serial?.counter ?? 0);
     const key = bytesOf(name);
     const { store } = world;
     if (!this.#hasRoom(store.serial.bytesOf(key.length, state) + 16, RecordKind.tombstone)) return;
-    const hash = isRegister ? this.#counterHash(name) : world.hashOf(name);
-    store.takeSerial(isRegister ? Namespace.counter : Namespace.key, hash, key, state, isJoining);
-    const next = isJoining ? takeTransferred(own, state, isNewer(state, own)) : relay(own, state);
+    world.takeState(name, state, isJoining ? 'transfer' : 'copy', isRegister ? Namespace.counter : Namespace.key);
+    const next = isJoining
+      ? takeTransferred(own, state, isNewer(state, own))
+      : relay(own, state, floor.serial?.counter);
     if (next !== undefined) model.set(name, { lsn: store.lastLsn, state: next });
     this.#note('take-state', `${name} b${state.accepted.counter}`);
     this.#check(name, 'taken');
@@ -435,18 +439,18 @@ export class StorageMix {
     if (this.#dropping.has(partition)) return;
     const { store } = world;
     this.#nowMs += random.below(20);
-    const least = this.#evidence[partition] ?? 0;
-    const evidence = random.chance(0.5) ? store.syncedLsn : least + random.below(store.syncedLsn - least + 1);
-    if (evidence < least || evidence === 0) return;
+    const least = this.#purgedLsns[partition] ?? 0;
+    const keptLsn = random.chance(0.5) ? store.syncedLsn : least + random.below(store.syncedLsn - least + 1);
+    if (keptLsn < least || keptLsn === 0) return;
     const lastLsn = store.lastLsn;
-    const erased = store.audit.purge(partition, evidence, this.#nowMs, Number.MAX_SAFE_INTEGER);
-    if (erased === 0) return;
-    this.#evidence[partition] = evidence;
+    const erased = world.purge({ partition, counter: this.#tick(), keptLsn, cutoffMs: this.#nowMs });
+    if (store.lastLsn === lastLsn) return;
+    this.#purgedLsns[partition] = keptLsn;
     const floor = store.audit.floorOf(partition);
-    const expected = model.purge(partition, floor, evidence, lastLsn + 1);
+    const expected = model.purge(partition, floor, keptLsn, store.lastLsn);
     this.#note(
       'purge',
-      `${partition} up to ${evidence}: ${erased}, floor ${floor.counter}/${floor.node} x${floor.cutoffMs}`,
+      `${partition} up to ${keptLsn}: ${erased}, floor ${floor.counter}/${floor.node} x${floor.cutoffMs}`,
     );
     if (expected !== erased) throw new Error(`a purge erased ${erased}, expected ${expected}`);
   }

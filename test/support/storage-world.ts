@@ -1,7 +1,20 @@
-import { keyHash } from '@memdb/protocol';
-import { expiryBytes, RecordKind, recordBytes } from '../../src/model/record.js';
+import { encodeSerialState, keyHash, Namespace, type SerialState } from '@memdb/protocol';
+import { contentHash } from '../../src/model/content-hash.js';
+import {
+  consensusKind,
+  expiryBytes,
+  paddedRecordBytes,
+  RECORD_HEADER_BYTES,
+  RecordKind,
+  recordBytes,
+  recordSalt,
+  writeRecordHeader,
+} from '../../src/model/record.js';
 import type { Disk } from '../../src/ports/disk.js';
 import type { LogFields } from '../../src/ports/telemetry.js';
+import { PurgeRound } from '../../src/replicas/purge/purge-round.js';
+import type { SurveyBounds } from '../../src/storage/index/purge.js';
+import type { RecordRun } from '../../src/storage/run-intake.js';
 import { Store, type StoreOptions } from '../../src/storage/store.js';
 import type { SimDiskImage } from '../simulator/world/sim-disk-image.js';
 import type { RecordingTelemetry } from '../simulator/world/sim-telemetry.js';
@@ -29,6 +42,12 @@ export type StorageSettings = Partial<
     | 'readLsn'
   >
 >;
+
+/** What a purge covers. By default that is every deletion in partition 0, and no expired value. */
+export interface PurgeSettings extends Partial<SurveyBounds> {
+  readonly partition?: number;
+  readonly counter?: number;
+}
 
 /** One store on a simulated disk that can be crashed and opened again, with keys and values as text. */
 export class StorageWorld {
@@ -160,6 +179,27 @@ export class StorageWorld {
     return counter;
   }
 
+  /** Purges a partition as its only owner would, and returns how many records that erases. */
+  purge({ partition = 0, counter = this.store.highestCounter() + 1, ...given }: PurgeSettings = {}): number {
+    const { audit, lastLsn } = this.store;
+    const { cutoffMs = 0, keptLsn = lastLsn } = given;
+    const bounds = { cutoffMs, wallMs: cutoffMs, keptLsn, forgets: 0, pendingLsn: Number.POSITIVE_INFINITY, ...given };
+    const floor = audit.floorOf(partition);
+    const round = new PurgeRound(partition, counter, floor);
+    const reply = { ...audit.survey(round.request, bounds), floor, starts: 1, lsn: keptLsn, cutoffMs };
+    return round.take([reply]) === 'agreed' ? (audit.purge(partition, round.agreed, keptLsn) ?? 0) : 0;
+  }
+
+  /** A peer sends its state of a key or register. False if the store refuses it as a proposal. */
+  takeState(key: string, state: SerialState, source: RecordRun['source'], namespace: number = Namespace.key): boolean {
+    let isTaken = true;
+    const hasRoom = this.store.ingestRun({ ...runOfState(key, state, namespace), source, wallMs: 0 }, () => {
+      isTaken = false;
+    });
+    if (!hasRoom) throw new Error('no room for a state');
+    return isTaken;
+  }
+
   /** The value of a key; undefined when it was deleted or never written. */
   get(key: string): string | undefined {
     const value = this.getBytes(key);
@@ -191,6 +231,25 @@ export class StorageWorld {
     const hash = this.hashOf(key);
     return this.store.append(kind, counter, node, hash, bytes, 0, bytes.length, value, 0, length, expiresAtMs);
   }
+}
+
+/** A run that consists of one serial state. */
+export function runOfState(
+  key: string,
+  state: SerialState,
+  namespace: number = Namespace.key,
+): Omit<RecordRun, 'source' | 'wallMs'> {
+  const name = bytesOf(key);
+  const body = encodeSerialState(state);
+  const length = RECORD_HEADER_BYTES + name.length + body.length;
+  const bytes = new Uint8Array(paddedRecordBytes(length));
+  const view = viewOf(bytes);
+  const { counter, node } = state.accepted;
+  writeRecordHeader(view, 0, consensusKind(namespace), length, name.length, counter, node, 0);
+  bytes.set(name, RECORD_HEADER_BYTES);
+  bytes.set(body, RECORD_HEADER_BYTES + name.length);
+  view.setInt32(4, (contentHash(view, 8, bytes.length) + recordSalt(0, 0, 0)) | 0, true);
+  return { bytes, view, start: 0, end: bytes.length, generation: 0, offset: 0 };
 }
 
 export function bytesOf(text: string | Uint8Array): Uint8Array {

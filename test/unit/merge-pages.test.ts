@@ -98,7 +98,7 @@ test('a value that one replica still showed, while another had purged its deleti
   t.deepEqual(found([page(40, [value('k', 30)]), page(40, [value('k', 30)])]), ['k']);
 });
 
-test('a serial version beats plain ones of any stamp, on whatever page it stands, and no floor deletes it', (t) => {
+test('a serial version beats plain ones of any stamp, on whatever page it stands, unless it is a deletion that was purged', (t) => {
   const entry = (absent: boolean, serial: boolean, counter: number): ScanEntry => {
     return { key: Buffer.from('k'), absent, serial, stamp: { counter, node: 1 } };
   };
@@ -111,7 +111,8 @@ test('a serial version beats plain ones of any stamp, on whatever page it stands
     return keys;
   };
   t.is(found(page([entry(false, true, 3)]), page([entry(true, false, 90)])), 1);
-  t.is(found(page([entry(false, false, 90)]), page([entry(true, true, 3)])), 0);
+  t.is(found(page([entry(false, false, 90)]), page([entry(true, true, 60)])), 0);
+  t.is(found(page([entry(false, false, 90)]), page([entry(true, true, 3)])), 1, 'written after the purge');
   t.is(found(page([entry(true, true, 3)]), page([entry(false, true, 4)])), 1);
   t.is(found(page([entry(false, true, 3)]), page([])), 1);
 });

@@ -2,7 +2,6 @@ import { Consistency, ErrorCode, Opcode, type WireTopology } from '@memdb/protoc
 import test from 'ava';
 import { ReplicaSets } from '../../src/cluster/epochs/replica-sets.js';
 import { Request } from '../../src/replies/request.js';
-import { serialTask } from '../../src/serial/operation.js';
 import { Operations, type OperationsOptions } from '../../src/server/operations.js';
 import { NullTelemetry } from '../support/null-telemetry.js';
 import { ReplySink, testReplies } from '../support/reply-sink.js';
@@ -34,11 +33,4 @@ test('a forwarded write to a node that has just lost the partition is told so, t
   operations.run(request);
   sink.flush();
   t.is(Buffer.from(sink.received[0].body).readUInt16LE(), ErrorCode['not-replica']);
-});
-
-test('what is no operation on a serial key is not taken for a read', (t) => {
-  const request = { namespace: 0, key: Buffer.from('key'), ttlMs: 0, isRepeated: false };
-  const asked = { ...request, id: undefined, expected: undefined, value: undefined };
-  t.deepEqual(serialTask(Opcode.contains, asked, 0, 100), { kind: 'read' });
-  t.throws(() => serialTask(Opcode.scan, asked, 0, 100), { message: /0x[0-9a-f]+ is not one on a serial key/ });
 });

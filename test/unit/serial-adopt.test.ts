@@ -1,13 +1,15 @@
 import { findOperation, operationIdOfStamp } from '@memdb/protocol';
 import test from 'ava';
-import { adopt } from '../../src/serial/apply.js';
+import { LoneProposer, operationOf } from '../support/serial-rounds.js';
 import { plainState } from '../support/storage-mix-model.js';
 import { bytesOf } from '../support/storage-world.js';
 
 test('a round that adopts a plain value or deletion remembers its write, so that a retry is not applied again', (t) => {
-  for (const value of [bytesOf('Ada'), undefined]) {
-    const plain = plainState(value, 40, 2, 0);
-    const { operations } = adopt(plain, 0, () => ({ counter: 41, node: 1 }));
-    t.is(findOperation(operations, operationIdOfStamp(plain.stamp)), 0);
+  for (const format of [1, 2]) {
+    for (const value of [bytesOf('Ada'), undefined]) {
+      const plain = plainState(value, 40, 2, 0);
+      const { operations } = new LoneProposer(format).propose(plain, operationOf('settle'));
+      t.is(findOperation(operations, operationIdOfStamp(plain.stamp)), 0);
+    }
   }
 });

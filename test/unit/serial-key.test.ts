@@ -1,11 +1,11 @@
-import { FRESH_SERIAL_STATE, Namespace, Opcode, type SerialAnswer } from '@memdb/protocol';
+import { Consistency, FRESH_SERIAL_STATE, Opcode, type SerialAnswer } from '@memdb/protocol';
 import test from 'ava';
+import { quorumOf } from '../../src/cluster/epochs/quorum.js';
 import type { Question } from '../../src/replicas/questions.js';
-import type { ReplyError, ReplyTarget } from '../../src/replies/replies.js';
-import { serialOperation } from '../../src/serial/operation.js';
+import type { ReplyError } from '../../src/replies/replies.js';
 import { RoundDriver, type SerialContext } from '../../src/serial/round-driver.js';
+import { writeOf } from '../support/serial-rounds.js';
 
-const KEY = { namespace: Namespace.key, key: Uint8Array.of(1), hash: 0 };
 const SET = {
   index: 0,
   members: [1, 2, 3],
@@ -32,7 +32,9 @@ class Driven {
         self: 1,
         generation: 1,
         sets: { ofHash: () => SET },
-        lamport: { next: () => 10, hasStamps: () => true },
+        lamport: { next: () => 10 },
+        store: { lastLsn: 0 },
+        ballots: { contend: () => {}, doubt: () => {} },
         turn: { nowMs: 0, wallMs: 0, wake: () => {} },
         random: { uint32: () => 0 },
         timers: { start: (_: number, then: () => void) => this.#timers.push(then), stop: () => {} },
@@ -47,8 +49,10 @@ class Driven {
         question.id++;
       },
       forget: () => {},
-      isSending: () => false,
-      takeKept: () => undefined,
+      proposer: { makeAtOnce: () => false, hasStamps: () => true, makePrepared: () => this.asked.push('proposal') },
+      majorityOf: () => quorumOf(SET, Consistency.quorum),
+      schedule: (driver: RoundDriver) => driver.step(),
+      release: () => {},
       done: () => {},
       fail: (_: unknown, error: ReplyError) => this.failed.push(error),
       send: (_: unknown, member: number, opcode: number) => {
@@ -56,14 +60,14 @@ class Driven {
         return true;
       },
     };
-    this.#driver = new RoundDriver(context as unknown as SerialContext, KEY);
+    this.#driver = new RoundDriver(context as unknown as SerialContext);
   }
 
   write(): void {
-    const task = { kind: 'write', value: Uint8Array.of(7), expiresAtMs: 0 } as const;
-    const id = { sequence: 1, sessionLow: 1, sessionHigh: 2 ** 31 };
-    const asker = { target: {} as ReplyTarget, opcode: Opcode.set, correlation: 1, deadlineMs: 5000 };
-    this.#driver.add(serialOperation(KEY, task, asker, id, false));
+    const operation = writeOf(Uint8Array.of(7));
+    operation.deadlineMs = 5000;
+    this.#driver.start(operation);
+    this.#driver.add(operation);
   }
 
   answer(member: number, answer: SerialAnswer): void {

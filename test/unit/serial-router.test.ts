@@ -1,13 +1,13 @@
-import { Namespace, Opcode } from '@memdb/protocol';
+import { Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { SERIAL_VALUES_BYTES_MAX } from '../../src/model/limits.js';
 import type { ReplyError, ReplyTarget } from '../../src/replies/replies.js';
 import type { Asker } from '../../src/replies/request.js';
-import { type SerialOperation, serialOperation } from '../../src/serial/operation.js';
+import { OperationPool, type SerialOperation } from '../../src/serial/operation.js';
 import { SerialRouter, type SerialRouterOptions } from '../../src/serial/router.js';
+import { writeOf } from '../support/serial-rounds.js';
 
 const MiB = 2 ** 20;
-const KEY = { namespace: Namespace.key, key: Uint8Array.of(1), hash: 0 };
 const ASKER = { target: {} as ReplyTarget, opcode: Opcode.set, correlation: 1, deadlineMs: 1000 };
 
 test('long values wait for the next epoch only as far as there is room for them', (t) => {
@@ -20,24 +20,23 @@ test('long values wait for the next epoch only as far as there is room for them'
     preferenceOfHash: () => Uint16Array.of(2),
   };
   const router = new SerialRouter({
-    durability: 'sync',
+    lamport: { current: 0 },
     self: 1,
     sets,
     links: [],
-    reachable: () => true,
     coordinator: {
-      fail: (_: SerialOperation, error: ReplyError) => refused.push(error),
+      pool: new OperationPool(),
+      refuse: (_: SerialOperation, error: ReplyError) => refused.push(error),
       expire: (operation: SerialOperation) => expired.push(operation),
     },
-    forwarder: { choose: () => 2, forward: ({ opcode }: Asker) => forwarded.push(opcode) },
+    forwarder: { choose: () => 2, forwardSerial: ({ opcode }: Asker) => forwarded.push(opcode) },
   } as unknown as SerialRouterOptions);
   const value = new Uint8Array(MiB);
   const fits = SERIAL_VALUES_BYTES_MAX / MiB + 1;
   const send = (count: number): void => {
     for (let index = 0; index < count; index++) {
       const id = { sequence: index + 1, sessionLow: 1, sessionHigh: 2 ** 31 };
-      const task = { kind: 'write', value, expiresAtMs: 0 } as const;
-      router.submit(serialOperation(KEY, task, ASKER, id, false), true, 2);
+      router.submit(writeOf(value, id).answerTo(ASKER), 2, 2);
     }
   };
 

@@ -67,9 +67,8 @@ test('an older state of an entry is no refusal: a newer one holds all of it', (t
   const to = new CounterStore(4, 2);
   from.add('hits', 1n);
   from.add('hits', 1n);
-  t.is(to.catchUp(from, false), 0);
-  t.is(to.catchUp(from, false), 0);
-  t.is(to.catchUp(from, true), 0);
+  t.is(to.catchUp(from), 0);
+  t.is(to.catchUp(from), 0);
   t.deepEqual(to.entries('hits'), ['1/0 @2 +2 -0']);
 });
 
@@ -79,8 +78,8 @@ test('an entry below the floor of its partition is taken in: entries are never d
   from.add('hits', 1n);
   to.world.delete('key', 50);
   to.world.settle();
-  t.is(to.world.store.audit.purge(0, to.world.store.lastLsn, 0, 50), 1);
-  to.catchUp(from, true);
+  t.is(to.world.purge(), 1);
+  to.catchUp(from);
   t.is(to.value('hits'), 1n);
   const root = to.world.store.audit.rootOf(0);
   t.notDeepEqual(root, { first: 0, second: 0 });
@@ -91,7 +90,7 @@ test('a dropped partition is counted in another generation from then on, across 
   const store = new CounterStore(7, 1);
   const peer = new CounterStore(8, 2);
   store.add('hits', 10n);
-  peer.catchUp(store, true);
+  peer.catchUp(store);
   store.world.settle();
   store.world.store.drop(store.partitionOf('hits'), () => {});
   store.world.run(100);
@@ -102,8 +101,8 @@ test('a dropped partition is counted in another generation from then on, across 
   // Counted before what the peer holds has come back.
   store.clock = 50;
   store.add('hits', 1n);
-  store.catchUp(peer, true);
-  peer.catchUp(store, true);
+  store.catchUp(peer);
+  peer.catchUp(store);
   const whole = ['1/0 @1 +10 -0', `1/${GENERATION_SECOND} @51 +1 -0`];
   t.deepEqual(store.entries('hits'), whole);
   t.deepEqual(peer.entries('hits'), whole);
@@ -113,10 +112,10 @@ test('an entry of this node that comes back from a peer, and is not held here, i
   const first = new CounterStore(9, 1);
   const peer = new CounterStore(10, 2);
   first.add('hits', 10n);
-  peer.catchUp(first, true);
+  peer.catchUp(first);
   // A log that never knew of it: what a node restored from an old copy would have.
   const second = new CounterStore(11, 1);
-  second.catchUp(peer, true);
+  second.catchUp(peer);
   second.clock = 70;
   second.add('hits', 1n);
   t.deepEqual(second.entries('hits'), ['1/0 @1 +10 -0', `1/${GENERATION_SECOND} @71 +1 -0`]);
@@ -149,13 +148,13 @@ test('a damaged stamp of an entry contradicts no other state: it ends the node',
   const one = new CounterStore(17, 1);
   const peer = new CounterStore(18, 2);
   one.add('hits', 3n);
-  peer.catchUp(one, true);
+  peer.catchUp(one);
   peer.world.settle();
   // Far above all others.
   flipInMemory(places(peer.world.store)[0], 21, 4);
   one.add('hits', 4n);
   t.is(
-    unlessEnded(() => peer.catchUp(one, true)),
+    unlessEnded(() => peer.catchUp(one)),
     'ended',
   );
 });
@@ -171,9 +170,9 @@ test('states of one entry that contradict each other end the node before anythin
     one.add('hits', left);
     other.clock = 1;
     other.add('hits', right);
-    peer.catchUp(one, true);
+    peer.catchUp(one);
     const before = peer.world.store.lastLsn;
-    t.throws(() => peer.catchUp(other, true), { message: /do not follow each other/ });
+    t.throws(() => peer.catchUp(other), { message: /do not follow each other/ });
     t.is(peer.world.store.lastLsn, before);
   }
 });
@@ -203,7 +202,7 @@ test('an entry of another shape, or that its node did not write, is refused', (t
     const store = new CounterStore(17, 1);
     const peer = new CounterStore(18, 2);
     store.world.store.append(RecordKind.counterEntry, 1, node, 5, bytes, 0, keyLength, bytes, 0, valueLength, 0);
-    t.throws(() => peer.catchUp(store, true), { code: 'bad-run' });
+    t.throws(() => peer.catchUp(store), { code: 'bad-run' });
     store.world.settle();
     t.throws(() => store.restart(false), { code: 'unsupported-format' });
   }

@@ -1,7 +1,9 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { RecordKind } from '../../src/model/record.js';
+import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../../src/model/record.js';
 import { compareVersions } from '../../src/model/version-order.js';
+import { NO_FLOOR } from '../../src/storage/index/floors.js';
+import { ALL_BUCKETS } from '../../src/storage/index/partition-digests.js';
 import { StorageWorld } from '../support/storage-world.js';
 
 function tracked(): StorageWorld {
@@ -17,8 +19,12 @@ function pass(world: StorageWorld): string[] {
   candidates.slot = 0;
   while (!candidates.isAtEnd(0)) {
     if (!candidates.next(0, 1000)) continue;
-    const { segment, keyStart, keyLength } = candidates;
-    found.push(Buffer.from(segment?.bytes.subarray(keyStart, keyStart + keyLength) ?? []).toString());
+    const { segment, offset } = candidates;
+    if (segment === undefined) throw new Error('a candidate without a segment');
+    const keyStart = offset + RECORD_HEADER_BYTES;
+    found.push(
+      Buffer.from(segment.bytes.subarray(keyStart, keyStart + recordKeyLength(segment.view, offset))).toString(),
+    );
   }
   return found.sort();
 }
@@ -67,7 +73,7 @@ test('what is known of use follows its key when tables grow and keys are purged'
           present.delete(key);
         }
       }
-      world.store.audit.purge(0, world.store.lastLsn, 0, 2 ** 50);
+      world.purge();
       for (let index = 0; index < count * 2; index++) world.set(`new ${index}`, 'v', 20_000 + index);
       t.deepEqual(pass(world), [...present].filter((key) => !used.has(key)).sort());
     }),
@@ -146,42 +152,43 @@ test('versions are totally ordered, so replicas agree in whatever order they hea
   );
 });
 
-test('a tombstone that comes in below the floor is not purged without evidence of its own, not by a restart either', (t) => {
+test('a tombstone that comes in below the floor is not purged until a survey has seen it, not by a restart either', (t) => {
   const world = new StorageWorld(5, { partitions: 1 });
   world.untilRoom();
-  const purge = (evidenceLsn: number): number => world.store.audit.purge(0, evidenceLsn, 0, 2 ** 50);
+  const purge = (lsn: number): number | undefined => world.store.audit.purge(0, { ...NO_FLOOR, counter: 91 }, lsn);
   world.set('old', 'v', 1);
   world.set('deleted', 'v', 2);
   world.delete('deleted', 90);
-  const evidence = world.store.lastLsn;
-  t.is(purge(evidence), 1);
+  const surveyed = world.store.lastLsn;
+  t.is(purge(surveyed), 1);
   evict(world, 'old');
   world.set('other', 'v', 100);
   world.delete('other', 101);
-  const later = world.store.lastLsn;
-  // Evidence that ends before the eviction: it stays, and holds up nothing else.
-  t.is(purge(evidence), 0);
+  // The survey ended before the eviction.
+  t.is(purge(surveyed), 0);
   world.settle();
   world.crash({ powerLoss: true });
   world.open();
   t.true(world.find('old'));
   t.is(world.store.found.kind, RecordKind.tombstone);
-  t.is(purge(later), 2);
+  t.is(world.purge(), 2);
   t.false(world.find('old'));
 });
 
-test('tables that leave out what came in below the own floor are no evidence about it, unless the other floor is as high', (t) => {
-  const world = new StorageWorld(6, { partitions: 1 });
-  world.untilRoom();
-  world.set('old', 'v', 10);
-  world.set('deleted', 'v', 2);
-  world.delete('deleted', 90);
-  world.store.audit.purge(0, world.store.lastLsn, 0, 2 ** 50);
-  const before = world.store.lastLsn;
-  evict(world, 'old');
-  const { audit } = world.store;
-  audit.tableOf(0, { counter: 5, node: 1, cutoffMs: 0 });
-  t.is(audit.comparableLsn, before);
-  audit.tableOf(0, { counter: 10, node: 1, cutoffMs: 0 });
-  t.is(audit.comparableLsn, Number.POSITIVE_INFINITY);
+test('a survey tells an owner that has an eviction below the floor from one that still has the value', (t) => {
+  const [evicted, behind] = [6, 7].map((seed) => {
+    const world = new StorageWorld(seed, { partitions: 1 });
+    world.set('old', 'v', 10);
+    world.delete('deleted', 90);
+    world.purge();
+    return world;
+  });
+  const tableOf = ({ store: { audit, lastLsn } }: StorageWorld): Int32Array => {
+    const request = { partition: 0, counter: 100, buckets: ALL_BUCKETS, floor: audit.floorOf(0) };
+    return audit.survey(request, { wallMs: 0, cutoffMs: 0, forgets: 0, keptLsn: lastLsn, pendingLsn: lastLsn }).table;
+  };
+  evict(evicted, 'old');
+  t.notDeepEqual(tableOf(evicted), tableOf(behind));
+  evict(behind, 'old');
+  t.deepEqual(tableOf(evicted), tableOf(behind));
 });

@@ -32,7 +32,7 @@ function shipped(
 function ingest(world: StorageWorld, run: ReturnType<typeof shipped>): boolean {
   const { bytes, view, generation, offset } = run;
   return world.store.ingestRun(
-    { bytes, view, start: 0, end: bytes.length, generation, offset, skipsHeld: false, isJoining: false },
+    { bytes, view, start: 0, end: bytes.length, generation, offset, source: 'stream', wallMs: 0 },
     () => undefined,
   );
 }

@@ -14,10 +14,11 @@ import type { PeerRequest } from '../../src/cluster/links/peer-request.js';
 import { TransferSource } from '../../src/cluster/rebalance/transfer-source.js';
 import { Replica } from '../../src/keys/replica.js';
 import { KeyValue } from '../../src/model/key-value.js';
-import { RecordKind } from '../../src/model/record.js';
+import { RECORD_HEADER_BYTES, RecordKind, recordCounter, recordKeyLength, recordNode } from '../../src/model/record.js';
 import { HeldReplies } from '../../src/replies/held-replies.js';
 import { NO_FLOOR } from '../../src/storage/index/floors.js';
 import { AUDIT_BUCKETS } from '../../src/storage/index/partition-digests.js';
+import type { RecordRun } from '../../src/storage/run-intake.js';
 import type { ListedVersion } from '../../src/storage/version-audit.js';
 import { CounterStore } from '../simulator/checks/counter-store.js';
 import { flipInMemory, type Place, places, unlessEnded } from '../simulator/faults/flip-bits.js';
@@ -111,27 +112,36 @@ const TELLING = [
 
 test('no round is held about a key that a flipped bit made up', (t) => {
   const store = filled();
-  const { serialWalk } = store.world.store;
-  const walk = (): string[] => {
-    const found: string[] = [];
-    // Once round the index, whatever there is in it.
-    for (const { rounds } = serialWalk; serialWalk.rounds === rounds; ) {
-      for (const { namespace, key } of serialWalk.step(4096, 0, Number.MAX_SAFE_INTEGER)) {
-        found.push(`${namespace} ${Buffer.from(key).toString()}`);
-      }
-    }
-    return found;
-  };
-  const sound = walk();
-  t.deepEqual(sound, ['0 promised']);
+  const { audit, lagging } = store.world.store;
+  const buckets = Array.from({ length: PARTITIONS * AUDIT_BUCKETS }, (_, at) => at);
+  const list = (at: number): ListedVersion[] => audit.list(Math.floor(at / AUDIT_BUCKETS), at % AUDIT_BUCKETS, 1000);
+  const filledOnes = buckets.filter((at) => list(at).length > 0);
+  const noted = (): string[] =>
+    [...lagging.all()].map(({ namespace, key }) => `${namespace} ${Buffer.from(key).toString()}`);
+  t.deepEqual(noted(), ['0 promised']);
   eachFlip(store, (what) => {
-    const found = unlessEnded(walk);
-    t.true(found === 'ended' || found.length === 0 || found.join() === sound.join(), `${what}: ${found}`);
+    unlessEnded(() => filledOnes.map(list));
+    t.deepEqual(noted(), ['0 promised'], what);
   });
 });
 
+test('no value is purged that a flipped bit made look deleted or expired', (t) => {
+  const live = ['plain', 'expiring', 'serial'];
+  for (const name of live) {
+    for (const [byte, bit] of [...TELLING, [22, 5], [31, 0], [31, 1], [37, 0]]) {
+      const store = filled({ partitions: 1 });
+      const place = small(store).find(({ key }) => key === name);
+      if (place === undefined) return t.fail();
+      flipInMemory(place, byte, bit);
+      const erased = unlessEnded(() => store.world.purge({ cutoffMs: Date.UTC(2029, 0, 1) }));
+      // Two deletions and a bare promise.
+      t.true(erased === 'ended' || erased === 3, `${name}, bit ${bit} of byte ${byte}: ${erased}`);
+    }
+  }
+});
+
 test('nothing is evicted that a flipped bit made up', (t) => {
-  const store = filled({ eviction: 'lru' });
+  const store = filled({ eviction: 'allkeys-lru' });
   const { world } = store;
   const { candidates } = world.store;
   const evicted = (): string[] => {
@@ -140,9 +150,14 @@ test('nothing is evicted that a flipped bit made up', (t) => {
       candidates.slot = 0;
       while (!candidates.isAtEnd(partition)) {
         if (!candidates.next(partition, 64) || candidates.segment === undefined) continue;
-        const { segment, keyStart, keyLength, counter, node } = candidates;
-        const key = Buffer.from(segment.bytes.subarray(keyStart, keyStart + keyLength)).toString('latin1');
-        found.push(`${key} ${counter}/${node}`);
+        const { segment, offset } = candidates;
+        const { bytes, view } = segment;
+        const key = Buffer.from(bytes.buffer, bytes.byteOffset + offset + RECORD_HEADER_BYTES).toString(
+          'latin1',
+          0,
+          recordKeyLength(view, offset),
+        );
+        found.push(`${key} ${recordCounter(view, offset)}/${recordNode(view, offset)}`);
       }
     }
     return found;
@@ -150,7 +165,7 @@ test('nothing is evicted that a flipped bit made up', (t) => {
   // The hand spares what was only just written.
   evicted();
   const sound = new Set(evicted());
-  t.is(sound.size, 17);
+  t.is(sound.size, 18);
   eachFlip(store, (what) => {
     const found = unlessEnded(evicted);
     if (found !== 'ended') for (const each of found) t.true(sound.has(each), `${what}: ${each}`);
@@ -175,7 +190,7 @@ test('what other replicas are told of is what was written', (t) => {
 });
 
 test('nothing that follows from the state of an acceptor has its flipped bit', (t) => {
-  const taken = (name: string, isJoining: boolean, flip: (place: Place) => void): SerialState => {
+  const taken = (name: string, source: RecordRun['source'], flip: (place: Place) => void): SerialState => {
     const store = filled();
     const place = small(store).find(({ key }) => key === name);
     if (place === undefined) throw new Error('it is not there');
@@ -186,15 +201,15 @@ test('nothing that follows from the state of an acceptor has its flipped bit', (
     const hash = namespace === Namespace.counter ? store.hashOf(name) : store.world.hashOf(name);
     store.clock = 1000;
     const copy = { ...FRESH_SERIAL_STATE, ...accepted(store, new Uint8Array(8)) };
-    store.world.store.takeSerial(namespace, hash, key, { ...copy, promised: copy.accepted }, isJoining);
+    store.world.takeState(name, { ...copy, promised: copy.accepted }, source, namespace);
     return serial.read(namespace, hash, viewOf(key), 0, key.length);
   };
   for (const name of ['serial', 'deleted serial', 'promised', 'register']) {
-    for (const isJoining of [false, true]) {
-      const expected = taken(name, isJoining, () => {});
+    for (const source of ['stream', 'copy', 'transfer'] as const) {
+      const expected = taken(name, source, () => {});
       t.is(expected.accepted.counter, 1001);
       for (let byte = 8; byte < 50; byte++) {
-        const state = unlessEnded(() => taken(name, isJoining, (place) => flipInMemory(place, byte, byte % 8)));
+        const state = unlessEnded(() => taken(name, source, (place) => flipInMemory(place, byte, byte % 8)));
         if (state !== 'ended') t.deepEqual(state, expected, `${name}, byte ${byte}`);
       }
     }
@@ -202,83 +217,77 @@ test('nothing that follows from the state of an acceptor has its flipped bit', (
 });
 
 test('what a peer sends is neither held nor superseded by a flipped bit', (t) => {
-  for (const skipHeld of [false, true]) {
-    // The stamp of the version that is held becomes 47; both are newer than it was.
-    for (const counter of [46, 47]) {
-      const store = filled();
-      const { world } = store;
-      store.clock = 1000;
-      world.set('later', 'value', store.clock);
-      const place = small(store).find(({ key }) => key === 'plain');
-      if (place === undefined) return t.fail();
-      t.is(place.segment.view.getUint32(place.offset + 16, true), 15);
-      flipInMemory(place, 16, 5);
-      const peer = new CounterStore(2, 1, { partitions: PARTITIONS });
-      peer.world.set('plain', 'new', counter);
-      t.is(
-        unlessEnded(() => store.catchUp(peer, skipHeld)),
-        'ended',
-      );
-    }
-  }
-});
-
-test('what was verified for one run is verified again for the next', (t) => {
-  for (const skipHeld of [false, true]) {
+  // The stamp of the version that is held becomes 47; both are newer than it was.
+  for (const counter of [46, 47]) {
     const store = filled();
-    store.world.set('later', 'value', 1000);
+    const { world } = store;
+    store.clock = 1000;
+    world.set('later', 'value', store.clock);
     const place = small(store).find(({ key }) => key === 'plain');
     if (place === undefined) return t.fail();
-    const peer = new CounterStore(2, 1, { partitions: PARTITIONS });
-    peer.world.set('plain', 'old', 1);
-    store.catchUp(peer, skipHeld);
+    t.is(place.segment.view.getUint32(place.offset + 16, true), 15);
     flipInMemory(place, 16, 5);
+    const peer = new CounterStore(2, 1, { partitions: PARTITIONS });
+    peer.world.set('plain', 'new', counter);
     t.is(
-      unlessEnded(() => store.catchUp(peer, skipHeld)),
+      unlessEnded(() => store.catchUp(peer)),
       'ended',
     );
   }
 });
 
+test('what was verified for one run is verified again for the next', (t) => {
+  const store = filled();
+  store.world.set('later', 'value', 1000);
+  const place = small(store).find(({ key }) => key === 'plain');
+  if (place === undefined) return t.fail();
+  const peer = new CounterStore(2, 1, { partitions: PARTITIONS });
+  peer.world.set('plain', 'old', 1);
+  store.catchUp(peer);
+  flipInMemory(place, 16, 5);
+  t.is(
+    unlessEnded(() => store.catchUp(peer)),
+    'ended',
+  );
+});
+
 test('a long value is read once for all older versions that a run brings', (t) => {
-  for (const skipHeld of [false, true]) {
-    const store = new CounterStore(1, 1, { partitions: 1 });
-    store.world.set('key', 'x'.repeat(50_000), 1000);
-    store.world.settle();
-    const [{ segment }] = places(store.world.store);
-    let words = 0;
-    const getInt32 = segment.view.getInt32.bind(segment.view);
-    segment.view.getInt32 = (offset, littleEndian) => {
-      words++;
-      return getInt32(offset, littleEndian);
-    };
-    const peer = new CounterStore(2, 2, { partitions: 1 });
-    for (let counter = 1; counter <= 100; counter++) peer.world.set('key', 'old', counter);
-    peer.world.settle();
-    const [first, ...others] = places(peer.world.store);
-    const end = first.offset + first.bytes + others.reduce((sum, { bytes }) => sum + bytes, 0);
-    const run = first.segment.bytes.slice(first.offset, end);
-    let refused = 0;
-    const onRefused = (): void => {
-      refused++;
-    };
-    const { generation } = first.segment;
-    store.world.store.ingestRun(
-      {
-        bytes: run,
-        view: viewOf(run),
-        start: 0,
-        end: run.length,
-        generation,
-        offset: first.offset,
-        skipsHeld: skipHeld,
-        isJoining: false,
-      },
-      onRefused,
-    );
-    t.is(refused, 100);
-    t.true(words < 2 * 12_500, `${words} words`);
-  }
+  const store = new CounterStore(1, 1, { partitions: 1 });
+  store.world.set('key', 'x'.repeat(50_000), 1000);
+  store.world.settle();
+  const [{ segment }] = places(store.world.store);
+  let words = 0;
+  const getInt32 = segment.view.getInt32.bind(segment.view);
+  segment.view.getInt32 = (offset, littleEndian) => {
+    words++;
+    return getInt32(offset, littleEndian);
+  };
+  const peer = new CounterStore(2, 2, { partitions: 1 });
+  for (let counter = 1; counter <= 100; counter++) peer.world.set('key', 'old', counter);
+  peer.world.settle();
+  const [first, ...others] = places(peer.world.store);
+  const end = first.offset + first.bytes + others.reduce((sum, { bytes }) => sum + bytes, 0);
+  const run = first.segment.bytes.slice(first.offset, end);
+  let refused = 0;
+  const onRefused = (): void => {
+    refused++;
+  };
+  const { generation } = first.segment;
+  store.world.store.ingestRun(
+    {
+      bytes: run,
+      view: viewOf(run),
+      start: 0,
+      end: run.length,
+      generation,
+      offset: first.offset,
+      source: 'stream',
+      wallMs: 0,
+    },
+    onRefused,
+  );
+  t.is(refused, 100);
+  t.true(words < 2 * 12_500, `${words} words`);
 });
 
 test('what a peer repairs is not taken for held by a flipped bit', (t) => {

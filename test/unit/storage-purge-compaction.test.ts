@@ -1,7 +1,7 @@
 import test from 'ava';
+import { proposalOf } from '../support/serial-states.js';
 import { StorageWorld } from '../support/storage-world.js';
 
-const FAR = Number.MAX_SAFE_INTEGER;
 const FILLER = 'x'.repeat(1000);
 
 /**
@@ -18,7 +18,7 @@ function compactedBehind(seed: number, hide: (world: StorageWorld, counter: numb
   for (let index = 0; index < 100; index++) put(`moves-${index}`);
   hide(world, counter++);
   world.settle();
-  world.store.audit.purge(0, world.store.lastLsn, 5000, FAR);
+  world.purge({ cutoffMs: 5000 });
   const before = world.metric('compaction_groups_total');
   for (let round = 0; round < 6; round++) {
     for (let index = 0; index < 100; index++) put(`moves-${index}`);
@@ -48,5 +48,20 @@ test('a purged expired value does so too', (t) => {
     world.open();
     t.false(world.find('k'), 'the version of the first segment is back');
     t.is(world.get('stays-5'), FILLER);
+  }
+});
+
+test('so does a purged serial state, deleted or expired', (t) => {
+  for (const [value, expiresAtMs] of [
+    [undefined, 0],
+    ['expired', 4000],
+  ] as const) {
+    const world = compactedBehind(3, (store, counter) => {
+      store.takeState('k', { ...proposalOf({ counter, node: 1, generation: 1 }, value), expiresAtMs }, 'copy');
+    });
+    t.false(world.find('k'));
+    world.crash({ powerLoss: true });
+    world.open();
+    t.false(world.find('k'), 'the version of the first segment is back');
   }
 });

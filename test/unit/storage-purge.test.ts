@@ -1,13 +1,12 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { NO_FLOOR } from '../../src/storage/index/floors.js';
+import { type Floor, NO_FLOOR } from '../../src/storage/index/floors.js';
 import { StorageWorld } from '../support/storage-world.js';
 
 const ONE = { partitions: 1 };
-const FAR = Number.MAX_SAFE_INTEGER;
 
-function purge(world: StorageWorld, evidenceLsn: number = world.store.lastLsn, cutoffMs = 0): number {
-  return world.store.audit.purge(0, evidenceLsn, cutoffMs, FAR);
+function floorAt(counter: number, cutoffMs: number): Floor {
+  return { counter, node: 0, cutoffMs, serial: { counter, forgotten: 0 } };
 }
 
 test('a purged tombstone is gone, its key answers with the floor, and what lies at or below is superseded by it', (t) => {
@@ -15,12 +14,12 @@ test('a purged tombstone is gone, its key answers with the floor, and what lies 
   world.set('other', 'x', 30);
   world.set('gone', 'x', 40);
   world.delete('gone', 44, 2);
-  t.is(purge(world), 1);
+  t.is(world.purge(), 1);
   t.false(world.find('gone'));
   t.is(world.store.stats().tombstones, 0);
-  t.deepEqual(world.store.audit.floorOf(0), { counter: 44, node: 2, cutoffMs: 0 });
+  t.deepEqual(world.store.audit.floorOf(0), floorAt(45, 0));
   t.false(world.find('never written'));
-  t.deepEqual([world.store.found.counter, world.store.found.node], [44, 2]);
+  t.deepEqual([world.store.found.counter, world.store.found.node], [45, 0]);
   t.is(world.get('other'), 'x', 'a value below the floor stays');
   world.set('gone', 'back?', 44, 1);
   t.false(world.find('gone'));
@@ -28,32 +27,35 @@ test('a purged tombstone is gone, its key answers with the floor, and what lies 
   t.is(world.get('gone'), 'written anew');
 });
 
-test('the floor stays below a tombstone that came after the evidence, whatever its stamp', (t) => {
+test('the floor stays below a tombstone that is kept for watchers, whatever its stamp', (t) => {
   const world = new StorageWorld(2, ONE);
   world.delete('a', 10);
   world.delete('b', 20);
-  const evidence = world.delete('c', 40);
+  const keptLsn = world.delete('c', 40);
   world.delete('late', 30);
-  t.is(purge(world, evidence), 2);
-  t.is(world.store.audit.floorOf(0).counter, 20);
+  t.is(world.purge({ keptLsn }), 2);
+  t.is(world.store.audit.floorOf(0).counter, 30);
   t.true(world.find('c'));
   t.true(world.find('late'));
-  t.is(purge(world), 2);
+  t.is(world.purge(), 2);
 });
 
-test('a purge that the evidence does not carry does nothing', (t) => {
+test('a purge that can erase nothing leaves the floor as it is', (t) => {
   const world = new StorageWorld(3, ONE);
-  const evidence = world.set('v', 'x', 5);
+  const keptLsn = world.set('v', 'x', 5);
   world.delete('early stamp', 1);
   world.delete('b', 20);
-  t.is(purge(world, evidence), 0);
+  t.is(world.purge({ keptLsn }), 0);
   t.deepEqual(world.store.audit.floorOf(0), NO_FLOOR);
 });
 
-test('a floor above the clock of an owner is a broken invariant', (t) => {
+test('a floor rises no higher than the counter that was surveyed', (t) => {
   const world = new StorageWorld(3, ONE);
+  world.delete('a', 19);
   world.delete('b', 20);
-  t.throws(() => world.store.audit.purge(0, world.store.lastLsn, 0, 19), { message: /above an owner's clock/ });
+  t.is(world.purge({ counter: 20 }), 1);
+  t.deepEqual(world.store.audit.floorOf(0), floorAt(20, 0));
+  t.true(world.find('b'));
 });
 
 test('purged keys stay away after a power loss at any time, although older versions stand in the log', (t) => {
@@ -63,7 +65,7 @@ test('purged keys stay away after a power loss at any time, although older versi
     world.settle();
     for (let key = 0; key < 30; key++) if (key % 3 !== 0) world.delete(`k${key}`, 200 + key);
     world.settle();
-    t.is(purge(world), 20);
+    t.is(world.purge(), 20);
     world.store.commit();
     // The floor may be durable by then, or not: the keys are deleted either way.
     world.run(seed % 4);
@@ -71,7 +73,7 @@ test('purged keys stay away after a power loss at any time, although older versi
     world.open();
     for (let key = 0; key < 30; key++) t.is(world.get(`k${key}`), key % 3 === 0 ? 'dead' : undefined);
     const floor = world.store.audit.floorOf(0).counter;
-    t.true(floor === 0 || floor === 229);
+    t.true(floor === 0 || floor === 230);
     t.is(world.store.stats().tombstones, floor === 0 ? 20 : 0);
   }
 });
@@ -79,7 +81,7 @@ test('purged keys stay away after a power loss at any time, although older versi
 test('after a restart the clock is past every floor', (t) => {
   const world = new StorageWorld(4, ONE);
   world.delete('k', 777);
-  purge(world);
+  world.purge();
   world.settle();
   world.close();
   world.open();
@@ -92,12 +94,12 @@ test('expired values are purged with the tombstones, those that have not expired
   world.set('expires later', 'x', 11, 1, 9000);
   world.set('stays', 'x', 12);
   world.delete('gone', 13);
-  t.is(purge(world, world.store.lastLsn, 5000), 2);
+  t.is(world.purge({ cutoffMs: 5000 }), 2);
   t.false(world.find('expired'));
   t.true(world.find('expires later'));
   t.is(world.get('stays'), 'x');
-  t.deepEqual(world.store.audit.floorOf(0), { counter: 13, node: 1, cutoffMs: 5000 });
-  t.is(purge(world, world.store.lastLsn, 9000), 1);
+  t.deepEqual(world.store.audit.floorOf(0), floorAt(14, 5000));
+  t.is(world.purge({ cutoffMs: 9000 }), 1);
   t.false(world.find('expires later'));
   world.settle();
   world.crash({ powerLoss: true });
@@ -111,14 +113,14 @@ test('expired values are purged with the tombstones, those that have not expired
 test('a cutoff that was ahead of the time lets go of nothing later on that is not over', (t) => {
   const world = new StorageWorld(5, ONE);
   world.set('passing', 'x', 10, 1, 5000);
-  t.is(purge(world, world.store.lastLsn, 90_000), 1);
+  t.is(world.purge({ cutoffMs: 90_000 }), 1);
   world.delete('gone', 20);
   world.set('lives', 'x', 30, 1, 50_000);
   world.delete('gone too', 40);
-  t.is(purge(world, world.store.lastLsn, 6000), 1);
+  t.is(world.purge({ cutoffMs: 6000 }), 1);
   t.is(world.get('lives'), 'x');
-  t.deepEqual(world.store.audit.floorOf(0), { counter: 20, node: 1, cutoffMs: 90_000 });
-  t.is(purge(world, world.store.lastLsn, 50_000), 2);
+  t.deepEqual(world.store.audit.floorOf(0), floorAt(30, 90_000));
+  t.is(world.purge({ cutoffMs: 50_000 }), 2);
   t.false(world.find('lives'));
 });
 
@@ -129,7 +131,7 @@ test('two replicas compare equal although one has purged and the other has not',
     for (let key = 0; key < 50; key++) world.set(`k${key}`, 'x', 10 + key, 1, key % 7 === 0 ? 4000 : 0);
     for (let key = 0; key < 50; key += 5) world.delete(`k${key}`, 100 + key);
   }
-  purge(one, one.store.lastLsn, 5000);
+  one.purge({ cutoffMs: 5000 });
   const [ownFloor, otherFloor] = [one.store.audit.floorOf(0), other.store.audit.floorOf(0)];
   t.deepEqual(one.store.audit.tableOf(0, otherFloor), other.store.audit.tableOf(0, ownFloor));
   t.notDeepEqual(one.store.audit.tableOf(0, otherFloor), other.store.audit.tableOf(0, otherFloor));
@@ -143,13 +145,13 @@ test('a tombstone that comes below the floor, to a key that is held, is left out
   for (const each of [world, peer]) {
     each.set('k', 'x', 20);
     each.delete('gone', 44);
-    purge(each);
+    each.purge();
   }
   world.delete('k', 30);
   t.notDeepEqual(world.store.audit.tableOf(0, NO_FLOOR), peer.store.audit.tableOf(0, NO_FLOOR));
   peer.delete('k', 30);
   t.deepEqual(world.store.audit.tableOf(0, NO_FLOOR), peer.store.audit.tableOf(0, NO_FLOOR));
-  t.is(purge(world), 1);
+  t.is(world.purge(), 1);
   t.false(world.find('k'));
 });
 
@@ -167,7 +169,7 @@ test('erasing keys from the index agrees with a Map, whatever else is in it', (t
         model.set(key, undefined);
       } else {
         const dead = [...model].filter(([, value]) => value === undefined);
-        t.is(purge(world), dead.length);
+        t.is(world.purge(), dead.length);
         for (const [name] of dead) model.delete(name);
       }
     }

@@ -36,7 +36,7 @@ function runsOf(world: StorageWorld, afterLsn: number = 0, at: number = 28): Run
 
 type Refused = [lsn: number, counter: number, node: number];
 
-function ingest(world: StorageWorld, run: Run, skipHeld: boolean = false): { stored: boolean; refused: Refused[] } {
+function ingest(world: StorageWorld, run: Run): { stored: boolean; refused: Refused[] } {
   const refused: Refused[] = [];
   const stored = world.store.ingestRun(
     {
@@ -46,8 +46,8 @@ function ingest(world: StorageWorld, run: Run, skipHeld: boolean = false): { sto
       end: run.end,
       generation: run.generation,
       offset: run.offset,
-      skipsHeld: skipHeld,
-      isJoining: false,
+      source: 'stream',
+      wallMs: 0,
     },
     (lsn, counter, node) => refused.push([lsn, counter, node]),
   );
@@ -98,7 +98,7 @@ test('refusals are named one by one, with the stamp that supersedes', (t) => {
   t.is(receiver.get('b'), 'finer');
 });
 
-test('a repeated run counts as stored, and is not copied again when asked', (t) => {
+test('a repeated run counts as stored, and is not copied again', (t) => {
   const { sender, receiver } = pair();
   for (let key = 0; key < 20; key++) sender.set(`key ${key}`, 'x'.repeat(key), key + 1);
   sender.set('key 3', 'again', 100);
@@ -106,7 +106,7 @@ test('a repeated run counts as stored, and is not copied again when asked', (t) 
   const first = ingest(receiver, run);
   t.deepEqual(first.refused, []);
   const before = receiver.store.lastLsn;
-  const repeated = ingest(receiver, run, true);
+  const repeated = ingest(receiver, run);
   t.true(repeated.stored);
   t.deepEqual(repeated.refused, [[4, 100, 1]]);
   t.is(receiver.store.lastLsn, before);
@@ -114,7 +114,7 @@ test('a repeated run counts as stored, and is not copied again when asked', (t) 
   sender.set('key 30', 'only new one', 101);
   const [longer] = runsOf(sender);
   t.deepEqual(
-    ingest(receiver, longer, true).refused.map(([lsn]) => lsn),
+    ingest(receiver, longer).refused.map(([lsn]) => lsn),
     [4, 6],
   );
   t.is(receiver.store.lastLsn, before + 2);

@@ -9,7 +9,7 @@ export interface Health {
   readonly health: 'ok' | 'degraded' | 'critical' | 'unknown';
   /** Sentences, worst first. */
   readonly reasons: readonly string[];
-  /** Sentences about limits that are near, and about an unfinished upgrade. */
+  /** Sentences about limits that are near, blocked purges and an unfinished upgrade. */
   readonly warnings: readonly string[];
   /** Partitions with at least one owner that does not answer. */
   readonly underReplicated: number;
@@ -82,6 +82,6 @@ function isAnswering(node: NodeView): boolean {
 
 function nodeHealthOf(node: NodeView): NodeHealth {
   const missing = (node.status?.members ?? []).filter(({ reachable }) => !reachable).map(({ number }) => number);
-  const { release, formats } = node.status ?? {};
-  return { serves: isServing(node), missing, limits: limitsOf(node), release, formats };
+  const { release, formats, purgeBlock } = node.status ?? {};
+  return { serves: isServing(node), missing, limits: limitsOf(node), release, formats, purgeBlock };
 }

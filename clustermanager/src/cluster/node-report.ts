@@ -43,6 +43,7 @@ export const statusSchema = z.looseObject({
   epoch: z.number(),
   release: z.string().optional(),
   formats: z.object({ known: z.number(), offered: z.number() }).optional(),
+  purgeBlock: z.object({ limit: z.string().optional(), fullInSeconds: z.number().optional() }).optional(),
   pid: z.number().optional(),
   startedAtMs: z.number().optional(),
   residentBytes: z.number().optional(),

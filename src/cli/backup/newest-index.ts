@@ -1,23 +1,20 @@
-import { compareStamps, keyHash, viewOf } from '@memdb/protocol';
+import { keyHash, SerialContent, viewOf } from '@memdb/protocol';
 import { sameBytes } from '../../model/same-bytes.js';
-import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
+import { type BackupVersion, replacesInLog, VERSION_BYTES, VersionList, winsAmongLogs } from './backup-version.js';
 
 /** Where the newest version of a key lies. */
-export interface NewestEntry {
-  /** Number of the file. */
-  readonly file: number;
-  readonly offset: number;
-}
+export type NewestEntry = Pick<BackupVersion, 'file' | 'offset'>;
 
 const SLOTS_FIRST = 1024;
 const LOAD_MAX = 0.7;
-/** Bytes per entry without its key: slot 4 / 0.7, stamp 10, place 8, key position 10, hash 4, flags 2. */
-const ENTRY_BYTES = 40;
+/** Bytes per entry without its key: slot 4 / 0.7, key position 10, hash 4, log 2, and two versions. */
+const ENTRY_BYTES: number = 22 + 2 * VERSION_BYTES;
 export const HASHES_END: number = 2 ** 32;
 
 /**
- * Finds the newest version of each key whose hash lies in a range. The range shrinks when memory runs out, and the rest
- * is left to another pass. Whole keys are stored, so hash collisions do no harm.
+ * Finds the newest version of each key whose hash lies in a range: first in each log, then among the logs. The range
+ * shrinks when memory runs out, and the rest is left to another pass. Whole keys are stored, so hash collisions do no
+ * harm.
  */
 export class NewestIndex {
   readonly low: number;
@@ -35,18 +32,11 @@ export class NewestIndex {
     return this.#entries.count;
   }
 
-  /** Adds a value, tombstone or serial state that lies at `record.offset` of a file. */
-  add(record: DescribedRecord, file: number): void {
-    const { key } = record;
+  /** Adds a version from the log with the number `log`. Logs come one after the other, each in its own order. */
+  add(key: Uint8Array, log: number, version: BackupVersion): void {
     const hash = keyHash(key, viewOf(key), 0, key.length, 0);
     if (hash < this.low || hash >= this.high) return;
-    const { serial } = record;
-    // A serial state with only a promise counts as a plain version. Accepted states beat all plain versions, and are
-    // ordered by ballot.
-    const isSerial = serial !== undefined && serial.accepted.counter !== 0;
-    const { counter, node } = isSerial ? serial.accepted : record;
-    const isValue = serial?.hasValue ?? record.kind === 'value';
-    this.#entries.put(hash, key, { counter, node, isValue, isSerial, file, offset: record.offset });
+    this.#entries.put(hash, key, log, version);
     while (this.#entries.bytes > this.#bytesMax && this.high - this.low > 1) this.#narrow();
   }
 
@@ -55,40 +45,21 @@ export class NewestIndex {
     return this.#entries.values();
   }
 
-  /** How many of the newest versions are deletions. */
-  get deleted(): number {
-    return this.#entries.deleted;
-  }
-
   #narrow(): void {
     this.high = this.low + Math.ceil((this.high - this.low) / 2);
     this.#entries = this.#entries.below(this.high);
   }
 }
 
-/** One version of a key, and where it stands. */
-interface Version {
-  readonly counter: number;
-  readonly node: number;
-  readonly isValue: boolean;
-  /** Accepted by serial operations: newer than all plain versions. */
-  readonly isSerial: boolean;
-  readonly file: number;
-  readonly offset: number;
-}
-
 /** A hash table of the newest versions. It keeps one typed array per field, which is smaller than objects. */
 class Entries {
   count = 0;
-  deleted = 0;
   #slots: Int32Array = new Int32Array(SLOTS_FIRST).fill(-1);
   #hashes: Uint32Array = new Uint32Array(SLOTS_FIRST);
-  #counters: Float64Array = new Float64Array(SLOTS_FIRST);
-  #nodes: Uint16Array = new Uint16Array(SLOTS_FIRST);
-  #files: Uint32Array = new Uint32Array(SLOTS_FIRST);
-  #offsets: Uint32Array = new Uint32Array(SLOTS_FIRST);
-  #alive: Uint8Array = new Uint8Array(SLOTS_FIRST);
-  #serial: Uint8Array = new Uint8Array(SLOTS_FIRST);
+  /** The last log that had the key, its newest version there so far, and the winner among the logs before it. */
+  #logs: Uint16Array = new Uint16Array(SLOTS_FIRST);
+  readonly #inLog: VersionList = new VersionList();
+  readonly #before: VersionList = new VersionList();
   #keyStarts: Float64Array = new Float64Array(SLOTS_FIRST);
   #keyLengths: Uint16Array = new Uint16Array(SLOTS_FIRST);
   #keys: Uint8Array = new Uint8Array(SLOTS_FIRST * 16);
@@ -99,31 +70,31 @@ class Entries {
     return this.count * ENTRY_BYTES + this.#keyBytes;
   }
 
-  put(hash: number, key: Uint8Array, version: Version): void {
+  put(hash: number, key: Uint8Array, log: number, version: BackupVersion): void {
     const slot = this.#find(hash, key);
     let entry = this.#slots[slot];
     if (entry === -1) {
       entry = this.#append(hash, key);
       this.#slots[slot] = entry;
-      this.#set(entry, version);
       if (this.count > this.#slots.length * LOAD_MAX) this.#rehash();
-    } else if (this.#isReplacedBy(entry, version)) {
-      if (this.#alive[entry] === 0) this.deleted--;
-      this.#set(entry, version);
-    }
+    } else if (this.#logs[entry] !== log) this.#before.set(entry, this.#newest(entry));
+    else if (!replacesInLog(version, this.#inLog.at(entry))) return;
+    this.#logs[entry] = log;
+    this.#inLog.set(entry, version);
   }
 
-  /** A newer stamp wins. At the same stamp, an eviction wins (decisions/eviction-at-the-stamp-it-saw.md). */
-  #isReplacedBy(entry: number, { counter, node, isValue, isSerial }: Version): boolean {
-    if (isSerial !== (this.#serial[entry] === 1)) return isSerial;
-    const order = compareStamps(counter, node, this.#counters[entry], this.#nodes[entry]);
-    return order > 0 || (order === 0 && !isValue && this.#alive[entry] === 1);
+  #newest(entry: number): BackupVersion {
+    const last = this.#inLog.at(entry);
+    if (!this.#before.has(entry)) return last;
+    const before = this.#before.at(entry);
+    return winsAmongLogs(last, before) ? last : before;
   }
 
   values(): NewestEntry[] {
     const found: NewestEntry[] = [];
     for (let entry = 0; entry < this.count; entry++) {
-      if (this.#alive[entry] === 1) found.push({ file: this.#files[entry], offset: this.#offsets[entry] });
+      const { content, file, offset } = this.#newest(entry);
+      if (content === SerialContent.value) found.push({ file, offset });
     }
     return found.sort((left, right) => left.file - right.file || left.offset - right.offset);
   }
@@ -135,26 +106,10 @@ class Entries {
       if (hash >= high) continue;
       const start = this.#keyStarts[entry];
       const key = this.#keys.subarray(start, start + this.#keyLengths[entry]);
-      rest.put(hash, key, {
-        counter: this.#counters[entry],
-        node: this.#nodes[entry],
-        isValue: this.#alive[entry] === 1,
-        isSerial: this.#serial[entry] === 1,
-        file: this.#files[entry],
-        offset: this.#offsets[entry],
-      });
+      if (this.#before.has(entry)) rest.#before.set(rest.count, this.#before.at(entry));
+      rest.put(hash, key, this.#logs[entry], this.#inLog.at(entry));
     }
     return rest;
-  }
-
-  #set(entry: number, { counter, node, isValue, isSerial, file, offset }: Version): void {
-    this.#counters[entry] = counter;
-    this.#nodes[entry] = node;
-    this.#files[entry] = file;
-    this.#offsets[entry] = offset;
-    this.#alive[entry] = isValue ? 1 : 0;
-    this.#serial[entry] = isSerial ? 1 : 0;
-    if (!isValue) this.deleted++;
   }
 
   /** The slot of the key, or the empty one that it would take. */
@@ -188,12 +143,7 @@ class Entries {
   #growFields(): void {
     const length = this.#hashes.length * 2;
     this.#hashes = grown(this.#hashes, length);
-    this.#counters = grown(this.#counters, length);
-    this.#nodes = grown(this.#nodes, length);
-    this.#files = grown(this.#files, length);
-    this.#offsets = grown(this.#offsets, length);
-    this.#alive = grown(this.#alive, length);
-    this.#serial = grown(this.#serial, length);
+    this.#logs = grown(this.#logs, length);
     this.#keyStarts = grown(this.#keyStarts, length);
     this.#keyLengths = grown(this.#keyLengths, length);
   }

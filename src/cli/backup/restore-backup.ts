@@ -4,8 +4,10 @@ import { type DescribedRecord, describeRecordAt, dumpSegment } from '../../stora
 import { CliError, ExitCode } from '../context/cli-error.js';
 import { BulkWriter } from '../exchange/bulk-writer.js';
 import type { BackupManifest, BackupSegment } from './backup-manifest.js';
+import { versionOf } from './backup-version.js';
 import { CounterTotals } from './counter-totals.js';
 import { DroppedPartitions } from './dropped-partitions.js';
+import { LogPurges } from './log-purges.js';
 import { HASHES_END, NewestIndex } from './newest-index.js';
 import { type ExistingKeys, requireNoCounters, restoreCounters } from './restore-counters.js';
 import { readSegment } from './verify-backup.js';
@@ -43,10 +45,12 @@ export interface RestoreResult {
   readonly passes: number;
 }
 
-/** A segment file of a backup, with the partitions that its node had dropped. */
+/** A segment file of a backup, with the number of its log and what the meta records of that log say. */
 interface LogFile {
   readonly segment: BackupSegment;
+  readonly log: number;
   readonly dropped: DroppedPartitions;
+  readonly purges: LogPurges;
 }
 
 /**
@@ -66,17 +70,18 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
   for (let low = 0; low < HASHES_END || counterLow < HASHES_END; result.passes++) {
     const index = new NewestIndex(low, indexBytesMax);
     const totals = new CounterTotals(counterLow, indexBytesMax);
-    for (const [file, { segment, dropped }] of files.entries()) {
+    for (const [file, { segment, log, dropped, purges }] of files.entries()) {
       for (const record of dumpSegment(contentOf(options, segment))) {
         const isVersion = record.kind === 'value' || record.kind === 'tombstone' || record.kind === 'serial';
         if (!isVersion) totals.add(record);
-        else if (!dropped.covers(record)) index.add(record, file);
+        else if (!dropped.covers(record)) index.add(record.key, log, versionOf(record, file, purges));
       }
     }
-    result.deleted += index.deleted;
+    const values = index.values();
+    result.deleted += index.count - values.length;
     let loaded = -1;
     let content: Uint8Array = new Uint8Array(0);
-    for (const { file, offset } of index.values()) {
+    for (const { file, offset } of values) {
       if (file !== loaded) {
         content = contentOf(options, files[file].segment);
         loaded = file;
@@ -100,23 +105,27 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
 }
 
 /**
- * Reads the whole backup before the first write. It verifies every file, collects the dropped partitions and, with
+ * Reads the whole backup before the first write. It verifies every file, collects the meta records and, with
  * `refuse`, checks that the cluster has no keys and none of the backup's counters.
  */
 async function survey(options: RestoreOptions): Promise<LogFile[]> {
   const { client, existing, manifest, indexBytesMax, timeoutMs } = options;
   const refusing = existing === 'refuse' ? client : undefined;
   if (refusing !== undefined) await requireEmpty(refusing, timeoutMs);
-  const files = manifest.nodes.flatMap(({ segments }) => {
-    const dropped = new DroppedPartitions();
-    return segments.map((segment): LogFile => ({ segment, dropped }));
+  const serialFloors = new Map<number, number>();
+  const files = manifest.nodes.flatMap(({ segments }, log) => {
+    const [dropped, purges] = [new DroppedPartitions(), new LogPurges(serialFloors)];
+    return segments.map((segment): LogFile => ({ segment, log, dropped, purges }));
   });
   for (let low = 0; low < HASHES_END; ) {
     const totals = new CounterTotals(low, indexBytesMax);
-    for (const { segment, dropped } of files) {
+    for (const { segment, dropped, purges } of files) {
       for (const record of dumpSegment(contentOf(options, segment))) {
-        if (record.kind === 'meta') dropped.note(record);
-        else totals.add(record);
+        if (record.kind !== 'meta') totals.add(record);
+        else {
+          dropped.note(record);
+          purges.note(record);
+        }
       }
     }
     if (refusing === undefined) break;

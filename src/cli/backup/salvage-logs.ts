@@ -113,7 +113,7 @@ class Salvage {
     const { uuid } = identity;
     const target = this.#options.disk;
     target.makeDirectory(nodeDirectory(uuid));
-    const segments: BackupSegment[] = [];
+    const taken: { readonly firstLsn: number; readonly segment: BackupSegment }[] = [];
     let lastLsn = 0;
     const noteDamage = (path: string, what: string): void => void this.damage.push(`${directory}/${path}: ${what}`);
     for (const { path, content, isCut } of contentsOf(disk, noteDamage)) {
@@ -127,19 +127,21 @@ class Salvage {
       }
       if (report.header === undefined || report.records === 0) continue;
       this.#noteEpochs(directory, content);
-      const { id, generation } = report.header;
+      const { id, generation, firstLsn } = report.header;
       const file = segmentFile(uuid, id, generation);
       const capacity = Math.max(segmentCapacity(viewOf(content)), report.bytes);
       const kept = new Uint8Array(capacity);
       kept.set(content.subarray(0, report.bytes));
       target.replace(file, kept);
       const checksum = segmentChecksum(kept.subarray(0, report.bytes));
-      segments.push({ file, id, generation, bytes: report.bytes, capacity, checksum });
+      taken.push({ firstLsn, segment: { file, id, generation, bytes: report.bytes, capacity, checksum } });
       lastLsn = Math.max(lastLsn, report.lastLsn);
       this.bytes += report.bytes;
       this.#options.onProgress(this.bytes);
     }
     target.syncDirectory(nodeDirectory(uuid));
+    // A restore needs the order of the log, which is not that of the files if its manifest was damaged.
+    const segments = taken.sort((left, right) => left.firstLsn - right.firstLsn).map(({ segment }) => segment);
     return { node: uuid, lastLsn, segments };
   }
 

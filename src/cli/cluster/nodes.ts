@@ -1,5 +1,5 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
-import { type LimitReport, type NodeFormats, siblingsOf } from '@memdb/protocol';
+import { type LimitReport, type NodeFormats, type PurgeBlock, siblingsOf } from '@memdb/protocol';
 import { CliError, ExitCode } from '../context/cli-error.js';
 
 /** A node that does not answer within this time is shown as unreachable. */
@@ -10,6 +10,7 @@ export interface NodeReport {
   readonly ready: true | string;
   readonly release: string | undefined;
   readonly formats: NodeFormats | undefined;
+  readonly purgeBlock: PurgeBlock | undefined;
   readonly keys: number;
   readonly accountedBytes: number;
   readonly lagRecords: number;
@@ -73,6 +74,7 @@ function reportOf(status: Readonly<Record<string, unknown>>): NodeReport {
     ready: typeof status.ready === 'string' ? status.ready : true,
     release: typeof status.release === 'string' ? status.release : undefined,
     formats: status.formats as NodeFormats | undefined,
+    purgeBlock: status.purgeBlock as PurgeBlock | undefined,
     keys: numberOf(storage.keys),
     accountedBytes: numberOf(storage.accountedBytes),
     lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOf(lagRecords))),

@@ -130,7 +130,7 @@ function problemText(file: string, report: SegmentReport): string {
 }
 
 function recordDocument(record: DescribedRecord): JsonValue {
-  const { key, value, proven, counter, node, offset, bytes, kind, lsn, expiresAtMs } = record;
+  const { key, value, proven, counter, node, offset, bytes, kind, lsn, expiresAtMs, serial } = record;
   const place = { offset, bytes, kind, lsn };
   if (record.kind === 'batch') return { ...place, proven: proven === undefined ? null : { ...proven } };
   return {
@@ -139,6 +139,11 @@ function recordDocument(record: DescribedRecord): JsonValue {
     ...bytesField('key', key),
     ...(hasValue(record) && bytesField('value', value)),
     expiresAtMs,
+    serial: serial && {
+      accepted: { ...serial.accepted },
+      promised: { ...serial.promised },
+      base: serial.base && { ...serial.base.stamp },
+    },
     ...(record.kind === 'meta' ? { valueBase64: Buffer.from(value).toString('base64') } : {}),
   };
 }

@@ -154,7 +154,7 @@ export class Handover {
   #onList({ view, start, end }: PeerAnswer, bucket: number, buckets: readonly number[]): void {
     const { audit } = this.#options.store;
     const theirs = decodeAuditList(view, start, end);
-    const own = audit.list(this.partition, bucket, Number.POSITIVE_INFINITY);
+    const own = audit.list(this.partition, bucket, Number.POSITIVE_INFINITY, theirs.floor);
     const lacking = missingVersions(theirs.versions, own, theirs.floor);
     this.#step = lacking.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking, buckets };
   }

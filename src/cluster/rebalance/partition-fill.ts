@@ -15,7 +15,7 @@ import {
 import { AUDIT_FETCH_MAX, TRANSFER_LOOKS_MAX, TRANSFER_PAGE_BYTES, TRANSFER_WAIT_MS } from '../../model/limits.js';
 import { NO_FLOOR } from '../../storage/index/floors.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
-import { AUDIT_TABLE_WORDS } from '../../storage/index/partition-digests.js';
+import { AUDIT_TABLE_WORDS, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
 import type { Store } from '../../storage/store.js';
 import type { PeerAnswer, PeerAsks } from './peer-asks.js';
@@ -117,7 +117,7 @@ export class PartitionFill {
     switch (step.kind) {
       case 'compare':
         this.#send(Opcode.auditTable, encodeAuditTableRequest(partition, floor), nowMs, (answer) =>
-          this.#onTable(answer),
+          this.#onTable(answer, nowMs),
         );
         return;
       case 'page':
@@ -183,22 +183,20 @@ export class PartitionFill {
     this.#looks = 0;
   }
 
-  #onTable({ view, start, end }: PeerAnswer): void {
+  #onTable({ view, start, end }: PeerAnswer, nowMs: number): void {
     const { audit } = this.#options.store;
+    const { partition } = this.plan;
     const theirs = decodeAuditTable(view, start, end, AUDIT_TABLE_WORDS);
     this.#sourceFloor = theirs.floor;
-    const own = audit.tableOf(this.plan.partition, theirs.floor);
-    let low = 0;
-    let high = 0;
-    for (let at = 0; at < own.length; at += 2) {
-      if (own[at] === theirs.table[at] && own[at + 1] === theirs.table[at + 1]) continue;
-      const bucket = at / 2;
-      if (bucket < 32) low |= 1 << bucket;
-      else high |= 1 << (bucket - 32);
+    // First, or a state that this source has purged, and another has sent, would keep a later plain version out.
+    if (!audit.adoptSerialFloor(partition, theirs.floor)) {
+      this.dueMs = nowMs + TRANSFER_WAIT_MS;
+      return;
     }
-    if (low === 0 && high === 0) this.#goOn(undefined);
+    const buckets = differingBuckets([audit.tableOf(partition, theirs.floor), theirs.table]);
+    if (hasNoBucket(buckets)) this.#goOn(undefined);
     else if (this.#bulk !== undefined) this.#step = { kind: 'page' };
-    else this.#step = { kind: 'list', low: low >>> 0, high: high >>> 0, position: 0 };
+    else this.#step = { kind: 'list', ...buckets, position: 0 };
   }
 
   #onPage({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {

@@ -27,12 +27,13 @@ import {
   recordKindLength,
 } from '../../model/record.js';
 import type { Timer, Timers } from '../../ports/timers.js';
+import { type Floor, NO_FLOOR } from '../../storage/index/floors.js';
 import type { ScanWindow } from '../../storage/index/ordered-scan.js';
-import { bucketOfHash } from '../../storage/index/partition-digests.js';
+import { type Buckets, bucketOfHash, hasBucket } from '../../storage/index/partition-digests.js';
 import { appendMoved, appendPromise } from '../../storage/log/moved-record.js';
 import type { Segment } from '../../storage/log/segment.js';
 import type { Store } from '../../storage/store.js';
-import { listedVersion } from '../../storage/version-audit.js';
+import { isPurgedState, listedVersion } from '../../storage/version-audit.js';
 import { rowOf } from '../epochs/epoch-roles.js';
 import type { PeerRequest } from '../links/peer-request.js';
 
@@ -51,7 +52,9 @@ interface Job {
   /** The page is to have the promises of serial keys, and no other records. */
   readonly isPromises: boolean;
   slices: number;
-  readonly buckets: { readonly low: number; readonly high: number };
+  /** For a list: its buckets, and the floor of the node that asks. */
+  readonly buckets: Buckets;
+  readonly floor: Floor;
   readonly records: OutgoingBuffer;
   readonly versions: TransferVersion[];
 }
@@ -111,6 +114,7 @@ export class TransferSource {
         isPromises: place.isPromises === true,
         slices: 0,
         buckets: { low: list?.bucketsLow ?? 0, high: list?.bucketsHigh ?? 0 },
+        floor: list?.floor ?? NO_FLOOR,
         records: new OutgoingBuffer(),
         versions: [],
       });
@@ -173,10 +177,11 @@ export class TransferSource {
       const keyStart = offset + RECORD_HEADER_BYTES;
       const kind = kindOf(recordKindLength(view, offset));
       const hash = recordHash(kind, bytes, view, keyStart, recordKeyLength(view, offset), this.#topology.hashSeed);
-      if (!isAsked(job, bucketOfHash(hash))) continue;
+      if (!hasBucket(job.buckets, bucketOfHash(hash))) continue;
       window.verify(at);
+      if (isPurgedState(job.floor, segment, offset)) continue;
       const size = paddedRecordBytes(lengthOf(recordKindLength(view, offset)));
-      versions.push({ ...listedVersion(bytes, view, offset, hash, this.#topology.hashSeed), bytes: size });
+      versions.push({ ...listedVersion(segment, offset, hash, this.#topology.hashSeed, true), bytes: size });
       read += size;
     }
     return this.#goOn(job, window.end);
@@ -212,10 +217,6 @@ export class TransferSource {
     request.refuse(code, message);
     return true;
   }
-}
-
-function isAsked({ buckets }: Job, bucket: number): boolean {
-  return ((bucket < 32 ? buckets.low >>> bucket : buckets.high >>> (bucket - 32)) & 1) === 1;
 }
 
 function placeOf(partition: number, position: number, { bytes, view }: Segment, offset: number): TransferPlace {

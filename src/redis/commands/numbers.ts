@@ -16,11 +16,13 @@ import { Fraction, RedisError } from './reply.js';
 /** As in Redis. A longer value is refused unread, since a transaction may ask thousands of times. */
 const FRACTION_BYTES_MAX: number = 5 * 1024;
 
+export const WOULD_OVERFLOW = 'ERR increment or decrement would overflow';
+
 /** INCR, DECR and INCRBY. */
 export function planAdd(amount: bigint): Plan {
   const effect = { kind: 'add', amount, least: INTEGER_MIN, most: INTEGER_MAX, saturates: false } as const;
   return planChange({ effect, tells: 'after' }, ({ applied, value }) => {
-    if (!applied) throw new RedisError('ERR increment or decrement would overflow');
+    if (!applied) throw new RedisError(WOULD_OVERFLOW);
     return numberIn(value);
   });
 }

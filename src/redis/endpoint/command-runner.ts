@@ -21,6 +21,7 @@ import type { ClientFacts } from './client-list.js';
 import type { ConnectionState } from './connection-state.js';
 import type { Lookups } from './lookups.js';
 import { type DatabaseSession, NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
+import type { RespRequest } from './resp-reader.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 import { TransactionQueue } from './transaction-queue.js';
 
@@ -77,10 +78,20 @@ export class CommandRunner {
     this.#subscriptions = new Subscriptions(this.#database, session, context.timers);
   }
 
-  /** Whether GET, SET, MGET and MSET may take the fast path of `RedisSession`, which bypasses this class. Hot. */
+  /** Whether commands may take the `FastPath`, which bypasses this class. Hot. */
   get allowsFastPath(): boolean {
-    const isIdle = this.#busy.isEmpty && !this.#mustWait() && !this.#queue.isOpen && !this.#isSubscriberOnly();
+    const isIdle = !this.#mustWait() && !this.#queue.isOpen && !this.#isSubscriberOnly();
     return isIdle && this.#state.isAuthenticated && this.#state.prefix.length === 0;
+  }
+
+  /** Whether a command that reads a key and then writes it is in flight. Hot. */
+  get isBusy(): boolean {
+    return !this.#busy.isEmpty;
+  }
+
+  /** Whether there is one on the first argument of this command. Hot while there is none. */
+  isBusyWith(command: RespRequest): boolean {
+    return this.isBusy && this.#busy.blocks([{ key: command.argument(1) }]);
   }
 
   /** Values that were read for replies which are not complete yet. Hot. */

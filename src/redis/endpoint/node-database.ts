@@ -6,7 +6,6 @@ import {
   decodeErrorBody,
   decodeScanReply,
   decodeWatchReply,
-  encodeKeyChange,
   encodeScanRequest,
   Flag,
   FRAME_HEADER_BYTES,
@@ -34,6 +33,7 @@ import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { ReplyError, ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
+import { SerialOperation } from '../../serial/operation.js';
 import type { Operations } from '../../server/operations.js';
 import { ClusterDatabase } from '../commands/cluster-database.js';
 import type { KeySteps } from '../commands/key-steps.js';
@@ -79,6 +79,7 @@ const DECODERS: Readonly<Partial<Record<number, Decoder>>> = {
   [Opcode.watch]: decodeWatchReply,
 };
 const NO_BYTES = new Uint8Array(0);
+const OPERATION = new SerialOperation();
 const DEADLINE_BYTES = 8;
 
 /** The keys of the cluster as commands of one connection see them. Each call becomes an operation of this node. */
@@ -141,17 +142,11 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
   }
 
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
-    const value = encodeKeyChange(change);
-    return this.#callWhenRoom(Opcode.change, key.length + value.length, (request) => {
-      this.#options.operations.runSerially(request, {
-        namespace: Namespace.key,
-        key: this.prefixed(key),
-        ttlMs: 0,
-        id: undefined,
-        isRepeated: false,
-        expected: undefined,
-        value,
-      });
+    const { effect } = change;
+    return this.#callWhenRoom(Opcode.change, key.length + ('value' in effect ? effect.value.length : 0), (request) => {
+      OPERATION.reset('change', Namespace.key).change.load(change);
+      OPERATION.key.pointToAll(this.prefixed(key));
+      this.#options.operations.runSerially(request, OPERATION);
     });
   }
 

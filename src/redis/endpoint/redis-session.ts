@@ -1,40 +1,21 @@
-import {
-  Consistency,
-  copyBytes,
-  decodeErrorBody,
-  Flag,
-  FRAME_HEADER_BYTES,
-  flushTo,
-  frameBytes,
-  frameCorrelation,
-  frameFlags,
-  frameOpcode,
-  MemDbError,
-  Opcode,
-  OutgoingBuffer,
-  STAMP_BYTES,
-} from '@memdb/protocol';
+import { flushTo, frameBytes, MemDbError, OutgoingBuffer } from '@memdb/protocol';
 import { SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
-import { Request } from '../../replies/request.js';
 import type { Arguments } from '../commands/arguments.js';
-import { KEYS_AT_ONCE } from '../commands/key-window.js';
-import { OK, type Pushes, RedisError, type Reply } from '../commands/reply.js';
+import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { isRead } from '../commands/table.js';
 import type { ClientFacts } from './client-list.js';
 import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
-import { GatheredReplies } from './gathered-replies.js';
-import { readLevel } from './node-database.js';
+import { FastPath } from './fast-path.js';
 import { type ClientKey, isAmong } from './password.js';
-import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
-import { beginBulk, writeError, writeNil, writeReply } from './resp-writer.js';
+import { writeReply } from './resp-writer.js';
 
 export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   /** Most unanswered requests of one connection. */
@@ -52,29 +33,26 @@ const UNAUTHENTICATED_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax:
 const WINDOW_BYTES: number = 256 * 1024;
 const COMMAND_BYTES_MIN = 512;
 /**
- * While the node has this many serial operations under way, a connection may have only `OWN_COMMANDS`. With thousands,
- * rounds would run into their deadlines, and the owner of a busy key would refuse requests (`SERIAL_WAITING_MAX`).
+ * While the node has this many serial operations under way, a connection may have only `OWN_COMMANDS`. With many
+ * more, rounds would run into their deadlines, and the owner of a busy key would refuse requests (`SERIAL_WAITING_MAX`).
  */
-const SERIAL_MAX = 128;
+const SERIAL_MAX = 1024;
 const OWN_COMMANDS = 2;
 /** Reading pauses while this many bytes wait behind a command that cannot begin. */
 const INPUT_PAUSE_BYTES: number = MiB;
 /** The same limit while the client reads no replies. It is high since redis-py writes a whole pipeline first. */
 const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
 
-const OK_LINE = '+OK\r\n';
-
 /**
- * One connection that speaks the Redis protocol. On the fast path, a plain GET or SET becomes an operation of this node
- * at once, and its reply frame is translated to RESP; MGET and MSET become one such operation per key. All other
- * commands go through a `CommandRunner`.
+ * One connection that speaks the Redis protocol. Everyday commands take its `FastPath`, and all others go through a
+ * `CommandRunner`.
  *
  * Commands begin in order. A command that depends on an unfinished one waits, and so do all commands behind it.
  */
 export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly id: number;
   readonly trace: undefined = undefined;
-  /** Frames that answer plain GETs and SETs. */
+  /** Frames that answer the commands of the fast path. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   inflight = 0;
   closed = false;
@@ -83,10 +61,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly #context: RedisSessionContext;
   readonly #reader: RespReader;
   readonly #order: ReplyOrder = new ReplyOrder();
-  readonly #gathered: GatheredReplies = new GatheredReplies((number, reply) => this.#reply(number, reply));
   readonly #state: ConnectionState;
   readonly #runner: CommandRunner;
-  readonly #request: Request = new Request();
+  readonly #fast: FastPath;
   readonly #acceptedMs: number;
   /** When the client last sent anything. */
   #heardMs: number;
@@ -112,6 +89,14 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#heardMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote);
     this.#runner = new CommandRunner(context, this, this.#state);
+    const reply = (number: number, whole: Reply): void => this.#reply(number, whole);
+    this.#fast = new FastPath(context, {
+      target: this,
+      order: this.#order,
+      state: this.#state,
+      runner: this.#runner,
+      reply,
+    });
     this.#reader = new RespReader({
       limits: () => (this.#state.isAuthenticated ? LIMITS : UNAUTHENTICATED_LIMITS),
       onRequest: (request) => {
@@ -155,7 +140,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   get #waitingBytes(): number {
-    const incomplete = this.out.end + this.#gathered.bytes + this.#runner.heldBytes;
+    const incomplete = this.out.end + this.#fast.gathered.bytes + this.#runner.heldBytes;
     return incomplete + this.#order.out.end + this.#order.earlyBytes + this.#connection.retainedBytes();
   }
 
@@ -247,7 +232,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   #send(): void {
     const { out } = this;
     const { bytes, view, end } = out;
-    for (let at = 0; at < end; at += frameBytes(view, at)) this.#answer(bytes, view, at, at + frameBytes(view, at));
+    for (let at = 0; at < end; at += frameBytes(view, at))
+      this.#fast.answer(bytes, view, at, at + frameBytes(view, at));
     out.clearAndShrink();
     if (!this.closed) flushTo(this.#order.out, this.#connection);
   }
@@ -296,31 +282,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (Math.max(pending, this.inflight) >= this.#context.inflightMax() || this.#isPaused) return false;
     if (pending >= OWN_COMMANDS && this.#context.operations.serialUnderWay >= SERIAL_MAX) return false;
     if (this.out.end + this.#order.earlyBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
-    if (this.#runner.allowsFastPath && this.#tryFastPath(request, bytes)) return true;
+    if (this.#fast.run(request, bytes)) return true;
     const [name, ...given] = Array.from({ length: count }, (_, index) => request.argument(index));
     return this.#run(name, given);
-  }
-
-  /** False if the command is not a plain one, or has to wait for the node to have room. Hot. */
-  #tryFastPath(request: RespRequest, bytes: number): boolean {
-    const { operations } = this.#context;
-    const ttlMs = plainTtlMs(request);
-    if (ttlMs !== NOT_PLAIN) {
-      const isSet = request.count > 2;
-      if (isSet && operations.isHeldUp(this.inflight + 1, bytes)) return false;
-      this.#runner.lastCommand = isSet ? 'set' : 'get';
-      this.#runPlain(request, 1, isSet, ttlMs, this.#order.begin());
-      return true;
-    }
-    const each = argumentsPerKey(request);
-    if (each === NOT_PLAIN) return false;
-    const isSet = each === 2;
-    const keys = (request.count - 1) / each;
-    if (keys > KEYS_AT_ONCE || (isSet && !operations.takes(keys, bytes))) return false;
-    this.#runner.lastCommand = isSet ? 'mset' : 'mget';
-    const first = this.#gathered.begin(this.#order.begin(), keys);
-    for (let key = 0; key < keys; key++) this.#runPlain(request, 1 + key * each, isSet, 0, first + key);
-    return true;
   }
 
   #run(name: Uint8Array, given: Arguments): boolean {
@@ -369,54 +333,6 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     });
   }
 
-  /** `at` is the index of the key among the arguments; the value of a SET follows it. Hot. */
-  #runPlain(command: RespRequest, at: number, isSet: boolean, ttlMs: number, correlation: number): void {
-    const { bytes, view, starts, lengths } = command;
-    const { operations, lamport } = this.#context;
-    const request = this.#request;
-    this.inflight++;
-    request.target = this;
-    request.opcode = isSet ? Opcode.set : Opcode.get;
-    request.correlation = correlation;
-    request.consistency = isSet ? Consistency.quorum : readLevel(this.#state.isReadOnly);
-    request.ttlMs = ttlMs;
-    request.deadlineMs = operations.deadlineOf(0);
-    // Redis clients send no token, so assume that the client has seen every stamp that this node has.
-    request.token = lamport.current;
-    const { keyValue } = request;
-    keyValue.bytes = bytes;
-    keyValue.view = view;
-    keyValue.keyStart = starts[at];
-    keyValue.keyLength = lengths[at];
-    keyValue.valueStart = isSet ? starts[at + 1] : starts[at] + lengths[at];
-    keyValue.valueLength = isSet ? lengths[at + 1] : 0;
-    operations.run(request);
-  }
-
-  /** Translates the reply frame of a plain command to RESP. Hot. */
-  #answer(bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const number = frameCorrelation(view, start);
-    const flags = frameFlags(view, start);
-    const isSet = frameOpcode(view, start) === Opcode.set;
-    if (!isSet && (flags & Flag.error) === 0) this.#context.lookups.count((flags & Flag.absent) === 0);
-    if (GatheredReplies.isPart(number)) {
-      this.#gathered.take(number, replyOf(bytes, view, start, end));
-      return;
-    }
-    const out = this.#order.outOf(number);
-    const body = start + FRAME_HEADER_BYTES;
-    if ((flags & Flag.error) !== 0) writeError(out, errorText(decodeErrorBody(bytes, view, body, end), isSet));
-    else if (isSet) out.appendText(OK_LINE);
-    else if ((flags & Flag.absent) !== 0) writeNil(out, this.#state.version);
-    else {
-      const valueStart = body + STAMP_BYTES;
-      const length = end - valueStart;
-      const at = beginBulk(out, length);
-      copyBytes(out.bytes, out.view, at, bytes, view, valueStart, length);
-    }
-    this.#order.done(number);
-  }
-
   #ended(level: LogLevel, reason: string): void {
     this.closed = true;
     for (const resolve of this.#pushing.splice(0)) resolve();
@@ -424,14 +340,4 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: this.#state.remote, reason });
     this.#context.onClosed(this);
   }
-}
-
-/** Decodes the reply frame for one key of an MGET or MSET. */
-function replyOf(bytes: Uint8Array, view: DataView, start: number, end: number): Reply {
-  const flags = frameFlags(view, start);
-  const body = start + FRAME_HEADER_BYTES;
-  const isSet = frameOpcode(view, start) === Opcode.set;
-  if ((flags & Flag.error) !== 0) return new RedisError(errorText(decodeErrorBody(bytes, view, body, end), isSet));
-  if (isSet) return OK;
-  return (flags & Flag.absent) !== 0 ? null : Buffer.from(bytes.subarray(body + STAMP_BYTES, end));
 }

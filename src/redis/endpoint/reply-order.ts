@@ -1,7 +1,11 @@
 import { OutgoingBuffer } from '@memdb/protocol';
 
-/** Request numbers must fit into the 32-bit correlation of a frame, so they wrap around. */
-const NUMBER_MASK: number = 2 ** 30 - 1;
+/** Request numbers share the 32-bit correlation of a frame with a few other bits, so they wrap around. */
+export const NUMBER_BITS = 26;
+const NUMBER_MASK: number = 2 ** NUMBER_BITS - 1;
+/** Early replies are moved together when this many more bytes of their buffer are in use than they take. */
+const WASTED_BYTES_MAX = 16_384;
+const NONE = -1;
 
 /**
  * Puts replies into the order of their requests, since quorums answer in any order. The reply that is next goes
@@ -10,8 +14,12 @@ const NUMBER_MASK: number = 2 ** 30 - 1;
 export class ReplyOrder {
   /** The replies that are ready to be sent. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
-  readonly #early: Map<number, Uint8Array> = new Map();
-  readonly #scratch: OutgoingBuffer = new OutgoingBuffer();
+  /** The early replies, and by the low bits of each one's number where it begins and ends. */
+  readonly #early: OutgoingBuffer = new OutgoingBuffer();
+  #places: Int32Array = new Int32Array(0);
+  #earlyCount = 0;
+  /** Where the early reply begins that is being written. */
+  #start = 0;
   /** The number of the request whose reply is next. */
   #due: number;
   #begun: number;
@@ -45,25 +53,67 @@ export class ReplyOrder {
 
   /** The buffer for this request's reply. Write the whole reply at once, then call `done`. Hot. */
   outOf(number: number): OutgoingBuffer {
-    return number === this.#due ? this.out : this.#scratch;
+    this.#start = this.#early.end;
+    return number === this.#due ? this.out : this.#early;
   }
 
   /** Marks the reply as written, and releases the early replies that waited for it. Hot. */
   done(number: number): void {
     if (number !== this.#due) {
-      const reply = this.#scratch.bytes.slice(0, this.#scratch.end);
-      this.#scratch.clearAndShrink();
-      this.#earlyBytes += reply.length;
-      this.#early.set(number, reply);
+      this.#keep(number);
       return;
     }
     this.#due = (number + 1) & NUMBER_MASK;
-    if (this.#early.size === 0) return;
-    for (let reply = this.#early.get(this.#due); reply !== undefined; reply = this.#early.get(this.#due)) {
-      this.out.append(reply);
-      this.#earlyBytes -= reply.length;
-      this.#early.delete(this.#due);
+    if (this.#earlyCount === 0) return;
+    const places = this.#places;
+    const early = this.#early;
+    for (let at = this.#placeOf(this.#due); places[at] !== NONE; at = this.#placeOf(this.#due)) {
+      this.out.appendRange(early.bytes, early.view, places[at], places[at + 1] - places[at]);
+      this.#earlyBytes -= places[at + 1] - places[at];
+      this.#earlyCount--;
+      places[at] = NONE;
       this.#due = (this.#due + 1) & NUMBER_MASK;
+    }
+    if (this.#earlyCount === 0) early.clearAndShrink();
+    else if (early.end > 2 * this.#earlyBytes + WASTED_BYTES_MAX) this.#rearrange();
+  }
+
+  #keep(number: number): void {
+    const { end } = this.#early;
+    const needed = 2 * this.pending;
+    if (needed > this.#places.length) this.#grow(2 ** Math.ceil(Math.log2(needed)));
+    const at = this.#placeOf(number);
+    this.#places[at] = this.#start;
+    this.#places[at + 1] = end;
+    this.#earlyBytes += end - this.#start;
+    this.#earlyCount++;
+  }
+
+  #placeOf(number: number): number {
+    return (2 * number) & (this.#places.length - 1);
+  }
+
+  #grow(length: number): void {
+    const before = this.#places;
+    this.#places = new Int32Array(length).fill(NONE);
+    for (let number = this.#due; number < this.#due + before.length / 2; number++) {
+      const from = (2 * number) & (before.length - 1);
+      this.#places.set(before.subarray(from, from + 2), this.#placeOf(number));
+    }
+  }
+
+  /** Moves the early replies to the front of their buffer. */
+  #rearrange(): void {
+    const places = this.#places;
+    const early = this.#early;
+    const before = early.bytes.slice(0, early.end);
+    early.clearAndShrink();
+    for (let at = 0; at < places.length; at += 2) {
+      if (places[at] === NONE) continue;
+      const reply = before.subarray(places[at], places[at + 1]);
+      places[at] = early.end;
+      early.append(reply);
+      places[at + 1] = early.end;
     }
   }
 }

@@ -11,7 +11,7 @@ import {
   Status,
 } from '../commands/reply.js';
 
-const [CR, LF, ZERO, BULK] = Buffer.from('\r\n0$');
+const [CR, LF, ZERO, BULK, INTEGER] = Buffer.from('\r\n0$:');
 const LINE_END = '\r\n';
 const NIL_2 = '$-1\r\n';
 const NO_LIST_2 = '*-1\r\n';
@@ -74,6 +74,15 @@ export function beginBulk(out: OutgoingBuffer, length: number): number {
   bytes[at + length] = CR;
   bytes[at + length + 1] = LF;
   return at;
+}
+
+/** As `beginBulk`, for the digits of an integer. Hot. */
+export function beginInteger(out: OutgoingBuffer, length: number): number {
+  const start = out.reserve(length + 3);
+  out.bytes[start] = INTEGER;
+  out.bytes[start + length + 1] = CR;
+  out.bytes[start + length + 2] = LF;
+  return start + 1;
 }
 
 function writeBulk(out: OutgoingBuffer, value: Uint8Array): void {

@@ -5,7 +5,6 @@ export interface ComparisonMetrics {
   readonly cycles: Counter;
   readonly differingBuckets: Counter;
   readonly repaired: Counter;
-  readonly purged: Counter;
 }
 
 export function comparisonMetrics(telemetry: Telemetry): ComparisonMetrics {
@@ -16,6 +15,5 @@ export function comparisonMetrics(telemetry: Telemetry): ComparisonMetrics {
       'Buckets that differed from a peer when looked at twice; writes on their way count too.',
     ),
     repaired: telemetry.counter('audit_repaired_total', 'Versions fetched from a peer because they were missing here.'),
-    purged: telemetry.counter('audit_purged_total', 'Tombstones and expired values erased for good.'),
   };
 }

@@ -13,7 +13,6 @@ import {
   Flag,
   FRAME_HEADER_BYTES,
   frameCorrelation,
-  frameCounter,
   frameFlags,
   frameOpcode,
   Opcode,
@@ -41,9 +40,6 @@ export interface PeerComparisonOptions {
   readonly counters: ComparisonMetrics;
   /** Partitions that this node and the peer both own. */
   readonly shared: readonly number[];
-  readonly partitions: number;
-  /** A partition was found equal, and the evidence is noted. */
-  readonly onEqual: (partition: number) => void;
   /** Versions were appended; `returned` when some are this node's own, lost in a crash. */
   readonly onFetched: (returned: boolean) => void;
   readonly self: number;
@@ -53,8 +49,6 @@ export interface PeerComparisonOptions {
 interface RootsAsked {
   readonly correlation: number;
   readonly partitions: readonly number[];
-  /** The end of this node's log when its roots were taken. */
-  readonly lsn: number;
   readonly askedMs: number;
 }
 
@@ -67,13 +61,6 @@ interface RootsAsked {
  * not matter to a repair, since the newest stamp wins in any order.
  */
 export class PeerComparison {
-  /**
-   * By partition: the peer durably had all that this node's log held up to this LSN; 0 for no evidence
-   * (docs/design/copies.md#purging-deletions). A restart or another epoch discards it, with this whole object.
-   */
-  readonly #evidence: Float64Array;
-  /** The highest counter that the peer has shown with an answer. */
-  peerCounter = 0;
   readonly #options: PeerComparisonOptions;
   readonly #repairs: Map<number, PartitionRepair> = new Map();
   /** Partitions that differ and wait for their repair to begin, in order. */
@@ -85,21 +72,11 @@ export class PeerComparison {
 
   constructor(options: PeerComparisonOptions) {
     this.#options = options;
-    this.#evidence = new Float64Array(options.partitions);
-  }
-
-  evidenceOf(partition: number): number {
-    return this.#evidence[partition];
   }
 
   /** Partitions that were found to differ. */
   get differing(): number {
     return this.#repairs.size + this.#waiting.size;
-  }
-
-  /** Whether the peer is connected. */
-  get canCompare(): boolean {
-    return this.#link !== undefined;
   }
 
   open(link: PeerLink): void {
@@ -138,7 +115,7 @@ export class PeerComparison {
       const roots = this.#roots;
       if (roots?.correlation !== correlation) return;
       this.#roots = undefined;
-      if (!failed) this.#onRoots(roots, decodeAuditDiffering(view, body, end), frameCounter(view, start), nowMs);
+      if (!failed) this.#onRoots(roots, decodeAuditDiffering(view, body, end), nowMs);
       return;
     }
     const repair = this.#repairOf(correlation);
@@ -174,13 +151,12 @@ export class PeerComparison {
       return { partition, floor: audit.floorOf(partition), ...audit.rootOf(partition) };
     });
     const correlation = this.#send(link, Opcode.auditRoots, encodeAuditRoots(roots));
-    this.#roots = { correlation, partitions, lsn: store.lastLsn, askedMs: nowMs };
+    this.#roots = { correlation, partitions, askedMs: nowMs };
   }
 
-  #onRoots(roots: RootsAsked, differing: readonly number[], peerCounter: number, nowMs: number): void {
+  #onRoots(roots: RootsAsked, differing: readonly number[], nowMs: number): void {
     const different = new Set(differing);
     const equal = roots.partitions.filter((partition) => !different.has(partition));
-    this.#noteEqual(equal, roots.lsn, peerCounter);
     for (const partition of equal) this.#waiting.delete(partition);
     for (const partition of differing) {
       if (roots.partitions.includes(partition) && !this.#repairs.has(partition)) this.#waiting.add(partition);
@@ -190,18 +166,6 @@ export class PeerComparison {
       this.#waiting.delete(partition);
       this.#repairs.set(partition, new PartitionRepair(partition, nowMs + AUDIT_RECHECK_MS));
     }
-  }
-
-  /** The peer has synced these equal partitions. That becomes evidence once this node has synced too. */
-  #noteEqual(partitions: readonly number[], lsn: number, peerCounter: number): void {
-    const { store, onEqual } = this.#options;
-    this.peerCounter = Math.max(this.peerCounter, peerCounter);
-    store.whenSynced(() => {
-      for (const partition of partitions) {
-        this.#evidence[partition] = Math.max(this.#evidence[partition], lsn);
-        onEqual(partition);
-      }
-    });
   }
 
   #askTable(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
@@ -217,8 +181,6 @@ export class PeerComparison {
     const differing = repair.compare(store.audit.tableOf(partition, theirs.floor), theirs.table);
     if (differing === 0) {
       this.#repairs.delete(partition);
-      const lsn = Math.min(store.lastLsn, store.audit.comparableLsn);
-      this.#noteEqual([partition], lsn, frameCounter(view, start));
       return;
     }
     counters.differingBuckets.value += differing;
@@ -243,8 +205,8 @@ export class PeerComparison {
 
   #onList(link: PeerLink, repair: PartitionRepair, view: DataView, body: number, end: number, nowMs: number): void {
     const { audit } = this.#options.store;
-    const { versions, bucket } = decodeAuditList(view, body, end);
-    const own = audit.list(repair.partition, bucket, AUDIT_LIST_MAX);
+    const { versions, bucket, floor } = decodeAuditList(view, body, end);
+    const own = audit.list(repair.partition, bucket, AUDIT_LIST_MAX, floor);
     repair.missing = missingVersions(own, versions, audit.floorOf(repair.partition));
     this.#fetch(link, repair, nowMs);
   }

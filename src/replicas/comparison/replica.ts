@@ -20,8 +20,8 @@ import type { Store } from '../../storage/store.js';
 /**
  * Answers the requests with which peers compare: roots, tables, lists and records (docs/design/copies.md#comparison).
  *
- * Invariant: an answer leaves only after the log is synced, whatever `storage.durability` is, because tombstones are
- * purged on the strength of it.
+ * Invariant: an answer leaves only after the log is synced, whatever `storage.durability` is, because partitions
+ * are handed over on the strength of it.
  */
 export class ComparisonReplica {
   readonly #store: Store;
@@ -68,10 +68,10 @@ export class ComparisonReplica {
         return encodeAuditTable({ partition, floor: audit.floorOf(partition), table });
       }
       case Opcode.auditList: {
-        const { partition, bucket } = decodeAuditListRequest(view, body, end);
+        const { partition, floor, bucket } = decodeAuditListRequest(view, body, end);
         this.#check(partition, body);
         if (bucket >= AUDIT_BUCKETS) throw new ProtocolError('bad-request', body, `auditList of bucket ${bucket}`);
-        const versions = audit.list(partition, bucket, AUDIT_LIST_MAX);
+        const versions = audit.list(partition, bucket, AUDIT_LIST_MAX, floor);
         return encodeAuditList({ partition, floor: audit.floorOf(partition), bucket, versions });
       }
       default: {

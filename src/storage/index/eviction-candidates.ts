@@ -1,4 +1,5 @@
-import { RECORD_HEADER_BYTES, RecordKind, recordCounter, recordKeyLength, recordNode } from '../../model/record.js';
+import { RecordKind } from '../../model/record.js';
+import { recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
@@ -13,20 +14,19 @@ export class EvictionCandidates {
   slot = 0;
   segment: Segment | undefined;
   hash = 0;
-  keyStart = 0;
-  keyLength = 0;
-  counter = 0;
-  node = 0;
-  lsn = 0;
+  offset = 0;
+  /** Whether serial keys are evicted too. */
+  readonly takesSerial: boolean;
 
-  constructor(directory: KeyDirectory) {
+  constructor(directory: KeyDirectory, takesSerial: boolean) {
     this.#directory = directory;
+    this.takesSerial = takesSerial;
   }
 
-  /** The keys that may be evicted: those with a plain value. */
+  /** The keys that may be evicted. */
   get keys(): number {
     const { keys, serialKeys, serialTombstones } = this.#directory;
-    return keys - (serialKeys - serialTombstones);
+    return this.takesSerial ? keys : keys - (serialKeys - serialTombstones);
   }
 
   /** Bytes that only eviction can free: live records and the index. */
@@ -61,17 +61,17 @@ export class EvictionCandidates {
       const { view } = segment;
       // A flipped bit would delete another key, on every owner.
       verifyRecord(segment, offset);
-      if (segment.kindAt(offset) !== RecordKind.value) {
+      const kind = segment.kindAt(offset);
+      if (
+        kind !== RecordKind.value &&
+        !(this.takesSerial && kind === RecordKind.serial && recordHasValue(view, offset))
+      ) {
         index.passOver(partition);
         continue;
       }
       this.segment = segment;
       this.hash = index.handHash(partition);
-      this.keyStart = offset + RECORD_HEADER_BYTES;
-      this.keyLength = recordKeyLength(view, offset);
-      this.counter = recordCounter(view, offset);
-      this.node = recordNode(view, offset);
-      this.lsn = segment.lsnAt(offset);
+      this.offset = offset;
       return true;
     }
     return false;

@@ -1,31 +1,75 @@
-import { isExpired } from '../../model/record.js';
+import { EXPIRED_LONG_BYTES } from '../../model/limits.js';
+import { goneAtMs } from '../../model/serial-record.js';
+import type { Segment } from '../log/segment.js';
 import { IndexWalk } from './index-walk.js';
 import type { KeyDirectory } from './key-directory.js';
 
-/**
- * Counts expired values for a metric, one slice of the index at a time. Such values already read as absent; purging
- * frees their memory.
- */
+/** The record of an expired value; it is not verified. */
+export interface ExpiredRecord {
+  readonly segment: Segment;
+  readonly offset: number;
+}
+
+/** The weight that a step of the walk leaves to all earlier ones. */
+const EARLIER_WEIGHT = 0.6;
+
+/** Finds expired values, one slice of the index at a time. They already read as absent, but still take memory. */
 export class ExpiredKeys {
   readonly #directory: KeyDirectory;
   readonly #walk: IndexWalk;
-  /** The result of the last complete pass. */
+  /** The number that the last complete pass has found. */
   count = 0;
   #counted = 0;
+  #nowMs = 0;
+  /** Of the recent steps: the keys that they have passed, and the bytes of the short and the long expired records. */
+  #keys = 0;
+  #shortBytes = 0;
+  #longBytes = 0;
 
   constructor(directory: KeyDirectory) {
     this.#directory = directory;
-    this.#walk = new IndexWalk(directory.index, (partition) => directory.versions.mortal[partition] === 0);
+    const { index, versions } = directory;
+    this.#walk = new IndexWalk(index, (partition) => {
+      const hasNone = versions.mortal[partition] === 0 || versions.firstGoneMs[partition] > this.#nowMs;
+      if (hasNone) this.#keys += index.countOf(partition);
+      return hasNone;
+    });
   }
 
-  /** Looks at about `slots` slots; `nowMs` is the wall clock. 100 ns for each key that is not in the cache. */
-  step(slots: number, nowMs: number): void {
+  /** An estimate of the bytes of all expired records, or with `onlyLong` of those above `EXPIRED_LONG_BYTES`. */
+  bytes(onlyLong: boolean): number {
+    const { keys, tombstones } = this.#directory;
+    const sampled = this.#longBytes + (onlyLong ? 0 : this.#shortBytes);
+    return this.#keys < 1 ? 0 : (sampled / this.#keys) * (keys + tombstones);
+  }
+
+  /**
+   * Looks at about `slots` slots, and returns the expired records that are `wanted`; `nowMs` is the wall clock. 100 ns
+   * for each key that is not in the cache.
+   */
+  step(slots: number, nowMs: number, wanted: (segment: Segment, offset: number) => boolean): ExpiredRecord[] {
     const { segments } = this.#directory;
+    const found: ExpiredRecord[] = [];
+    this.#nowMs = nowMs;
+    this.#keys *= EARLIER_WEIGHT;
+    this.#shortBytes *= EARLIER_WEIGHT;
+    this.#longBytes *= EARLIER_WEIGHT;
     const isComplete = this.#walk.step(slots, (_mixed, location) => {
-      if (isExpired(segments.segmentAt(location).view, segments.offsetAt(location), nowMs)) this.#counted++;
+      const segment = segments.segmentAt(location);
+      const offset = segments.offsetAt(location);
+      const goneMs = goneAtMs(segment.kindAt(offset), segment.view, offset);
+      this.#keys++;
+      if (goneMs <= 0 || goneMs > nowMs) return;
+      this.#counted++;
+      const bytes = segment.sizeAt(offset);
+      if (bytes > EXPIRED_LONG_BYTES) this.#longBytes += bytes;
+      else this.#shortBytes += bytes;
+      if (wanted(segment, offset)) found.push({ segment, offset });
     });
-    if (!isComplete) return;
-    this.count = this.#counted;
-    this.#counted = 0;
+    if (isComplete) {
+      this.count = this.#counted;
+      this.#counted = 0;
+    }
+    return found;
   }
 }

@@ -1,29 +1,29 @@
-import { compareStamps, readCounter, stampCounter, stampNode, viewOf, writeCounter, writeStamp } from '@memdb/protocol';
 import {
-  isConsensus,
-  kindOf,
-  RecordKind,
-  recordCounter,
-  recordExpiresAtMs,
-  recordKindLength,
-  recordNode,
-} from '../../model/record.js';
+  BodyReader,
+  BodyWriter,
+  compareStamps,
+  readWireFloor,
+  type SerialFloor,
+  viewOf,
+  type WireFloor,
+  writeWireFloor,
+} from '@memdb/protocol';
 
 /**
- * The purge watermark of a partition (docs/design/copies.md#purging-deletions). Tombstones with a stamp at or below it
- * are erased, and so are values with such a stamp that expired by `cutoffMs` (Unix time).
+ * The purge watermark of a partition (docs/design/copies.md#purging-deletions). `model/purge-rules.ts` says which
+ * records it erases.
  */
-export interface Floor {
-  readonly counter: number;
-  readonly node: number;
-  readonly cutoffMs: number;
-}
+export type Floor = WireFloor;
 
 export const NO_FLOOR: Floor = { counter: 0, node: 0, cutoffMs: 0 };
 
 const PREFIX = 'floor/';
-/** A stamp, u64 cutoff, u64 LSN. */
-const FLOOR_META_BYTES = 28;
+
+/**
+ * The meta record that precedes the first purge of serial keys. Behind it, a plain version replaces an earlier serial
+ * state of its key, since that one was purged. Before it, version 0.1.0 may have logged such a version and refused it.
+ */
+export const SERIAL_PURGES_META = 'serial-purges';
 
 /** A floor as the log keeps it. */
 export interface KeptFloor extends Floor {
@@ -34,12 +34,17 @@ export interface KeptFloor extends Floor {
   readonly lsn: number;
 }
 
+const NEVER_PURGED: KeptFloor = { ...NO_FLOOR, lsn: 0 };
+
 /** The floors of all partitions. They only rise. */
 export class Floors {
   /** By partition. Read on every miss and insertion: hot. */
   counters: Float64Array = new Float64Array(0);
   nodes: Uint16Array = new Uint16Array(0);
-  cutoffs: Float64Array = new Float64Array(0);
+  /** `Floor.serial`, or 0. */
+  serialCounters: Float64Array = new Float64Array(0);
+  forgotten: Float64Array = new Float64Array(0);
+  #floors: KeptFloor[] = [];
   /** The highest counter of any floor. A stamp above it needs no check against its partition. */
   highestCounter = 0;
   /** No purge has erased a record above this LSN. */
@@ -48,34 +53,35 @@ export class Floors {
   reset(partitions: number): void {
     this.counters = new Float64Array(partitions);
     this.nodes = new Uint16Array(partitions);
-    this.cutoffs = new Float64Array(partitions);
+    this.serialCounters = new Float64Array(partitions);
+    this.forgotten = new Float64Array(partitions);
+    this.#floors = new Array(partitions).fill(NEVER_PURGED);
     this.highestCounter = 0;
   }
 
-  of(partition: number): Floor {
-    return {
-      counter: this.counters[partition],
-      node: this.nodes[partition],
-      cutoffMs: this.cutoffs[partition],
-    };
+  of(partition: number): KeptFloor {
+    return this.#floors[partition];
   }
 
   /** The caller writes the meta record. Throws if the floor would fall. */
   raise(partition: number, floor: KeptFloor): void {
-    const own = compareStamps(floor.counter, floor.node, this.counters[partition], this.nodes[partition]);
-    if (own < 0 || floor.cutoffMs < this.cutoffs[partition]) throw new Error(`floor of partition ${partition} falls`);
-    this.counters[partition] = floor.counter;
+    if (risesAbove(this.of(partition), floor)) throw new Error(`floor of partition ${partition} falls`);
+    this.#set(partition, floor);
     this.highestCounter = Math.max(this.highestCounter, floor.counter);
     this.highestLsn = Math.max(this.highestLsn, floor.lsn);
-    this.nodes[partition] = floor.node;
-    this.cutoffs[partition] = floor.cutoffMs;
   }
 
   /** The partition was dropped, and its floor with it. */
   forget(partition: number): void {
-    this.counters[partition] = 0;
-    this.nodes[partition] = 0;
-    this.cutoffs[partition] = 0;
+    this.#set(partition, NEVER_PURGED);
+  }
+
+  #set(partition: number, floor: KeptFloor): void {
+    this.#floors[partition] = floor;
+    this.counters[partition] = floor.counter;
+    this.nodes[partition] = floor.node;
+    this.serialCounters[partition] = floor.serial?.counter ?? 0;
+    this.forgotten[partition] = floor.serial?.forgotten ?? 0;
   }
 
   /** Whether the stamp is at or below the partition's floor. Hot. */
@@ -85,14 +91,27 @@ export class Floors {
   }
 }
 
-/** Whether a floor purges the version at `view[offset]`: a tombstone, or a value whose deadline has passed. */
-export function isRecordPurgedBy(floor: Floor, view: DataView, offset: number): boolean {
-  if (compareStamps(recordCounter(view, offset), recordNode(view, offset), floor.counter, floor.node) > 0) return false;
-  const kind = kindOf(recordKindLength(view, offset));
-  if (kind === RecordKind.tombstone) return true;
-  if (isConsensus(kind)) return false;
-  const expiresAtMs = recordExpiresAtMs(view, offset);
-  return expiresAtMs !== 0 && expiresAtMs <= floor.cutoffMs;
+/** The lowest floor that is at or above both. */
+export function higherFloor(one: Floor, other: Floor): Floor {
+  const { counter, node } = compareStamps(one.counter, one.node, other.counter, other.node) >= 0 ? one : other;
+  const floor = { counter, node, cutoffMs: Math.max(one.cutoffMs, other.cutoffMs) };
+  const serial = higherSerial(one.serial, other.serial);
+  return serial === undefined ? floor : { ...floor, serial };
+}
+
+function higherSerial(one: SerialFloor | undefined, other: SerialFloor | undefined): SerialFloor | undefined {
+  if (one === undefined || other === undefined) return one ?? other;
+  return { counter: Math.max(one.counter, other.counter), forgotten: Math.max(one.forgotten, other.forgotten) };
+}
+
+/** Whether `one` is above `other` in any respect. */
+export function risesAbove(one: Floor, other: Floor): boolean {
+  return (
+    compareStamps(one.counter, one.node, other.counter, other.node) > 0 ||
+    one.cutoffMs > other.cutoffMs ||
+    (one.serial?.counter ?? 0) > (other.serial?.counter ?? 0) ||
+    (one.serial?.forgotten ?? 0) > (other.serial?.forgotten ?? 0)
+  );
 }
 
 /** Name of the meta record that holds a partition's floor. */
@@ -105,22 +124,15 @@ export function partitionOfFloorMeta(name: string): number | undefined {
   return name.startsWith(PREFIX) ? Number(name.slice(PREFIX.length)) : undefined;
 }
 
+/** The floor as nodes send it, then its LSN. */
 export function encodeFloor(floor: KeptFloor): Uint8Array {
-  const bytes = new Uint8Array(FLOOR_META_BYTES);
-  const view = new DataView(bytes.buffer);
-  writeStamp(view, 0, floor.counter, floor.node);
-  writeCounter(view, 12, floor.cutoffMs);
-  writeCounter(view, 20, floor.lsn);
-  return bytes;
+  return writeWireFloor(new BodyWriter(), floor).u64(floor.lsn).finish();
 }
 
 export function decodeFloor(bytes: Uint8Array): KeptFloor {
-  if (bytes.length !== FLOOR_META_BYTES) throw new Error(`a floor of ${bytes.length} bytes is not understood`);
   const view = viewOf(bytes);
-  return {
-    counter: stampCounter(view, 0),
-    node: stampNode(view, 0),
-    cutoffMs: readCounter(view, 12),
-    lsn: readCounter(view, 20),
-  };
+  const body = new BodyReader('purge watermark', bytes, view, 0, bytes.length);
+  const floor = { ...readWireFloor(body, view), lsn: body.u64('LSN') };
+  body.finish();
+  return floor;
 }

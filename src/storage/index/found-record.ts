@@ -1,4 +1,4 @@
-import { SerialContent, serialContent, serialExpiresAtMs, serialStamp, serialValueOffset } from '@memdb/protocol';
+import { APPLIED_OPERATION_BYTES, SerialContent, SerialHead } from '@memdb/protocol';
 import {
   expiryBytes,
   isConsensus,
@@ -12,6 +12,7 @@ import {
   recordLsnLow,
   recordNode,
 } from '../../model/record.js';
+import { readHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { Floors } from './floors.js';
@@ -26,6 +27,9 @@ export class FoundRecord {
   kind = 0;
   /** The key is serial. The other fields then describe its content as if it were a plain version. */
   serial = false;
+  /** The state of a serial key, and where its operations begin. */
+  readonly head: SerialHead = new SerialHead();
+  operationsStart = 0;
   keyStart = 0;
   keyLength = 0;
   valueStart = 0;
@@ -72,20 +76,20 @@ export class FoundRecord {
     this.counter = recordCounter(view, offset);
     this.node = recordNode(view, offset);
     this.lsn = segment.lsnOf(recordLsnLow(view, offset));
-    if (isConsensus(this.kind)) this.#readSerial(view, offset + RECORD_HEADER_BYTES + keyLength);
+    if (isConsensus(this.kind)) this.#readSerial(view, offset);
   }
 
   /** Replaces kind, value and stamp by those of the serial state's content. No value counts as a tombstone. */
-  #readSerial(view: DataView, body: number): void {
+  #readSerial(view: DataView, offset: number): void {
+    const { head } = this;
     this.serial = true;
     const end = this.valueStart + this.valueLength;
-    const hasValue = serialContent(view, body) === SerialContent.value;
-    this.kind = hasValue ? RecordKind.value : RecordKind.tombstone;
-    this.valueStart = Math.min(end, body + serialValueOffset(view, body));
+    this.operationsStart = readHead(head, view, offset);
+    this.kind = head.content === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
+    this.valueStart = Math.min(end, this.operationsStart + head.operations * APPLIED_OPERATION_BYTES);
     this.valueLength = end - this.valueStart;
-    this.expiresAtMs = serialExpiresAtMs(view, body);
-    const stamp = serialStamp(view, body, this.counter, this.node);
-    this.counter = stamp.counter;
-    this.node = stamp.node;
+    this.expiresAtMs = head.expiresAtMs;
+    this.counter = head.stampCounter;
+    this.node = head.stampNode;
   }
 }

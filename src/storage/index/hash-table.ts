@@ -125,16 +125,11 @@ export class KeyIndex {
     if (tracked) this.trackUse();
   }
 
-  /** Gives the memory of a partition's table back when nothing is left in it. */
+  /** Gives memory back if a partition's table is empty, or less than a quarter as full as it may be. */
   shrink(partition: number): void {
-    if (this.#counts[partition] !== 0) return;
-    const before = this.#tables[partition].length >>> 1;
-    const capacity = Math.min(before, Math.round(SLOTS_FIRST * GROWTH ** ((partition * GOLDEN) % 1)));
-    this.#tables[partition] = new Int32Array(capacity * 2);
-    this.bytes -= (before - capacity) * SLOT_BYTES;
-    if (this.#uses === undefined) return;
-    this.#uses[partition] = new Uint8Array(capacity);
-    this.bytes -= before - capacity;
+    const least = Math.round(SLOTS_FIRST * GROWTH ** ((partition * GOLDEN) % 1));
+    const capacity = Math.max(least, Math.ceil((2 * this.#counts[partition]) / LOAD_MAX));
+    if (capacity * (this.#counts[partition] === 0 ? 1 : 2) < this.slotsOf(partition)) this.#resize(partition, capacity);
   }
 
   /**
@@ -269,7 +264,7 @@ export class KeyIndex {
     slots[this.#foundSlot + 1] = location;
     if (this.#uses !== undefined) this.#uses[partition][this.#foundSlot >>> 1] = USE.written;
     const count = ++this.#counts[partition];
-    if (count > (slots.length >>> 1) * LOAD_MAX) this.#grow(partition);
+    if (count > (slots.length >>> 1) * LOAD_MAX) this.#resize(partition, Math.ceil((slots.length >>> 1) * GROWTH));
   }
 
   /** Gives the key that `find` has just found another location. */
@@ -428,9 +423,8 @@ export class KeyIndex {
     );
   }
 
-  #grow(partition: number): void {
+  #resize(partition: number, capacity: number): void {
     const old = this.#tables[partition];
-    const capacity = Math.ceil((old.length >>> 1) * GROWTH);
     const end = capacity * 2;
     const slots = new Int32Array(end);
     const oldUses = this.#uses?.[partition];

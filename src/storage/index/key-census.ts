@@ -97,7 +97,7 @@ export class KeyCensus {
     const { index, segments, versions } = this.#directory;
     const held: number[] = [];
     for (let partition = 0; partition < index.partitions; partition++) {
-      if (versions.mortal[partition] + versions.serial[partition] !== 0) held.push(partition);
+      if (versions.mortal[partition] !== 0) held.push(partition);
     }
     const stride = Math.ceil(held.length / SAMPLE_PARTITIONS_MAX);
     const slots = Math.ceil((SAMPLE_SLOTS * stride) / held.length);

@@ -1,5 +1,6 @@
-import { compareStamps, Namespace, serialPromised } from '@memdb/protocol';
+import { compareStamps, Namespace } from '@memdb/protocol';
 import { recordHash } from '../../model/counter-entry.js';
+import { isRecordErasedBy, isRecordPurgedBy } from '../../model/purge-rules.js';
 import {
   isConsensus,
   isData,
@@ -15,11 +16,11 @@ import {
   recordKindLength,
   recordNode,
 } from '../../model/record.js';
-import { compareSerialRecords, recordHasValue, serialBodyAt } from '../../model/serial-record.js';
+import { goneAtMs, headAt, LASTING, recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
-import { Floors, isRecordPurgedBy, type KeptFloor } from './floors.js';
+import { Floors, type KeptFloor, SERIAL_PURGES_META } from './floors.js';
 import { KeyIndex } from './hash-table.js';
 import { KeyCensus } from './key-census.js';
 import { MetaRecords } from './meta-records.js';
@@ -36,8 +37,8 @@ export const Verdict = { newest: 0, duplicate: 1, superseded: 2 } as const;
 export const Fate = { drop: 0, move: 1, carry: 2 } as const;
 
 /**
- * Tracks the newest record of each key and meta name, in whatever order records were appended. Also counts the live
- * bytes of each segment, for compaction.
+ * Tracks the newest record of each key and meta name, and counts the live bytes of each segment, for compaction. Among
+ * plain versions the stamp decides, in whatever order they were appended. An acceptor's state replaces what came before.
  */
 export class KeyDirectory {
   readonly segments: SegmentTable;
@@ -52,7 +53,7 @@ export class KeyDirectory {
   hashSeed: number;
   keys = 0;
   tombstones = 0;
-  /** Serial keys in the index, and how many of them have no value. Those are never purged. */
+  /** Serial keys in the index, and how many of them have no value. */
   serialKeys = 0;
   serialTombstones = 0;
   /** Entries of counters, and their registers. */
@@ -109,38 +110,37 @@ export class KeyDirectory {
   /** Enters the version or counter entry at `offset` into the index if it is the newest. Returns a `Verdict`. Hot. */
   admit(segment: Segment, offset: number, hash: number): number {
     const { view } = segment;
+    let verdict = this.judge(view, offset, hash);
+    if (isConsensus(kindOf(recordKindLength(view, offset)))) verdict = Verdict.newest;
+    else if (verdict !== Verdict.newest && this.heldSerial && this.metas.lsnOf(SERIAL_PURGES_META) !== 0) {
+      verdict = Verdict.newest;
+    }
+    if (verdict === Verdict.newest) this.admitFound(segment, offset, hash);
+    else this.#noteRefused(segment, offset);
+    return verdict;
+  }
+
+  /** As `admit`, for a record that replaces whatever the last search has found for its key. Hot. */
+  admitFound(segment: Segment, offset: number, hash: number): void {
+    const { index, segments } = this;
+    const { view } = segment;
     const kindLength = recordKindLength(view, offset);
     const kind = kindOf(kindLength);
-    const bytes = paddedRecordBytes(lengthOf(kindLength));
-    const counter = recordCounter(view, offset);
+    // After a restart the node's clock must be above every ballot that it promised.
+    const promised = isConsensus(kind) ? headAt(view, offset).promisedCounter : 0;
+    const counter = Math.max(promised, recordCounter(view, offset));
     if (counter > this.highestCounter) this.highestCounter = counter;
-    if (isConsensus(kind)) this.#notePromise(view, offset);
-    const keyStart = offset + RECORD_HEADER_BYTES;
-    const held = this.index.find(hash, view, keyStart, recordKeyLength(view, offset), namespaceOf(kind));
-    const partition = this.index.foundPartition;
-    if (held === 0) {
-      if (counter <= this.floors.highestCounter && this.#isBelowFloor(partition, view, offset)) {
-        this.#noteRefused(segment, offset);
-        return this.#belowFloor(partition);
-      }
-      this.index.insertFound(this.segments.locationOf(segment, offset));
-    } else {
-      const heldSegment = this.segments.segmentAt(held);
-      const heldOffset = this.segments.offsetAt(held);
-      const verdict = this.#compareOwn(heldSegment.view, heldOffset, view, offset);
-      if (verdict !== Verdict.newest) {
-        this.#held = held;
-        this.#noteRefused(segment, offset);
-        return verdict;
-      }
-      this.index.replaceFound(this.segments.locationOf(segment, offset));
-      this.index.noteWritten(kind !== RecordKind.tombstone);
-      this.#retire(heldSegment, heldOffset, partition, hash);
+    const partition = index.foundPartition;
+    const held = index.foundFor(hash);
+    if (held === 0) index.insertFound(segments.locationOf(segment, offset));
+    else {
+      index.replaceFound(segments.locationOf(segment, offset));
+      index.noteWritten(kind !== RecordKind.tombstone);
+      this.#retire(segments.segmentAt(held), segments.offsetAt(held), partition, hash);
       if (this.#isBelowFloor(partition, view, offset)) this.versions.late[partition] = 1;
     }
     this.#enter(partition, hash, kind, view, offset);
-    segment.gainLive(offset, bytes);
-    return Verdict.newest;
+    segment.gainLive(offset, paddedRecordBytes(lengthOf(kindLength)));
   }
 
   /**
@@ -188,7 +188,7 @@ export class KeyDirectory {
     return location;
   }
 
-  /** The `Verdict` that `admit` would give a peer's record at `view[offset]`. Hot. */
+  /** Searches the key of the record at `view[offset]`, and compares their stamps. Returns a `Verdict`. Hot. */
   judge(view: DataView, offset: number, hash: number): number {
     const kind = kindOf(recordKindLength(view, offset));
     const keyStart = offset + RECORD_HEADER_BYTES;
@@ -224,13 +224,14 @@ export class KeyDirectory {
     const hash = this.hashAt(segment, offset);
     if (this.index.findLocation(hash, this.segments.locationOf(segment, offset))) return Fate.move;
     // The common case, decided without a look at the newer version.
-    if (kind !== RecordKind.tombstone && recordFlags(view, offset) === 0) return Fate.drop;
+    if (goneAtMs(kind, view, offset) === LASTING) return Fate.drop;
     const keyStart = offset + RECORD_HEADER_BYTES;
     if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), Namespace.key) !== 0) return Fate.drop;
     // Recovery discards a dropped partition's records anyway, with all older versions.
     if (segment.lsnAt(offset) <= this.dropped[this.index.foundPartition]) return Fate.drop;
     if (kind === RecordKind.tombstone) return Fate.carry;
-    // An expired value that was purged hides older versions too. One that no floor covers must not come back itself.
+    // An expired value or serial state that was purged hides older versions too. One that no floor covers must not come
+    // back itself.
     return isRecordPurgedBy(this.floors.of(this.index.foundPartition), view, offset) ? Fate.carry : Fate.drop;
   }
 
@@ -287,16 +288,29 @@ export class KeyDirectory {
     this.versions.late[partition] = 0;
     if (this.versions.mortal[partition] === 0) return 0;
     const { segments } = this;
-    const purged: { readonly hash: number; readonly location: number }[] = [];
+    const hashes: number[] = [];
+    const locations: number[] = [];
+    let firstGoneMs = Number.POSITIVE_INFINITY;
     this.index.each(partition, (hash, location) => {
       const segment = segments.segmentAt(location);
+      const { view } = segment;
       const offset = segments.offsetAt(location);
-      if (!isRecordPurgedBy(floor, segment.view, offset)) return;
-      if (segment.lsnAt(offset) <= floor.lsn) purged.push({ hash, location });
-      else this.versions.late[partition] = 1;
+      const goneMs = goneAtMs(segment.kindAt(offset), view, offset);
+      if (goneMs === LASTING) return;
+      if (segment.lsnAt(offset) <= floor.lsn && isRecordErasedBy(floor, view, offset)) {
+        // A flipped bit may make a value look expired.
+        verifyRecord(segment, offset);
+        hashes.push(hash | 0);
+        locations.push(location);
+        return;
+      }
+      if (goneMs < firstGoneMs) firstGoneMs = goneMs;
+      if (isRecordPurgedBy(floor, view, offset)) this.versions.late[partition] = 1;
     });
-    for (const { hash, location } of purged) this.erase(hash, location);
-    return purged.length;
+    for (let at = 0; at < hashes.length; at++) this.erase(hashes[at] >>> 0, locations[at]);
+    this.versions.firstGoneMs[partition] = firstGoneMs;
+    this.index.shrink(partition);
+    return hashes.length;
   }
 
   /** The record at `offset` was copied although the index does not point to it. */
@@ -322,17 +336,6 @@ export class KeyDirectory {
     this.index.eachOfHash(hash, (location) => {
       verifyRecord(segments.segmentAt(location), segments.offsetAt(location));
     });
-  }
-
-  /** As `#compare`, for two records of this log, which may both be states of this node's acceptor. */
-  #compareOwn(heldView: DataView, heldOffset: number, view: DataView, offset: number): number {
-    const kind = kindOf(recordKindLength(view, offset));
-    if (!isConsensus(kind) || !isConsensus(kindOf(recordKindLength(heldView, heldOffset)))) {
-      return this.#compare(heldView, heldOffset, view, offset);
-    }
-    const order = compareSerialRecords(view, offset, heldView, heldOffset);
-    if (order > 0) return Verdict.newest;
-    return order === 0 ? Verdict.duplicate : Verdict.superseded;
   }
 
   #compare(heldView: DataView, heldOffset: number, view: DataView, offset: number): number {
@@ -367,15 +370,9 @@ export class KeyDirectory {
     return Verdict.superseded;
   }
 
-  /** After a restart the node's clock must be above every ballot that it promised. */
-  #notePromise(view: DataView, offset: number): void {
-    const counter = recordCounter(view, offset);
-    const promised = serialPromised(view, serialBodyAt(view, offset), counter, recordNode(view, offset)).counter;
-    if (promised > this.highestCounter) this.highestCounter = promised;
-  }
-
   /** Notes for compaction that the record was already superseded when it was appended. */
   #noteRefused(segment: Segment, offset: number): void {
+    this.highestCounter = Math.max(this.highestCounter, recordCounter(segment.view, offset));
     if (segment.kindAt(offset) !== RecordKind.tombstone) segment.late = true;
     this.#noteHiding(segment, offset, 1);
   }
@@ -388,7 +385,7 @@ export class KeyDirectory {
     if (kind === RecordKind.meta) return;
     const bytes = by * paddedRecordBytes(lengthOf(kindLength));
     if (kind === RecordKind.tombstone) segment.tombstoneBytes += bytes;
-    else if (recordFlags(view, offset) !== 0) segment.expiringBytes += bytes;
+    else if (goneAtMs(kind, view, offset) !== LASTING) segment.expiringBytes += bytes;
   }
 
   /** Accounts for a record that entered the index. */
@@ -407,7 +404,7 @@ export class KeyDirectory {
     segment.loseLive(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
   }
 
-  /** Floors apply neither to serial states nor to counters, which are never deleted. */
+  /** Only for plain versions: an acceptor judges serial states, and counters are never deleted. */
   #isBelowFloor(partition: number, view: DataView, offset: number): boolean {
     if (kindOf(recordKindLength(view, offset)) >= RecordKind.serial) return false;
     return this.floors.covers(partition, recordCounter(view, offset), recordNode(view, offset));

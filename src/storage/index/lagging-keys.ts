@@ -9,7 +9,7 @@ export interface LaggingKey {
   readonly namespace: number;
   readonly key: Uint8Array;
   readonly hash: number;
-  /** The refused copy. */
+  /** The refused copy. For a bare promise it is a state in that ballot, which never came. */
   readonly refused: Holding;
 }
 

@@ -19,7 +19,7 @@ export function missingVersions<V extends AuditVersion>(
   for (const [hash, versions] of theirsByHash) {
     const held = ownByHash.get(hash) ?? [];
     for (const version of versions) {
-      // Floors apply neither to counters nor to serial keys.
+      // Floors do not apply to counters, and lists leave out the serial states that they cover.
       const covered =
         version.kind < RecordKind.serial &&
         compareStamps(version.counter, version.node, floor.counter, floor.node) <= 0;

@@ -1,4 +1,5 @@
-import { RecordKind, recordFlags } from '../../model/record.js';
+import { RecordKind } from '../../model/record.js';
+import { goneAtMs, LASTING } from '../../model/serial-record.js';
 
 /** Buckets of a partition: 512 bytes of tables each, 128 KiB for 256 partitions; 60 keys a bucket at a million keys. */
 export const AUDIT_BUCKETS = 64;
@@ -18,8 +19,12 @@ const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
 export class VersionTable {
   /** By partition × bucket × word. */
   words: Int32Array = new Int32Array(0);
-  /** By partition: the number of tombstones and expiring values, which may be purged one day. */
+  /** By partition: the number of deleted and expiring keys, which may be purged one day. */
   mortal: Int32Array = new Int32Array(0);
+  /** By partition: none of them is gone before this time, in Unix milliseconds. A survey for a purge renews it. */
+  firstGoneMs: Float64Array = new Float64Array(0);
+  /** How many deleted and expiring versions were admitted since the start. */
+  mortalsAdded = 0;
   /** By partition: serial keys. */
   serial: Int32Array = new Int32Array(0);
   /** By partition: counter entries, and counter registers. */
@@ -31,6 +36,7 @@ export class VersionTable {
   reset(partitions: number): void {
     this.words = new Int32Array(partitions * AUDIT_TABLE_WORDS);
     this.mortal = new Int32Array(partitions);
+    this.firstGoneMs = new Float64Array(partitions).fill(Number.POSITIVE_INFINITY);
     this.serial = new Int32Array(partitions);
     this.entries = new Int32Array(partitions);
     this.registers = new Int32Array(partitions);
@@ -63,12 +69,49 @@ export class VersionTable {
 
   #change(partition: number, hash: number, kind: number, view: DataView, offset: number, by: number): void {
     toggle(this.words, partition * AUDIT_TABLE_WORDS, hash, kind, view, offset);
-    if (kind < RecordKind.serial) {
-      if (kind === RecordKind.tombstone || recordFlags(view, offset) !== 0) this.mortal[partition] += by;
-    } else if (kind === RecordKind.serial) this.serial[partition] += by;
+    const goneMs = goneAtMs(kind, view, offset);
+    if (goneMs !== LASTING) {
+      this.mortal[partition] += by;
+      if (by === 1) this.mortalsAdded++;
+      if (by === 1 && goneMs < this.firstGoneMs[partition]) this.firstGoneMs[partition] = goneMs;
+    }
+    if (kind === RecordKind.serial) this.serial[partition] += by;
     else if (kind === RecordKind.counterEntry) this.entries[partition] += by;
     else if (kind === RecordKind.register) this.registers[partition] += by;
   }
+}
+
+/** A set of the 64 buckets, as bits. */
+export interface Buckets {
+  readonly low: number;
+  readonly high: number;
+}
+
+export const ALL_BUCKETS: Buckets = { low: 0xffffffff, high: 0xffffffff };
+
+export function hasBucket({ low, high }: Buckets, bucket: number): boolean {
+  return ((bucket < 32 ? low >>> bucket : high >>> (bucket - 32)) & 1) === 1;
+}
+
+export function isAllBuckets({ low, high }: Buckets): boolean {
+  return low === ALL_BUCKETS.low && high === ALL_BUCKETS.high;
+}
+
+export function hasNoBucket({ low, high }: Buckets): boolean {
+  return low === 0 && high === 0;
+}
+
+/** The buckets in which the tables are not all equal. */
+export function differingBuckets([first, ...others]: readonly Int32Array[]): Buckets {
+  let low = 0;
+  let high = 0;
+  for (let bucket = 0; bucket < AUDIT_BUCKETS; bucket++) {
+    const at = bucket * 2;
+    if (others.every((other) => other[at] === first[at] && other[at + 1] === first[at + 1])) continue;
+    if (bucket < 32) low |= 1 << bucket;
+    else high |= 1 << (bucket - 32);
+  }
+  return { low: low >>> 0, high: high >>> 0 };
 }
 
 export function bucketOfHash(hash: number): number {

@@ -1,73 +1,121 @@
-import { compareStamps } from '@memdb/protocol';
-import { RecordKind, recordCounter, recordExpiresAtMs, recordNode } from '../../model/record.js';
-import { verifyRecord } from '../log/verify-record.js';
-import type { KeptFloor } from './floors.js';
+import { NO_BASE, SerialContent, SerialHead } from '@memdb/protocol';
+import { kindOfContent } from '../../model/acceptor-rules.js';
+import { isRecordPurgedBy, retryBoundOf } from '../../model/purge-rules.js';
+import { RECORD_HEADER_BYTES, RecordKind, recordCounter, writeRecordHeader } from '../../model/record.js';
+import { goneAtMs, LASTING, readHead } from '../../model/serial-record.js';
+import type { Segment } from '../log/segment.js';
+import type { Floor } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
+import { AUDIT_TABLE_WORDS, type Buckets, bucketOfHash, hasBucket, isAllBuckets, toggle } from './partition-digests.js';
 
-/** Size of a floor's meta record, to pass to `Store.room` before a purge. */
-export const FLOOR_RECORD_BYTES = 64;
+/** Size of the meta records of a purge, to pass to `Store.room`. */
+export const FLOOR_RECORD_BYTES = 128;
 
-/** The new floor of a partition. */
-export interface PurgePlan {
-  readonly floor: KeptFloor;
-  /** Number of versions that it erases, at least one. */
-  readonly versions: number;
+/** What the first owner of a partition asks of each owner, itself included. */
+export interface SurveyRequest {
+  readonly partition: number;
+  /** Only records whose stamp and ballot have lower counters count. */
+  readonly counter: number;
+  readonly buckets: Buckets;
+  /** The highest floor of any owner. What it covers does not count, since some owners have erased it. */
+  readonly floor: Floor;
 }
 
-/**
- * Finds the highest safe floor, given that every other owner durably held this log up to `evidenceLsn`
- * (docs/design/copies.md#purging-deletions). Undefined when nothing can be purged. Costs 30 ns a key.
- *
- * A tombstone or expired value with a later LSN may be unknown to some owner. It stays, and the floor does not rise
- * past it; if it arrived below the current floor, as evictions do, it does not hold the floor back. Deadlines up to
- * `cutoffMs` have passed. A floor's cutoff never falls, so after a clock error it may lie in the future. A value that
- * this cutoff covers but that has not expired also keeps the floor from rising past it.
- */
-export function planPurge(
-  directory: KeyDirectory,
-  partition: number,
-  evidenceLsn: number,
-  cutoffMs: number,
-): PurgePlan | undefined {
-  const { segments, floors, versions } = directory;
-  if (versions.mortal[partition] === 0) return undefined;
-  const current = floors.of(partition);
-  const cutoff = Math.max(current.cutoffMs, cutoffMs);
-  const stamps: { readonly counter: number; readonly node: number }[] = [];
-  let limit = Number.POSITIVE_INFINITY;
-  let limitNode = 0;
-  directory.index.each(partition, (_hash, location) => {
-    const segment = segments.segmentAt(location);
-    const offset = segments.offsetAt(location);
-    const { view } = segment;
-    let isOver = true;
-    // Serial keys are never purged, deleted or expired: `recordExpiresAtMs` is 0 for them.
-    if (segment.kindAt(offset) !== RecordKind.tombstone) {
-      const expiresAtMs = recordExpiresAtMs(view, offset);
-      if (expiresAtMs === 0 || expiresAtMs > cutoff) return;
-      isOver = expiresAtMs <= cutoffMs;
-    }
-    // A flipped bit in a stamp could raise the floor arbitrarily, and for good.
-    verifyRecord(segment, offset);
-    const counter = recordCounter(view, offset);
-    const node = recordNode(view, offset);
-    const isBelow = compareStamps(counter, node, current.counter, current.node) <= 0;
-    const isKnown = segment.lsnAt(offset) <= evidenceLsn;
-    if (isKnown && (isOver || isBelow)) stamps.push({ counter, node });
-    else if (isBelow) return;
-    else if (compareStamps(counter, node, limit, limitNode) < 0) {
-      limit = counter;
-      limitNode = node;
-    }
-  });
-  let { counter, node } = current;
-  let count = 0;
-  for (const stamp of stamps) {
-    if (compareStamps(stamp.counter, stamp.node, limit, limitNode) > 0) continue;
-    count++;
-    if (compareStamps(stamp.counter, stamp.node, counter, node) <= 0) continue;
-    counter = stamp.counter;
-    node = stamp.node;
+/** What this owner is prepared to purge. */
+export interface SurveyBounds {
+  /** Unix milliseconds: now, and the latest deadline of a value that may go. */
+  readonly wallMs: number;
+  readonly cutoffMs: number;
+  /** Operations up to this sequence may be forgotten. */
+  readonly forgets: number;
+  /** Deletions above this LSN are kept for watchers. */
+  readonly keptLsn: number;
+  /** The LSN of the oldest plain write that this node has yet to answer. */
+  readonly pendingLsn: number;
+}
+
+export interface Survey {
+  /** Digests of the requested buckets. */
+  readonly table: Int32Array;
+  /** The highest counter to which this owner lets the floor rise. */
+  readonly limit: number;
+  /** How many records a purge would erase, and the top sequence of the operations that they remember. */
+  readonly erasable: number;
+  readonly forgotten: number;
+}
+
+/** One walk over a partition that prepares a purge (docs/design/copies.md#purging-deletions). 50 ns a key. */
+export class PartitionSurvey implements Survey {
+  readonly table: Int32Array = new Int32Array(AUDIT_TABLE_WORDS);
+  limit: number;
+  erasable = 0;
+  forgotten = 0;
+  readonly #request: SurveyRequest;
+  readonly #bounds: SurveyBounds;
+  #firstGoneMs = Number.POSITIVE_INFINITY;
+
+  constructor({ index, segments, versions }: KeyDirectory, request: SurveyRequest, bounds: SurveyBounds) {
+    this.#request = request;
+    this.#bounds = bounds;
+    this.limit = request.counter;
+    const { partition, buckets } = request;
+    index.each(partition, (hash, location) => {
+      if (!hasBucket(buckets, bucketOfHash(hash))) return;
+      this.#visit(hash, segments.segmentAt(location), segments.offsetAt(location));
+    });
+    if (isAllBuckets(buckets)) versions.firstGoneMs[partition] = this.#firstGoneMs;
   }
-  return count === 0 ? undefined : { floor: { counter, node, cutoffMs: cutoff, lsn: evidenceLsn }, versions: count };
+
+  #visit(hash: number, segment: Segment, offset: number): void {
+    const { view } = segment;
+    const kind = segment.kindAt(offset);
+    if (kind > RecordKind.serial) return;
+    const { counter, floor } = this.#request;
+    const bounds = this.#bounds;
+    const goneMs = goneAtMs(kind, view, offset);
+    const isMortal = goneMs !== LASTING;
+    if (isMortal && goneMs < this.#firstGoneMs) this.#firstGoneMs = goneMs;
+    const lsn = segment.lsnAt(offset);
+    if (isMortal && isRecordPurgedBy(floor, view, offset)) {
+      if (lsn <= bounds.keptLsn) this.erasable++;
+      return;
+    }
+    const isSerial = kind === RecordKind.serial;
+    const operationsAt = isSerial ? readHead(HEAD, view, offset) : 0;
+    const top = isSerial ? HEAD.nextCounter - 1 : recordCounter(view, offset);
+    if (isSerial && (top >= counter || HEAD.acceptedCounter === 0)) this.#toggleBase(hash);
+    else if (top < counter) toggle(this.table, 0, hash, kind, view, offset);
+    if (top >= counter) return;
+    // The cutoff never falls, so after a clock error it may cover a value that has not expired.
+    const isCovered = isMortal && goneMs <= Math.max(bounds.cutoffMs, floor.cutoffMs);
+    const mustStay = isCovered && (goneMs > bounds.wallMs || lsn > bounds.keptLsn);
+    // A write that a serial state has replaced here must not complete its quorum at an owner that has purged that state.
+    if (mustStay || (isSerial && lsn > bounds.pendingLsn)) {
+      if (top >= (isSerial ? (floor.serial?.counter ?? 0) : floor.counter)) this.limit = Math.min(this.limit, top);
+    } else if (isCovered) this.#count(isSerial ? retryBoundOf(HEAD, view, operationsAt) : 0);
+  }
+
+  #count(retryBound: number): void {
+    if (retryBound > Math.max(this.#bounds.forgets, this.#request.floor.serial?.forgotten ?? 0)) return;
+    this.erasable++;
+    this.forgotten = Math.max(this.forgotten, retryBound);
+  }
+
+  /**
+   * A bare promise and a recent opening count as the plain version that they stand on. A round ranks them by it, so no
+   * owner's floor may pass it without knowing it.
+   */
+  #toggleBase(hash: number): void {
+    const isBare = HEAD.acceptedCounter === 0;
+    const content = isBare ? HEAD.content : HEAD.baseContent;
+    const counter = isBare ? HEAD.stampCounter : HEAD.baseCounter;
+    if (content === NO_BASE || content === SerialContent.never || counter >= this.#request.counter) return;
+    if (content === SerialContent.tombstone && counter < this.#request.floor.counter) return;
+    const kind = kindOfContent(content);
+    writeRecordHeader(BASE, 0, kind, 0, 0, counter, isBare ? HEAD.stampNode : HEAD.baseNode, 0);
+    toggle(this.table, 0, hash, kind, BASE, 0);
+  }
 }
+
+const HEAD = new SerialHead();
+const BASE = new DataView(new ArrayBuffer(RECORD_HEADER_BYTES));

@@ -1,26 +1,51 @@
-import { compareStamps, Namespace, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
-import { isNewer, relay, takeTransferred } from '../../model/acceptor-rules.js';
+import {
+  compareStamps,
+  FRESH_SERIAL_STATE,
+  Namespace,
+  NO_BASE,
+  SerialContent,
+  SerialHead,
+  type SerialState,
+  viewOf,
+} from '@memdb/protocol';
+import {
+  accept,
+  acceptAgain,
+  hasAccepted,
+  isNewer,
+  outranks,
+  relay,
+  takesOpening,
+  takeTransferred,
+  toldAt,
+} from '../../model/acceptor-rules.js';
+import { isStatePurgedBy } from '../../model/purge-rules.js';
 import {
   isConsensus,
   kindOf,
   namespaceOf,
   RECORD_HEADER_BYTES,
-  RecordKind,
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
+import { headAt, readHead } from '../../model/serial-record.js';
+import type { Segment } from '../log/segment.js';
+import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { type SerialStates, stateAt } from './serial-states.js';
 
-/**
- * Stores another replica's state of a serial key. The record cannot simply be copied, because this acceptor must keep
- * its own promise (docs/design/serial-keys.md#copies-obey-promises).
- */
+/** The buffer that holds a peer's records. */
+type Records = Pick<Segment, 'bytes' | 'view'>;
+
+/** This node as the acceptor of the serial states in a peer's records (docs/design/serial-keys.md#rounds). */
 export class SerialIntake {
   readonly #directory: KeyDirectory;
   readonly #states: SerialStates;
+  readonly #proposal: SerialHead = new SerialHead();
   readonly lagging: LaggingKeys;
+  /** After `takeProposal` has refused one: the counter of the ballot that was promised. */
+  promisedCounter = 0;
 
   constructor(directory: KeyDirectory, states: SerialStates) {
     this.#directory = directory;
@@ -28,72 +53,119 @@ export class SerialIntake {
     this.lagging = new LaggingKeys(states);
   }
 
-  /** Whether `take` must handle the record: a serial state or, while joining, any version of a promised key. Hot. */
-  concerns(bytes: Uint8Array, view: DataView, at: number, isJoining: boolean): boolean {
-    const kind = kindOf(recordKindLength(view, at));
-    if (isConsensus(kind)) return true;
-    if (!isJoining || kind === RecordKind.counterEntry || this.#directory.serialKeys === 0) return false;
-    return this.#lookAt(bytes, view, at).promised.counter !== 0;
-  }
-
   /**
-   * Stores the verified record at `at` of a run. `isJoining`: it is streamed to an owner of a pending epoch. False for
-   * a plain version that is refused because the key is serial.
+   * A shortcut for `takeProposal` in the two usual cases: the proposal at `at` opens an absent key, or its ballot is the
+   * very one that is promised. If true, the caller stores the record as it is. Hot.
    */
-  take(bytes: Uint8Array, view: DataView, at: number, isJoining: boolean): boolean {
-    const hash = this.#directory.hashAt({ bytes, view }, at);
+  isPlainlyAccepted(view: DataView, at: number, hash: number): boolean {
+    const { index, segments, floors } = this.#directory;
+    const proposal = this.#proposal;
+    readHead(proposal, view, at);
     const namespace = namespaceOf(kindOf(recordKindLength(view, at)));
-    return this.takeState(namespace, hash, recordKey(bytes, view, at), stateAt({ bytes, view }, at), isJoining);
+    const held = this.#directory.locate(hash, view, at + RECORD_HEADER_BYTES, recordKeyLength(view, at), namespace);
+    if (!proposal.isVote) return false;
+    if (held === 0) {
+      const isAboveFloor = proposal.acceptedCounter >= floors.serialCounters[index.foundPartition];
+      return isAboveFloor && proposal.baseContent === SerialContent.never;
+    }
+    const segment = segments.segmentAt(held);
+    const offset = segments.offsetAt(held);
+    if (proposal.baseContent !== NO_BASE || !isConsensus(segment.kindAt(offset))) return false;
+    verifyRecord(segment, offset);
+    const own = headAt(segment.view, offset);
+    return (
+      own.promisedCounter === proposal.acceptedCounter &&
+      own.promisedNode === proposal.acceptedNode &&
+      own.promisedGeneration === proposal.acceptedGeneration &&
+      own.acceptedCounter < proposal.acceptedCounter
+    );
   }
 
-  /** As `take`, for a decoded state. */
-  takeState(namespace: number, hash: number, key: Uint8Array, copy: SerialState, isJoining: boolean): boolean {
-    const own = this.#states.read(namespace, hash, viewOf(key), 0, key.length);
-    if (isJoining) {
-      const next = takeTransferred(own, copy, isNewerCopy(copy, own));
-      if (next !== undefined) this.#states.keep(namespace, hash, key, next);
-      return true;
-    }
-    if (copy.accepted.counter !== 0) {
-      const next = relay(own, copy);
-      if (next !== undefined) this.#states.keep(namespace, hash, key, next);
-      else this.#noteRefused(namespace, hash, key, own, copy);
-      return true;
-    }
-    // The sender has accepted nothing, so only the plain version under its promise counts.
-    if (own.promised.counter !== 0) return copy.content === SerialContent.never;
-    if (isNewerCopy(copy, own)) this.#states.keepPlain(hash, key, copy);
-    return true;
+  /** The Accept of the verified record at `at`, which its proposer has streamed here. False if it is refused. */
+  takeProposal(records: Records, at: number, hash: number, wallMs: number): boolean {
+    const { namespace, key } = nameAt(records, at);
+    const proposal = stateAt(records, at);
+    const own = this.#own(namespace, hash, key);
+    const floor = this.#states.floorOf(namespace, hash).serial?.counter ?? 0;
+    const isAgain = hasAccepted(own, proposal.accepted);
+    const isBarred = proposal.base !== undefined && !takesOpening(toldAt(own, wallMs), proposal.base);
+    const next = isAgain ? acceptAgain(own, proposal) : isBarred ? undefined : accept(own, proposal, floor);
+    if (next !== undefined) this.#states.keep(namespace, hash, key, next, own);
+    if (next !== undefined || isAgain) return true;
+    this.promisedCounter = own.promised.counter || floor;
+    this.#noteRefused(namespace, hash, key, own, proposal);
+    return false;
   }
 
   /**
-   * A comparison brought a plain version of a serial key. If only a promise kept it out, the key is noted as lagging.
+   * Stores another replica's verified record at `at`. It cannot simply be copied, because this acceptor must keep its
+   * own promise (docs/design/serial-keys.md#copies-obey-promises).
    */
-  onPlainRefused(hash: number, bytes: Uint8Array, view: DataView, at: number): void {
-    const own = this.#lookAt(bytes, view, at);
-    if (own.accepted.counter !== 0) return;
-    this.#noteRefused(Namespace.key, hash, recordKey(bytes, view, at), own, stateAt({ bytes, view }, at));
+  takeCopy(records: Records, at: number, hash: number, isTransfer: boolean): void {
+    const { namespace, key } = nameAt(records, at);
+    const copy = stateAt(records, at);
+    if (isTransfer) {
+      this.takeTransferred(namespace, hash, key, copy);
+      return;
+    }
+    const own = this.#own(namespace, hash, key);
+    if (copy.accepted.counter !== 0) {
+      const next = relay(own, copy, this.#states.floorOf(namespace, hash).serial?.counter);
+      if (next !== undefined) this.#states.keep(namespace, hash, key, next, own);
+      else this.#noteRefused(namespace, hash, key, own, copy);
+    } else if (own.promised.counter === 0 && isNewerCopy(copy, own)) {
+      // The sender has accepted nothing, so only the plain version under its promise counts.
+      this.#states.keepPlain(hash, key, copy);
+    }
+  }
+
+  /** Stores the state that a source or a former owner has sent to this new owner. What is purged counts as absent. */
+  takeTransferred(namespace: number, hash: number, key: Uint8Array, sent: SerialState): void {
+    const floor = this.#states.floorOf(namespace, hash);
+    const unlessPurged = (state: SerialState): SerialState =>
+      isStatePurgedBy(floor, state) ? { ...FRESH_SERIAL_STATE, promised: state.promised } : state;
+    const held = this.#own(namespace, hash, key);
+    const [own, copy] = [unlessPurged(held), unlessPurged(sent)];
+    // The floor keeps such a promise.
+    const isKept = copy.content === SerialContent.never && copy.promised.counter < (floor.serial?.counter ?? 0);
+    if (isKept && copy.accepted.counter === 0 && held.promised.counter === 0) return;
+    const next = takeTransferred(own, copy, isNewerCopy(copy, own));
+    if (next !== undefined) this.#states.keep(namespace, hash, key, next, held);
+  }
+
+  /** A plain version of a serial key was refused. If only a promise kept it out, the key is noted as lagging. */
+  onPlainRefused(records: Records, at: number, hash: number): void {
+    const { key } = nameAt(records, at);
+    const own = this.#own(Namespace.key, hash, key);
+    if (own.accepted.counter === 0) this.#noteRefused(Namespace.key, hash, key, own, stateAt(records, at));
+  }
+
+  /** A bare promise makes this replica differ from the others. If it stays, its proposer is gone. */
+  onBarePromise(hash: number, records: Records, at: number): void {
+    const { namespace, key } = nameAt(records, at);
+    this.lagging.note(namespace, key, hash, { ...FRESH_SERIAL_STATE, accepted: stateAt(records, at).promised });
   }
 
   #noteRefused(namespace: number, hash: number, key: Uint8Array, own: SerialState, copy: SerialState): void {
-    if (isNewer(copy, own)) this.lagging.note(namespace, key, hash, copy);
+    if (!isNewer(copy, own) || isStatePurgedBy(this.#states.floorOf(namespace, hash), copy)) return;
+    this.lagging.note(namespace, key, hash, copy);
   }
 
-  /** This node's state of the key of the record at `at`. */
-  #lookAt(bytes: Uint8Array, view: DataView, at: number): SerialState {
-    const hash = this.#directory.hashAt({ bytes, view }, at);
-    return this.#states.look(Namespace.key, hash, view, at + RECORD_HEADER_BYTES, recordKeyLength(view, at));
+  #own(namespace: number, hash: number, key: Uint8Array): SerialState {
+    return this.#states.read(namespace, hash, viewOf(key), 0, key.length);
   }
 }
 
-function recordKey(bytes: Uint8Array, view: DataView, at: number): Uint8Array {
+function nameAt({ bytes, view }: Records, at: number): { readonly namespace: number; readonly key: Uint8Array } {
   const keyStart = at + RECORD_HEADER_BYTES;
-  return bytes.subarray(keyStart, keyStart + recordKeyLength(view, at));
+  const key = bytes.subarray(keyStart, keyStart + recordKeyLength(view, at));
+  return { namespace: namespaceOf(kindOf(recordKindLength(view, at))), key };
 }
 
-/** As `isNewer`, but a plain version must be above the floor of a key that is absent here. */
+/** Whether a copy replaces what is held. For a key that is absent here, a plain version must be above the floor. */
 function isNewerCopy(copy: SerialState, held: SerialState): boolean {
-  if (!isNewer(copy, held)) return false;
-  if (copy.accepted.counter !== 0 || held.content !== SerialContent.never) return true;
+  if (copy.accepted.counter === 0 && copy.content === SerialContent.never) return false;
+  if (held.accepted.counter !== 0 || held.content !== SerialContent.never) return outranks(copy, held);
+  if (copy.accepted.counter !== 0) return true;
   return compareStamps(copy.stamp.counter, copy.stamp.node, held.stamp.counter, held.stamp.node) > 0;
 }

@@ -8,6 +8,7 @@ import {
   NO_BALLOT,
   OutgoingBuffer,
   ownSerialState,
+  partitionOfHash,
   SerialContent,
   type SerialState,
   serialStateBytes,
@@ -15,6 +16,7 @@ import {
   viewSerialState,
   writeSerialState,
 } from '@memdb/protocol';
+import { isStatePurgedBy } from '../../model/purge-rules.js';
 import {
   consensusKind,
   expiryBytes,
@@ -33,6 +35,7 @@ import {
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { AppendVersion } from './append-version.js';
+import { type Floor, NO_FLOOR } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /**
@@ -51,12 +54,24 @@ export class SerialStates {
     this.#append = append;
   }
 
-  /** Number of serial keys, and of those without a value, which are never purged. */
+  /** Number of serial keys, and of those without a value. */
   get keys(): number {
     return this.#directory.serialKeys;
   }
   get tombstones(): number {
     return this.#directory.serialTombstones;
+  }
+
+  /** The purge watermark that applies to a key with this hash. Registers are never purged. */
+  floorOf(namespace: number, hash: number): Floor {
+    const { floors, index } = this.#directory;
+    return namespace === Namespace.key ? floors.of(partitionOfHash(hash, index.partitions)) : NO_FLOOR;
+  }
+
+  /** `floorOf(…).serial.forgotten`, or 0, for a key. Hot. */
+  forgottenOf(hash: number): number {
+    const { floors, index } = this.#directory;
+    return floors.forgotten[partitionOfHash(hash, index.partitions)];
   }
 
   /** As `look`, but returns a copy that may be kept. */
@@ -67,7 +82,7 @@ export class SerialStates {
   /**
    * The state of the key or counter register `view[keyStart, +keyLength)`. Use it at once: its operations and value are
    * views of the log, which compaction moves. A plain key gives a state without a promise, with the plain version as
-   * its content. An absent key has the floor of its partition as the stamp. Hot in rounds.
+   * its content. An absent key has the floor of its partition as the stamp.
    */
   look(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
     const { index, segments, floors } = this.#directory;
@@ -99,7 +114,8 @@ export class SerialStates {
     if (compareBallots(next.promised, held.promised) < 0) {
       throw new Error(`a promise of ballot ${next.promised.counter} replaces that of ${held.promised.counter}`);
     }
-    if (compareBallots(next.accepted, held.accepted) < 0) {
+    const isVoid = held.base !== undefined || isStatePurgedBy(this.floorOf(namespace, hash), held);
+    if (compareBallots(next.accepted, held.accepted) < 0 && !isVoid) {
       throw new Error(`ballot ${next.accepted.counter} was accepted after ${held.accepted.counter}`);
     }
     if (held.accepted.counter !== 0 && compareBallots(next.accepted, held.accepted) === 0 && !isSame(next, held)) {

@@ -1,5 +1,6 @@
 import {
   FRESH_SERIAL_STATE,
+  NO_BASE,
   type OutgoingBuffer,
   serialPromised,
   serialStateBytes,
@@ -18,7 +19,7 @@ import {
   recordSalt,
   writeRecordHeader,
 } from '../../model/record.js';
-import { serialBodyAt } from '../../model/serial-record.js';
+import { headAt, serialBodyAt } from '../../model/serial-record.js';
 import type { Segment } from './segment.js';
 
 /**
@@ -35,12 +36,16 @@ export function appendMoved(run: OutgoingBuffer, segment: Segment, offset: numbe
 
 /**
  * If the verified record at `offset` is a serial state that has promised more than it has accepted, appends a record
- * with that promise alone to the run.
+ * with that promise alone to the run. An opening is appended whole, since lists name only its base.
  */
 export function appendPromise(run: OutgoingBuffer, segment: Segment, offset: number): void {
   const { view } = segment;
   const kind = segment.kindAt(offset);
   if (!isConsensus(kind)) return;
+  if (headAt(view, offset).baseContent !== NO_BASE) {
+    appendMoved(run, segment, offset, segment.sizeAt(offset));
+    return;
+  }
   const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
   const promised = serialPromised(view, serialBodyAt(view, offset), counter, node);
   if (promised.counter === counter && promised.node === node) return;

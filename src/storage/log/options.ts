@@ -14,7 +14,7 @@ export type Durability = 'sync' | 'interval' | 'none';
 export type Room = 'ok' | 'busy' | 'disk-full' | 'memory-full';
 
 /** What happens at the bounds on memory and entries: new values are refused, or the least recently used keys go. */
-export type EvictionMode = 'reject' | 'lru';
+export type EvictionMode = 'reject' | 'lru' | 'allkeys-lru';
 
 export interface StoreOptions {
   /** The data directory, locked; undefined exactly when `durability` is `none`. */

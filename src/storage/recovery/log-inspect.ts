@@ -1,14 +1,4 @@
-import {
-  type Ballot,
-  SerialContent,
-  serialContent,
-  serialExpiresAtMs,
-  serialPromised,
-  serialStamp,
-  serialValueOffset,
-  viewOf,
-  type WireStamp,
-} from '@memdb/protocol';
+import { type Ballot, type SerialBase, SerialContent, viewOf, viewSerialState, type WireStamp } from '@memdb/protocol';
 import {
   expiryBytes,
   isConsensus,
@@ -75,6 +65,8 @@ export interface DescribedRecord {
     readonly hasValue: boolean;
     /** No lower ballot is answered any more. */
     readonly promised: Ballot;
+    /** Set for an opening: the plain version on which it was made. */
+    readonly base: SerialBase | undefined;
   };
   /** Unix milliseconds from which on the value counts as absent; undefined when it never does. */
   readonly expiresAtMs?: number;
@@ -196,7 +188,7 @@ function describe(
     value: bytes.subarray(keyEnd + expiryBytes(expiresAtMs), offset + length),
     ...(expiresAtMs !== 0 && { expiresAtMs }),
   };
-  if (isConsensus(kindOf(kindLength))) return withSerialState(described, view, keyEnd);
+  if (isConsensus(kindOf(kindLength))) return withSerialState(described, bytes, view, keyEnd, offset + length);
   if (kindOf(kindLength) !== RecordKind.batchHeader || length !== BATCH_HEADER_BYTES) return described;
   return {
     ...described,
@@ -205,21 +197,22 @@ function describe(
   };
 }
 
-/** Replaces stamp and value of a record by those inside its serial state, which begins at `body`. */
-function withSerialState(record: DescribedRecord, view: DataView, body: number): DescribedRecord {
+/** Replaces stamp and value of a record by those inside its serial state, `bytes[start, end)`. */
+function withSerialState(
+  record: DescribedRecord,
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  end: number,
+): DescribedRecord {
   const accepted = { counter: record.counter, node: record.node };
-  const { counter, node } = serialStamp(view, body, accepted.counter, accepted.node);
-  const expiresAtMs = serialExpiresAtMs(view, body);
+  const state = viewSerialState(bytes, view, start, end, accepted.counter, accepted.node);
+  const { stamp, value, content, promised, base, expiresAtMs } = state;
   return {
     ...record,
-    counter,
-    node,
-    value: record.value.subarray(serialValueOffset(view, body)),
-    serial: {
-      accepted,
-      hasValue: serialContent(view, body) === SerialContent.value,
-      promised: serialPromised(view, body, accepted.counter, accepted.node),
-    },
+    ...stamp,
+    value,
+    serial: { accepted, hasValue: content === SerialContent.value, promised, base },
     ...(expiresAtMs !== 0 && { expiresAtMs }),
   };
 }

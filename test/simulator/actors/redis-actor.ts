@@ -9,8 +9,6 @@ import { RedisConnection } from './redis-connection.js';
 const PIPELINE_MAX = 6;
 /** A client sends no more while so many commands are unanswered. */
 const PENDING_MAX = 4;
-const SHARED_KEYS = 2;
-const LOCKS = 4;
 /** From shorter than a retry to longer than a node is cut off. */
 const LOCK_TTLS_MS = [40, 400, 2500, 6000];
 /** Time between WATCH and EXEC. */
@@ -54,6 +52,10 @@ export class RedisActor implements Actor {
     if (connection === undefined || connection.isClosed) this.#dial();
     else if (!connection.isReady || connection.pending >= PENDING_MAX || this.#isWatching) return;
     else if (connection.pending === 0 && random.chance(0.04)) this.#dial();
+    // Only the eviction of a serial key is linearizable, so no key is written plainly then.
+    else if (this.#context.options.evicts)
+      random.pick([this.#onSharedKey, this.#watch, this.#lock]).call(this, connection);
+    else if (connection.pending === 0 && !this.#isReadOnly && random.chance(0.02)) this.#list(connection);
     else
       random.pick([this.#onOwnKey, this.#onOwnKey, this.#onSharedKey, this.#watch, this.#lock]).call(this, connection);
   }
@@ -94,7 +96,7 @@ export class RedisActor implements Actor {
   #onSharedKey(connection: RedisConnection): void {
     const random = this.#random;
     const { redis } = this.#context.workload;
-    const key = redis.keyOf('shared', `${random.below(SHARED_KEYS)}`);
+    const key = this.#sharedKey();
     if (random.chance(0.3)) {
       // Changes the key and leaves it as it often was: absent.
       this.#send(connection, [command(['GETSET', key, this.#value()]), command(['GETDEL', key])].map(on(key)));
@@ -102,8 +104,15 @@ export class RedisActor implements Actor {
     }
     this.#pipeline(connection, key, () => {
       if (random.chance(0.2)) return command(this.#read(key));
-      return redis.isSerial(key) && random.chance(0.15) ? command(['SET', key, this.#value()]) : this.#serial(key);
+      return !this.#context.options.evicts && redis.mayWritePlainly(key, connection) && random.chance(0.15)
+        ? command(['SET', key, this.#value()])
+        : this.#serial(key);
     });
+  }
+
+  #sharedKey(): string {
+    const { workload, options } = this.#context;
+    return workload.redis.keyOf('shared', `${this.#random.below(options.serialKeys - 1)}`);
   }
 
   #pipeline(connection: RedisConnection, key: string, draw: () => RedisInput): void {
@@ -135,7 +144,7 @@ export class RedisActor implements Actor {
   /** WATCH and a read in one pipeline, and some time after their replies a transaction. */
   #watch(connection: RedisConnection): void {
     const { world, workload } = this.#context;
-    const key = workload.redis.keyOf('shared', `${this.#random.below(SHARED_KEYS)}`);
+    const key = this.#sharedKey();
     const watch = workload.begun;
     const transact = (): void => {
       if (connection.isClosed) return;
@@ -155,7 +164,7 @@ export class RedisActor implements Actor {
 
   #lock(connection: RedisConnection): void {
     const random = this.#random;
-    const key = this.#context.workload.redis.keyOf('lock', `${random.below(LOCKS)}`);
+    const key = this.#context.workload.redis.keyOf('lock', `${random.below(this.#context.options.serialKeys + 1)}`);
     const held = this.#held.get(key);
     if (held !== undefined && random.chance(0.3)) {
       this.#held.delete(key);
@@ -165,6 +174,26 @@ export class RedisActor implements Actor {
     const value = this.#value();
     const input = command(['SET', key, value, 'NX', 'PX', `${random.pick(LOCK_TTLS_MS)}`]);
     this.#send(connection, [{ key, input, onReply: (reply) => reply === OK && this.#held.set(key, value) }]);
+  }
+
+  /** Writes a new key of its own. Once all writes are acknowledged, a scan must list the key if it has a value. */
+  #list(connection: RedisConnection): void {
+    const key = `redis:listed-${this.#value()}`;
+    const writes: Words[] = [
+      ['SET', key, 'plain'],
+      ['GETSET', key, 'serial'],
+      ['GETDEL', key],
+    ];
+    const commands = Array.from({ length: 1 + this.#random.below(2) }, () => this.#random.pick(writes));
+    const expected = commands.at(-1)?.[0] === 'GETDEL' ? '*0\r\n' : `*1\r\n$${key.length}\r\n${key}\r\n`;
+    let done = 0;
+    const onListed = (_: number, reply = '-'): void => {
+      if (reply.startsWith('-') || reply === expected) return;
+      this.#context.broken.add(`a scan gave ${JSON.stringify(reply)} after ${commands.join('; ')}`, key);
+    };
+    connection.send(commands, (_, reply = '-') => {
+      if (!reply.startsWith('-') && ++done === commands.length) connection.send([['KEYS', key]], onListed);
+    });
   }
 
   #send(connection: RedisConnection, calls: readonly Call[]): void {

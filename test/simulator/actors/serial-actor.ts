@@ -1,4 +1,5 @@
 import {
+  type AnsweredRange,
   clientOperationId,
   encodeKeyChange,
   type KeyChange,
@@ -57,6 +58,9 @@ export class SerialActor implements Actor {
   readonly #sessionLow: number;
   readonly #sessionHigh: number;
   #counter = 0;
+  #lastSequence = 0;
+  #answeredAbove = 0;
+  #answeredUpTo = 0;
   #isBusy = false;
   #values = 0;
   #restUntilMs = 0;
@@ -80,7 +84,8 @@ export class SerialActor implements Actor {
     const { workload, options } = this.#context;
     const key = workload.serialKey(this.#random);
     if (this.#strays.chance(options.serialStrayShare)) this.#stray(key);
-    if (workload.serial.count(key) > 0 && !workload.isSerial(key)) this.#beforeSerial(connection, key);
+    if (options.areShortLived) this.#shortLived(connection, key);
+    else if (workload.serial.count(key) > 0 && !workload.isSerial(key)) this.#beforeSerial(connection, key);
     else if (!workload.isSerial(key)) this.#firstOperation(connection, key);
     else this.#mixed(connection, key);
   }
@@ -118,9 +123,25 @@ export class SerialActor implements Actor {
     }
   }
 
+  /** The key is absent half of the time, and may be plain or serial. */
+  #shortLived(connection: BareClient, key: string): void {
+    const random = this.#random;
+    const { workload } = this.#context;
+    const dice = random.between(workload.serial.hasPlainWrite(key) ? 4 : 0, 20);
+    const expected = random.chance(0.4) ? undefined : workload.lastSerialValue(key);
+    if (dice < 2) this.#plainSet(connection, key);
+    else if (dice < 4) this.#plainDelete(connection, key);
+    else if (dice < 6) this.#plainGet(connection, key);
+    else if (dice < 8) this.#serialOp(connection, key, { kind: 'get' });
+    else if (dice < 9) this.#serialOp(connection, key, { kind: 'set', value: this.#value() });
+    else if (dice < 13) this.#serialOp(connection, key, { kind: 'set', value: undefined });
+    else this.#serialOp(connection, key, { kind: 'cas', expected, next: dice < 15 ? undefined : this.#value() });
+  }
+
   #plainSet(connection: BareClient, key: string): void {
     const value = this.#value();
     const event = this.#begin(key, { kind: 'set', value }, PLAIN_SET);
+    this.#context.workload.serial.onPlainWrite(event);
     connection.observe(this.#counter);
     const done = this.#once(event, connection, this.#onPlain(event));
     connection.set(key, value, LEVEL.quorum, done, TIMEOUT_MS, event.ttlMs);
@@ -128,6 +149,7 @@ export class SerialActor implements Actor {
 
   #plainDelete(connection: BareClient, key: string): void {
     const event = this.#begin(key, { kind: 'set', value: undefined }, 'plain delete');
+    this.#context.workload.serial.onPlainWrite(event);
     connection.observe(this.#counter);
     connection.delete(key, LEVEL.quorum, this.#once(event, connection, this.#onPlain(event)), TIMEOUT_MS);
   }
@@ -187,7 +209,8 @@ export class SerialActor implements Actor {
       other.observe(this.#counter);
       other.serial(opcode, requestOf(event, id, maySent), () => undefined, TIMEOUT_MS);
     }
-    const request = requestOf(event, id, maySent || isDouble);
+    const answered = id === undefined ? undefined : this.#answeredBefore(id, maySent || isDouble);
+    const request = { ...requestOf(event, id, maySent || isDouble), answered };
     connection.observe(this.#counter);
     this.#note(event, () => `copy ${copy} at ${connection.host} of ${JSON.stringify(input)}`);
     const next = (outcome: string): void => {
@@ -200,6 +223,7 @@ export class SerialActor implements Actor {
     };
     const onReply = (reply: BareReply): void => {
       const { error } = reply;
+      if (error === undefined && !maySent && !isDouble) this.#answeredUpTo = id?.sequence ?? this.#answeredUpTo;
       if (error === undefined) this.#answer(event, this.#outputOf(event, reply), reply);
       else {
         this.#note(event, () => `copy ${copy} is refused, ${error.outcome}: ${error.message}`);
@@ -208,6 +232,15 @@ export class SerialActor implements Actor {
     };
     const done = this.#once(event, connection, onReply, () => next('unknown'));
     connection.serial(opcode, request, done, TIMEOUT_MS);
+  }
+
+  /** The range of the latest writes that were answered at their only copy. Any of them may become a stray, if there are such. */
+  #answeredBefore({ sequence }: OperationId, isRepeated: boolean): AnsweredRange | undefined {
+    const { areShortLived, serialStrayShare } = this.#context.options;
+    if (this.#answeredUpTo !== this.#lastSequence) this.#answeredAbove = this.#lastSequence;
+    this.#lastSequence = sequence;
+    const range = { above: this.#answeredAbove, upTo: this.#answeredUpTo };
+    return areShortLived && serialStrayShare === 0 && !isRepeated && range.upTo > range.above ? range : undefined;
   }
 
   #again(event: SerialEvent, id: OperationId | undefined, copy: number): void {

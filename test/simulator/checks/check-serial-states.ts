@@ -1,5 +1,6 @@
-import { encodeSerialState, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
+import { encodeSerialState, FRESH_SERIAL_STATE, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { rowOf } from '../../../src/cluster/epochs/epoch-roles.js';
+import { isStatePurgedBy } from '../../../src/model/purge-rules.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { hashedKey } from './hashed-key.js';
@@ -48,6 +49,7 @@ function statesOf(cluster: SimCluster, key: string): OwnerState[] {
   return cluster.names.flatMap((node) => {
     const { number, store } = cluster.node(node);
     if (store === undefined || !row.includes(number)) return [];
-    return [{ node, state: store.serial.read(Namespace.key, hash, view, 0, bytes.length) }];
+    const state = store.serial.read(Namespace.key, hash, view, 0, bytes.length);
+    return [{ node, state: isStatePurgedBy(store.audit.floorOf(partition), state) ? FRESH_SERIAL_STATE : state }];
   });
 }

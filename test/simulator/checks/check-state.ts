@@ -136,6 +136,7 @@ export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boole
         if (member === node.number || cursor.lsn > (replication.streams[member]?.acknowledgedLsn ?? 0)) continue;
         if (cursor.lsn <= replication.owedFrom(member, partition)) continue;
         if (cursor.lsn <= owed.of(node.number, member, partition)) continue;
+        if (owed.isRefused(node.number, member, cursor.lsn)) continue;
         const peer = running.find((other) => {
           return other.number === member && other.replication?.sets.epoch === replication.sets.epoch;
         });

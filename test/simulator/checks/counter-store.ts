@@ -70,7 +70,7 @@ export class CounterStore {
   }
 
   /** Ingests the log of `from`, as a stream would deliver it. Returns the number of refused records. */
-  catchUp(from: CounterStore, skipHeld: boolean, afterLsn: number = 0): number {
+  catchUp(from: CounterStore, afterLsn: number = 0): number {
     const cursor = from.world.store.logCursor(afterLsn);
     let refused = 0;
     while (cursor.next()) {
@@ -90,8 +90,8 @@ export class CounterStore {
           end: bytes,
           generation: segment.generation,
           offset,
-          skipsHeld: skipHeld,
-          isJoining: false,
+          source: 'stream',
+          wallMs: 0,
         },
         count,
       );

@@ -1,3 +1,4 @@
+import type { Node } from '../../../src/node/node.js';
 import type { ReplicationComponents } from '../../../src/server/replication-components.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -36,11 +37,29 @@ export class OwedWatch {
   /** By node, owner and partition. Node numbers are not used again, nor are LSNs of a node. */
   readonly #debts: Map<string, Debt> = new Map();
   readonly #looks: Map<number, number> = new Map();
+  /** By node, owner and LSN. */
+  readonly #refused: Set<string> = new Set();
 
   constructor(world: SimWorld, cluster: SimCluster, broken: BrokenPromises) {
     this.#world = world;
     this.#cluster = cluster;
     this.#broken = broken;
+  }
+
+  /** Hooks into a process that has become a member, to see which of its writes an owner refuses for a serial key. */
+  listen({ replication, number }: Node): void {
+    if (replication === undefined) return;
+    const { writes } = replication;
+    const onRefused = writes.onRefused.bind(writes);
+    writes.onRefused = (owner, lsn, held, isSerial) => {
+      if (isSerial) this.#refused.add(`${number} ${owner} ${lsn}`);
+      onRefused(owner, lsn, held, isSerial);
+    };
+  }
+
+  /** Such a write does not count as acknowledged, and the owner holds nothing newer once it has purged that key. */
+  isRefused(node: number, owner: number, lsn: number): boolean {
+    return this.#refused.has(`${node} ${owner} ${lsn}`);
   }
 
   /** Call when a node logs its epoch. The check is deferred, since replication learns of the epoch afterwards. */

@@ -1,5 +1,6 @@
-import { type Ballot, compareBallots, partitionOfHash, viewOf } from '@memdb/protocol';
+import { type Ballot, compareBallots, partitionOfHash, type SerialState, viewOf } from '@memdb/protocol';
 import { rowOf } from '../../../src/cluster/epochs/epoch-roles.js';
+import type { Store } from '../../../src/storage/store.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
@@ -47,12 +48,21 @@ export class ProposalWatch {
       const free = owners.filter((owner) => {
         const node = cluster.nameOf(owner);
         if (node === undefined || !this.#world.isRunning(node) || this.#world.disk(node).isDamaged) return false;
-        const state = cluster.node(node).store?.serial.look(namespace, hash, viewOf(key), 0, key.length);
-        return state !== undefined && compareBallots(state.promised, ballot) < 0;
+        const { store } = cluster.node(node);
+        if (store === undefined) return false;
+        const state = store.serial.look(namespace, hash, viewOf(key), 0, key.length);
+        return compareBallots(promiseOf(store, namespace, hash, state), ballot) < 0;
       });
       if (2 * free.length <= owners.length) continue;
       const what = `members ${free.join(', ')}, a majority in epoch ${topology.epoch}`;
       this.#broken.add(`ballot ${stampText(ballot)} was proposed, and ${what}, have not promised it`, name);
     }
   }
+}
+
+/** The lowest ballot that an acceptor with this state takes. The purge watermark keeps the promises of purged keys. */
+export function promiseOf(store: Store, namespace: number, hash: number, { promised }: SerialState): Ballot {
+  return promised.counter === 0
+    ? { ...promised, counter: store.serial.floorOf(namespace, hash).serial?.counter ?? 0 }
+    : promised;
 }

@@ -1,6 +1,7 @@
 import type { AuditVersion } from '@memdb/protocol';
 import { RecordKind } from '../../../src/model/record.js';
 import type { Node } from '../../../src/node/node.js';
+import type { Floor } from '../../../src/storage/index/floors.js';
 import type { Store } from '../../../src/storage/store.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -11,11 +12,13 @@ import { orderOf, stampText } from './history.js';
 const BUCKETS = 64;
 
 /**
- * Checks each purge as it happens (docs/design/copies.md#purging-deletions). For each erased deletion, every current
+ * Checks each purge as it happens (docs/design/copies.md#purging-deletions). For each erased version, every current
  * and next owner holds it or a newer version, or has purged it too. No former owner that still has the partition holds
  * an older version. A node that is down, or has flipped bits, is given the benefit of the doubt.
  */
 export class PurgeWatch {
+  /** Serial states that were erased. */
+  serialKeys = 0;
   readonly #world: SimWorld;
   readonly #cluster: SimCluster;
   readonly #broken: BrokenPromises;
@@ -31,15 +34,14 @@ export class PurgeWatch {
     if (store === undefined) return;
     const { audit } = store;
     const purge = audit.purge.bind(audit);
-    audit.purge = (partition, evidenceLsn, cutoffMs, clock) => {
-      const deletions = this.#world.disk(name).isDamaged ? [] : deletionsOf(store, partition);
-      const purged = purge(partition, evidenceLsn, cutoffMs, clock);
-      const left = new Set(audit.likeThose(partition, deletions).map(({ hash }) => hash));
-      this.#check(
-        name,
-        partition,
-        deletions.filter(({ hash }) => !left.has(hash)),
-      );
+    audit.purge = (partition, floor, lsn) => {
+      const before = this.#world.disk(name).isDamaged ? [] : versionsOf(store, partition);
+      const purged = purge(partition, floor, lsn);
+      const left = new Set(before.length === 0 ? [] : versionsOf(store, partition).map(({ hash }) => hash));
+      // Version 0 stands for a promise on a key that was never written.
+      const erased = before.filter(({ hash, counter }) => counter !== 0 && !left.has(hash));
+      this.serialKeys += erased.filter(({ kind }) => kind === RecordKind.serial).length;
+      this.#check(name, partition, erased);
       return purged;
     };
   }
@@ -52,8 +54,14 @@ export class PurgeWatch {
     for (const other of new Set([...owners, ...former])) {
       const store = other === number ? undefined : this.#storeOf(other, topology.epoch);
       if (store === undefined) continue;
+      const versions = new Map(versionsOf(store, partition).map((version) => [version.hash, version]));
       for (const deletion of erased) {
-        const problem = problemOf(store, partition, deletion, owners.has(other));
+        const problem = problemOf(
+          versions.get(deletion.hash),
+          store.audit.floorOf(partition),
+          deletion,
+          owners.has(other),
+        );
         if (problem === undefined) continue;
         const what = `${name} purges @${stampText(deletion)} in partition ${partition}, epoch ${topology.epoch}`;
         this.#broken.add(`${what}, of which node ${other} ${problem}`);
@@ -71,16 +79,24 @@ export class PurgeWatch {
   }
 }
 
-function deletionsOf({ audit }: Store, partition: number): AuditVersion[] {
+function versionsOf({ audit }: Store, partition: number): AuditVersion[] {
   const buckets = Array.from({ length: BUCKETS }, (_, bucket) => bucket);
   return buckets
     .flatMap((bucket) => audit.list(partition, bucket, Number.POSITIVE_INFINITY))
-    .filter(({ kind }) => kind === RecordKind.tombstone);
+    .filter(({ kind }) => kind <= RecordKind.serial);
 }
 
 /** Describes what is wrong with a node's version of a key whose deletion another node erases, if anything. */
-function problemOf({ audit }: Store, partition: number, deletion: AuditVersion, isOwner: boolean): string | undefined {
-  const [held] = audit.likeThose(partition, [deletion]);
-  if (held !== undefined) return orderOf(held, deletion) >= 0 ? undefined : `holds what is older, @${stampText(held)}`;
-  return !isOwner || orderOf(audit.floorOf(partition), deletion) >= 0 ? undefined : 'knows nothing';
+function problemOf(
+  held: AuditVersion | undefined,
+  floor: Floor,
+  deletion: AuditVersion,
+  isOwner: boolean,
+): string | undefined {
+  if (held !== undefined && orderOf(held, deletion) >= 0) return undefined;
+  // A plain write may follow a purged state with a stamp below its ballot.
+  const isPurged = deletion.kind === RecordKind.serial && deletion.counter < (floor.serial?.counter ?? 0);
+  if (isPurged && held?.kind !== RecordKind.serial) return undefined;
+  if (held !== undefined) return `holds what is older, @${stampText(held)}`;
+  return !isOwner || orderOf(floor, deletion) >= 0 ? undefined : 'knows nothing';
 }

@@ -1,3 +1,4 @@
+import type { Node } from '../../../src/node/node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { type ClockErrors, ROUNDING_MS } from './check-expiry.js';
@@ -54,7 +55,7 @@ export class RedisHistory {
     return [...this.#events.keys()];
   }
 
-  /** The keys of several clients. Only serial operations write them first. */
+  /** The keys of several clients. */
   get sharedKeys(): string[] {
     return this.keys.filter((key) => !key.startsWith(`${PREFIX}own`));
   }
@@ -86,10 +87,10 @@ export class RedisHistory {
     return key;
   }
 
-  /** Whether a GETSET or INCR of the key was acknowledged, so that its plain writes are linearizable too. */
-  isSerial(key: string): boolean {
-    return (this.#events.get(key) ?? []).some(({ input, output }) => {
-      return input.kind === 'command' && /^(GETSET|INCR)$/.test(input.words[0]) && output !== undefined;
+  /** Whether no plain write of another connection may be under way. Two could have one stamped, and seen, twice. */
+  mayWritePlainly(key: string, connection: object): boolean {
+    return !(this.#events.get(key) ?? []).some((event) => {
+      return event.connection !== connection && isUnknown(event) && isPlainWrite(event.input);
     });
   }
 
@@ -133,6 +134,21 @@ export class RedisHistory {
     this.#lastMs = Math.max(this.#world.nowMs, this.#lastMs + 1e-6);
     return this.#lastMs;
   }
+}
+
+/** Hooks into a node, to note its evictions of serial keys. Each may remove the value that the node saw, and no other. */
+export function noteEvictions({ replication, store }: Node, history: () => RedisHistory): void {
+  const coordinator = replication?.serial.coordinator;
+  if (coordinator === undefined || store === undefined) return;
+  const add = coordinator.add.bind(coordinator);
+  coordinator.add = (operation) => {
+    const { task, target, namespace, hash, key } = operation;
+    if (task === 'change' && target === undefined) {
+      const { value } = store.serial.read(namespace, hash, key.view, key.start, key.length);
+      history().begin(`${Buffer.from(key.copy())}`, { kind: 'evict', value: `${Buffer.from(value)}` }, {});
+    }
+    add(operation);
+  };
 }
 
 type RedisOperation = Operation<RedisInput, string>;

@@ -16,7 +16,9 @@ export type RedisInput =
   | { readonly kind: 'watch'; readonly watch: number }
   /** MULTI, the commands, EXEC. */
   | { readonly kind: 'transaction'; readonly commands: readonly Words[]; readonly watch: number | undefined }
-  | { readonly kind: 'expire'; readonly lease: string };
+  | { readonly kind: 'expire'; readonly lease: string }
+  /** A node has chosen the key for eviction while it held this value. */
+  | { readonly kind: 'evict'; readonly value: string };
 
 /** Deletes the key if it holds the argument, as lock libraries do. */
 export const UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
@@ -54,6 +56,8 @@ function step(key: RedisKey, input: RedisInput): Step {
       return [OK, { ...key, watches: [...key.watches, input.watch].sort() }];
     case 'expire':
       return [OK, key.lease === input.lease ? stored(undefined) : key];
+    case 'evict':
+      return [OK, key.value === input.value ? stored(undefined) : key];
     case 'transaction': {
       if (input.watch !== undefined && !key.watches.includes(input.watch)) return [ABORTED, key];
       const all: Step = [`*${input.commands.length}\r\n`, key];

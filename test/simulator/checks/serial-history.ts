@@ -28,6 +28,7 @@ export class SerialHistory {
   /** The virtual time of each moment. Moments count from 1. */
   readonly momentsMs: number[] = [];
   readonly #counts: Map<string, number> = new Map();
+  readonly #plainWrites: Map<string, SerialEvent> = new Map();
   readonly #world: Pick<SimWorld, 'nowMs'>;
 
   constructor(world: Pick<SimWorld, 'nowMs'>) {
@@ -41,6 +42,16 @@ export class SerialHistory {
   /** Number of operations on the key so far. */
   count(key: string): number {
     return this.#counts.get(key) ?? 0;
+  }
+
+  /** Whether a plain write of the key may still be under way. A second one could have it stamped, and seen, twice. */
+  hasPlainWrite(key: string): boolean {
+    const last = this.#plainWrites.get(key);
+    return last !== undefined && last.output === undefined && !last.isVoid;
+  }
+
+  onPlainWrite(event: SerialEvent): void {
+    this.#plainWrites.set(event.key, event);
   }
 
   begin(key: string, input: RegisterRequest, ttlMs = 0): SerialEvent {

@@ -1,27 +1,19 @@
 import {
   type Ballot,
-  Consistency,
   compareBallots,
-  encodeSerialState,
-  listOperations,
   Namespace,
   NO_BALLOT,
   ownSerialState,
   partitionOfHash,
   type SerialAnswer,
-  SerialContent,
   type SerialState,
-  SerialVerdict,
   viewOf,
 } from '@memdb/protocol';
-import { isEnough, quorumOf } from '../../../src/cluster/epochs/quorum.js';
-import type { ReplicaSets } from '../../../src/cluster/epochs/replica-sets.js';
 import { hasAccepted } from '../../../src/model/acceptor-rules.js';
 import { RecordKind } from '../../../src/model/record.js';
 import type { Node } from '../../../src/node/node.js';
 import type { ReplyError } from '../../../src/replies/replies.js';
 import { isReplyError, type OnAnswer } from '../../../src/serial/acceptor.js';
-import { RememberedOperations } from '../../../src/serial/remembered-operations.js';
 import { stateAt } from '../../../src/storage/index/serial-states.js';
 import type { Store } from '../../../src/storage/store.js';
 import { unlessEnded } from '../faults/flip-bits.js';
@@ -31,8 +23,9 @@ import type { BrokenPromises } from './broken-promise.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import type { Journal } from './journal.js';
 import { ownersOf } from './owner-versions.js';
-import { ProposalWatch } from './proposal-watch.js';
-import { isRedisKey } from './redis-history.js';
+import { ProposalWatch, promiseOf } from './proposal-watch.js';
+import { hearStreamed, type Streamed } from './streamed-votes.js';
+import { COUNTER, nameOf, VoteWatch } from './vote-watch.js';
 
 /** The highest ballots that one acceptor has reported for one key. */
 interface Told {
@@ -47,17 +40,16 @@ interface Told {
   lsn: number;
 }
 
-/** Prefix for the names of counters. No key of any load begins with it. */
-const COUNTER = 'counter ';
 const NO_STAMP: SeenStamp = { counter: 0, node: 0 };
 
 /**
  * Checks every answer of every acceptor (docs/design/serial-keys.md#rounds). An acceptor reports only synced state, and
- * still has that state after a restart. One ballot of a key has one value. A version that a client is told of is on a
- * majority of the owners at that instant. Each written value is decided at most once, and never if its client was told
- * that it was not applied.
+ * still has that state after a restart, unless it was purged. A version that a client is told of is on a majority of the
+ * owners at that instant.
  */
 export class SerialWatch {
+  /** Openings that their proposers made, and those that all owners accepted in time. */
+  readonly openings: { made: number; decided: number } = { made: 0, decided: 0 };
   readonly #world: SimWorld;
   readonly #cluster: SimCluster;
   readonly #broken: BrokenPromises;
@@ -66,17 +58,7 @@ export class SerialWatch {
   readonly #told: Map<string, Map<string, Told>> = new Map();
   /** By node: the keys and ballots that it has prepared, in all its starts. */
   readonly #prepared: Map<string, Set<string>> = new Map();
-  /** By key and ballot: the proposed state, and the nodes that accepted it. */
-  readonly #values: Map<string, Uint8Array> = new Map();
-  readonly #voters: Map<string, Set<string>> = new Map();
-  /** By epoch, key and ballot: the members that accepted it. */
-  readonly #votes: Map<string, Set<number>> = new Map();
-  /** Values that a majority accepted, with their stamps; and values that were answered as not applied. */
-  readonly #decided: Map<string, SeenStamp> = new Map();
-  readonly #void: Set<string> = new Set();
-  /** By counter: the value of its register after each add, over all proposed states. */
-  readonly #sums: Map<string, Set<bigint>> = new Map();
-
+  readonly #votes: VoteWatch;
   readonly #proposals: ProposalWatch;
 
   /** `journal`, if given, gets a line for each answer of an acceptor. */
@@ -85,6 +67,7 @@ export class SerialWatch {
     this.#cluster = cluster;
     this.#broken = broken;
     this.#journal = journal;
+    this.#votes = new VoteWatch(broken);
     this.#proposals = new ProposalWatch(world, cluster, broken);
   }
 
@@ -97,7 +80,7 @@ export class SerialWatch {
   listen(name: string, node: Node): void {
     const { store, replication } = node;
     if (store === undefined || replication === undefined) return;
-    const { acceptor } = replication.serial;
+    const { acceptor, coordinator } = replication.serial;
     const prepare = acceptor.prepare.bind(acceptor);
     const accept = acceptor.accept.bind(acceptor);
     const read = acceptor.read.bind(acceptor);
@@ -112,37 +95,17 @@ export class SerialWatch {
     };
     acceptor.accept = (namespace, hash, key, proposal, answer) => {
       const text = nameOf(namespace, key);
-      const { accepted, stamp } = proposal;
-      // Copied, because the proposal's buffer may be reused before the answer comes.
-      const proposed = ownSerialState(proposal);
-      this.#proposals.onProposed(text, namespace, hash, key, accepted);
-      const ballot = `${text} ${accepted.counter}/${accepted.node}/${accepted.generation}`;
-      const value = encodeSerialState(proposal);
-      if (namespace === Namespace.counter && !this.#values.has(ballot)) this.#onRegister(text, proposal);
-      const known = this.#values.get(ballot) ?? value;
-      this.#values.set(ballot, known);
-      if (Buffer.compare(known, value) !== 0) {
-        this.#broken.add(`ballot ${stampText(accepted)} was proposed with two values`, text);
-      }
-      const before = this.#toldBy(name, text, store);
+      const { accepted } = proposal;
       // Another acceptor may have sent a copy first. This is then no new acceptance, whatever was promised since.
       const wasAccepted = hasAccepted(store.serial.read(namespace, hash, viewOf(key), 0, key.length), accepted);
+      // Copied, because the proposal's buffer may be reused before the answer comes.
+      const proposed = { namespace, hash, key: Uint8Array.from(key), proposal: ownSerialState(proposal) };
+      const onAccepted = this.#onProposal(name, node, proposed, wasAccepted);
       let lsn: number | undefined;
       let hasFailed = false;
       const heard: OnAnswer = (given) => {
         hasFailed ||= isReplyError(given);
-        const isAccepted = !isReplyError(given) && given.kind === 'accepted';
-        if (isAccepted) {
-          const isNew = !wasAccepted && this.#voters.get(ballot)?.has(name) !== true;
-          if (isNew && compareBallots(accepted, before.promised) < 0) {
-            this.#broken.add(`${name} accepts ${stampText(accepted)} below what it promised`, text);
-          }
-          const { promised } = proposal;
-          const said = { promised, acceptedBefore: accepted, accepted, stamp, lsn: lsn ?? store.lastLsn };
-          this.#note(name, store, text, hash, said);
-          this.#voters.set(ballot, (this.#voters.get(ballot) ?? new Set()).add(name));
-          this.#onVote(replication.sets, node.number, text, hash, ballot, proposed);
-        }
+        if (!isReplyError(given) && given.kind === 'accepted') onAccepted(lsn ?? store.lastLsn);
         answer(given);
       };
       this.#hear(name, store, namespace, hash, key, proposal.promised, heard, (again) =>
@@ -157,6 +120,49 @@ export class SerialWatch {
         this.#broken.add(`${name} has accepted ${stampText(accepted)} and ${what}, which goes with it`, text);
       }
     };
+    hearStreamed(store, coordinator, {
+      onProposal: (streamed, wasAccepted) => {
+        const onAccepted = this.#onProposal(name, node, streamed, wasAccepted);
+        return () => onAccepted(store.lastLsn);
+      },
+      onDecided: ({ namespace, key, proposal }) => {
+        if (proposal.base !== undefined) this.openings.decided++;
+        if (this.#votes.isDecided(nameOf(namespace, key), proposal)) return;
+        this.#broken.add(
+          `${name} answers from ${stampText(proposal.accepted)}, which is not decided`,
+          nameOf(namespace, key),
+        );
+      },
+    });
+  }
+
+  /** Returns what to call if the acceptor has voted for the proposal, with the LSN of its record. */
+  #onProposal(name: string, node: Node, streamed: Streamed, wasAccepted: boolean): (lsn: number) => void {
+    const { namespace, hash, key, proposal } = streamed;
+    const { accepted, promised, stamp, base } = proposal;
+    const { store, replication, number: member } = node;
+    const text = nameOf(namespace, key);
+    this.#votes.onProposed(text, proposal);
+    if (base === undefined) this.#proposals.onProposed(text, namespace, hash, key, accepted);
+    else if (accepted.node === member) this.openings.made++;
+    if (store === undefined || replication === undefined) throw new Error(`${name} is no member`);
+    const before = this.#toldBy(name, text, store);
+    const [{ epoch }, set] = [replication.sets, replication.sets.ofHash(hash)];
+    return (lsn) => {
+      const isNew = !wasAccepted && !this.#votes.hasVoted(text, proposal, member);
+      if (isNew && compareBallots(accepted, before.promised) < 0) {
+        this.#broken.add(`${name} accepts ${stampText(accepted)} below what it promised`, text);
+      }
+      this.#votes.onVote(text, proposal, { member, epoch, set, store, lsn });
+      const onSynced = (): void => {
+        // A transfer may replace an opening by a newer plain version.
+        const kept = base === undefined ? accepted : NO_BALLOT;
+        this.#note(name, store, text, hash, { promised, acceptedBefore: accepted, accepted: kept, stamp, lsn });
+        this.#votes.onSynced(text, proposal);
+      };
+      if (lsn <= store.syncedLsn) onSynced();
+      else store.whenSynced(onSynced);
+    };
   }
 
   /** A proposer asks its own acceptor once in each round. Two rounds with one ballot could propose two values. */
@@ -169,16 +175,7 @@ export class SerialWatch {
 
   /** All values that the counter's register may have had after an add. */
   sumsOf(counter: string): ReadonlySet<bigint> {
-    return this.#sums.get(`${COUNTER}${counter}`) ?? new Set();
-  }
-
-  #onRegister(name: string, proposal: SerialState): void {
-    const sums = this.#sums.get(name) ?? new Set();
-    this.#sums.set(name, sums);
-    const remembered = new RememberedOperations(Namespace.counter, proposal, 0);
-    for (const [index, { verdict }] of listOperations(remembered.operations).entries()) {
-      if (verdict === SerialVerdict.applied || verdict === SerialVerdict.repeated) sums.add(remembered.resultAt(index));
-    }
+    return this.#votes.sumsOf(counter);
   }
 
   /** Call when the disk of a node is wiped. */
@@ -202,11 +199,11 @@ export class SerialWatch {
     const bytes = Buffer.from(isCounter ? key.slice(COUNTER.length) : key);
     const namespace = isCounter ? Namespace.counter : Namespace.key;
     const state = store.serial.read(namespace, hash, viewOf(bytes), 0, bytes.length);
-    if (compareBallots(state.promised, promised) < 0) {
+    if (compareBallots(promiseOf(store, namespace, hash, state), promised) < 0) {
       const found = `found ${stampText(state.promised)} ${when}`;
       this.#broken.add(`${name} had promised ${stampText(promised)} and ${found}`, key);
     }
-    if (compareBallots(state.accepted, accepted) < 0) {
+    if (compareBallots(state.accepted, accepted) < 0 && !mayBePurged(store, key, hash, accepted)) {
       const found = `found ${stampText(state.accepted)} ${when}`;
       this.#broken.add(`${name} had accepted ${stampText(accepted)} and ${found}`, key);
     }
@@ -214,35 +211,7 @@ export class SerialWatch {
 
   /** A client was told that an operation had no effect, so its value must never be decided. */
   onVoid(key: string, value: string | undefined): void {
-    if (value === undefined) return;
-    this.#void.add(value);
-    if (this.#decided.has(value)) this.#broken.add(`${value} was decided and answered as not applied`, key);
-  }
-
-  /** Counts an acceptance. A value that a quorum of one epoch accepts is decided. */
-  #onVote(
-    sets: ReplicaSets,
-    member: number,
-    key: string,
-    hash: number,
-    ballot: string,
-    { content, value, stamp }: SerialState,
-  ): void {
-    const name = `${sets.epoch} ${ballot}`;
-    const votes = this.#votes.get(name) ?? new Set();
-    this.#votes.set(name, votes.add(member));
-    const set = sets.ofHash(hash);
-    const bits = set.members.reduce((sum, each, at) => (votes.has(each) ? sum | (1 << at) : sum), 0);
-    if (!isEnough(set, bits, quorumOf(set, Consistency.quorum))) return;
-    const text = Buffer.from(value).toString();
-    // The values of counters and of Redis keys are not unique.
-    if (content !== SerialContent.value || text === '' || key.startsWith(COUNTER) || isRedisKey(key)) return;
-    const known = this.#decided.get(text) ?? stamp;
-    this.#decided.set(text, known);
-    if (orderOf(known, stamp) !== 0) {
-      this.#broken.add(`${text} was written twice, @${stampText(known)} and @${stampText(stamp)}`, key);
-    }
-    if (this.#void.has(text)) this.#broken.add(`${text} is decided, and was answered as not applied`, key);
+    if (value !== undefined) this.#votes.onVoid(key, value);
   }
 
   /**
@@ -317,8 +286,10 @@ export class SerialWatch {
   /** The ballots that the acceptor has reported for the key, unless it has dropped the partition since. */
   #toldBy(name: string, key: string, store: Store): Pick<Told, 'promised' | 'acceptedBefore' | 'accepted'> {
     const told = this.#told.get(name)?.get(key);
-    if (told !== undefined && !isDropped(store, told)) return { ...told };
-    return { promised: NO_BALLOT, acceptedBefore: NO_BALLOT, accepted: NO_BALLOT };
+    if (told === undefined || isDropped(store, told)) {
+      return { promised: NO_BALLOT, acceptedBefore: NO_BALLOT, accepted: NO_BALLOT };
+    }
+    return { ...told, accepted: mayBePurged(store, key, told.hash, told.accepted) ? NO_BALLOT : told.accepted };
   }
 
   /**
@@ -378,10 +349,11 @@ function isDropped(store: Store, { hash, lsn }: Pick<Told, 'hash' | 'lsn'>): boo
   return lsn <= store.droppedLsn(partitionOfHash(hash, store.placement.partitions));
 }
 
-/** Keeps a counter apart from a key of the same name. */
-function nameOf(namespace: number, key: Uint8Array): string {
-  const name = Buffer.from(key).toString();
-  return namespace === Namespace.key ? name : `${COUNTER}${name}`;
+/** `PurgeWatch` checks what a purge erases. */
+function mayBePurged(store: Store, key: string, hash: number, accepted: Ballot): boolean {
+  return (
+    !key.startsWith(COUNTER) && accepted.counter < (store.serial.floorOf(Namespace.key, hash).serial?.counter ?? 0)
+  );
 }
 
 /** Describes an acceptor's answer to a Prepare, an Accept or a read. A read has no ballot. */

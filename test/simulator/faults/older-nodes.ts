@@ -1,4 +1,5 @@
 import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
+import { FORMAT_FIRST } from '../../../src/model/cluster-format.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { RecordedLine } from '../world/sim-telemetry.js';
@@ -10,7 +11,15 @@ const OLDER_SHARE = 0.5;
 /** The features of the first release. */
 const FIRST_RELEASE: number =
   FEATURES_KNOWN &
-  ~(Feature.deadline | Feature.counterScan | Feature.watch | Feature.servers | Feature.promises | Feature.expiresAt);
+  ~(
+    Feature.deadline |
+    Feature.counterScan |
+    Feature.watch |
+    Feature.servers |
+    Feature.promises |
+    Feature.expiresAt |
+    Feature.answered
+  );
 
 /**
  * Nodes that offer only the features of the first release until a restart upgrades them. They hang up on a peer that
@@ -19,6 +28,8 @@ const FIRST_RELEASE: number =
 export class OlderNodes {
   /** The feature bits of each older node. `SimCluster` reads them whenever it starts a node. */
   readonly features: Map<string, number> = new Map();
+  /** The older founders keep the cluster in its first format. A spare could not join once that has risen. */
+  readonly formats: Map<string, number> = new Map();
   /** Whether the run began with older nodes. */
   readonly isMixed: boolean;
   readonly #world: SimWorld;
@@ -26,7 +37,13 @@ export class OlderNodes {
   readonly #broken: BrokenPromises;
 
   /** `wanted`: whether the load asks for older nodes; undefined: drawn from a separate generator. */
-  constructor(world: SimWorld, names: readonly string[], wanted: boolean | undefined, broken: BrokenPromises) {
+  constructor(
+    world: SimWorld,
+    names: readonly string[],
+    founders: number,
+    wanted: boolean | undefined,
+    broken: BrokenPromises,
+  ) {
     this.#world = world;
     this.#broken = broken;
     this.#random = world.random.fork('older-nodes');
@@ -34,6 +51,7 @@ export class OlderNodes {
     if (!this.isMixed) return;
     const older = names.filter(() => this.#random.chance(OLDER_SHARE));
     for (const name of older.length === 0 ? [this.#random.pick(names)] : older) this.features.set(name, FIRST_RELEASE);
+    for (const name of names.slice(0, founders)) if (this.features.has(name)) this.formats.set(name, FORMAT_FIRST);
   }
 
   /** Gives one older node the newest release from its next start on. Returns its name; undefined if none is left. */
@@ -42,6 +60,7 @@ export class OlderNodes {
     if (names.length === 0) return undefined;
     const name = this.#random.pick(names);
     this.features.delete(name);
+    this.formats.delete(name);
     return name;
   }
 

@@ -1,5 +1,5 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
-import { SERIAL_REMEMBERED, WATCH_LIMITS, type WatchLimits } from '../../../src/model/limits.js';
+import { type PurgePace, SERIAL_REMEMBERED, WATCH_LIMITS, type WatchLimits } from '../../../src/model/limits.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { ClientMix } from './workload.js';
@@ -33,7 +33,9 @@ export interface Profile extends ClientMix {
   /** Bounds on what a node holds; 0: none. */
   readonly memoryBytesMax: number;
   readonly entriesMax: number;
-  readonly eviction: 'reject' | 'lru';
+  readonly eviction: 'reject' | 'lru' | 'allkeys-lru';
+  /** Undefined: that of a real node. */
+  readonly purgePace?: PurgePace | undefined;
   /** Mean time between two epochs that change only a setting; 0: there are none. */
   readonly epochMs: number;
   /** Number of counters, and the mean time between two requests to them. */
@@ -67,6 +69,8 @@ const mixed: ProfileMaker = (random) => {
     serialClients: 0,
     redisClients: 0,
     serialTtlShare: 0,
+    serialKeys: 3,
+    areShortLived: false,
     serialKeyOperations: 50,
     serialOperationsMax: SERIAL_OPERATIONS_MAX,
     serialStrayShare: 0,
@@ -153,6 +157,30 @@ const redis: ProfileMaker = (random) => ({
   faultMs: random.pick([300, 800]),
 });
 
+/** Makes the serial keys of a profile come and go. Purges follow within moments, and overtake writes and rounds. */
+function shortLived(profile: Profile, random: SimRandom): Profile {
+  const [intervalMs, remembersMs] = [random.pick([10, 40, 150]), random.pick([0, 30, 300])];
+  const ageMs = random.pick([0, 0, 20, 100]);
+  return {
+    ...profile,
+    areShortLived: true,
+    serialKeys: random.pick([3, 8, 20]),
+    serialKeyOperations: 30,
+    serialTtlShare: random.pick([0, 0.5, 0.8]),
+    serialStrayShare: random.pick([0, 0, 0.1]),
+    partitions: random.pick([1, 2, 4]),
+    faultMs: random.pick([300, 800, 2000]),
+    purgePace: {
+      tickMs: 10,
+      intervalMs,
+      intervalShortMs: intervalMs,
+      ageMs,
+      remembersMs,
+      remembersShortMs: remembersMs,
+    },
+  };
+}
+
 /**
  * Backups while partitions with few owners move. In the silences the owners purge and compact deleted keys, while
  * former owners, which write little, keep the deleted values in their logs. Few clients write and disks are fast,
@@ -191,7 +219,7 @@ function watched(profile: Profile, random: SimRandom): Profile {
 const WATCHED: readonly string[] = [
   ...['default', 'hot', 'wide', 'large', 'churn', 'expiry', 'clocks', 'scans', 'full', 'slow', 'losses', 'forgetful'],
   ...['purge', 'sediment', 'lru', 'rot', 'counters', 'upgrades', 'epochs', 'moves', 'moves'],
-  ...['serial', 'serial-detours', 'serial-expiry', 'serial-moves'],
+  ...['serial', 'serial-detours', 'serial-expiry', 'serial-moves', 'short-lived', 'quick-purges'],
 ];
 
 /** Workloads by name: `npm run sim -- --workload NAME`. */
@@ -421,9 +449,33 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     serialStrayShare: 0.1,
     operations: 2500,
   }),
+  /** Serial keys that are deleted or expire, are purged, and are written again. */
+  'short-lived': (random) => shortLived(random.pick([serial, serial, serialDetours, serialEpochs])(random), random),
+  'short-lived-moves': (random) => shortLived(serialMoves(random), random),
+  'short-lived-redis': (random) =>
+    shortLived(PROFILES[random.pick(['redis', 'redis-moves', 'redis-cuts'])](random), random),
+  /** The cluster begins in format 1, and goes on in the next once its last node is upgraded. */
+  'short-lived-upgrades': (random) => {
+    const profile = shortLived(PROFILES[random.pick(['serial', 'serial', 'redis'])](random), random);
+    return { ...profile, faultMs: 300, faults: { always: ['mixed-versions', 'restart'], others: random.chance(0.5) } };
+  },
+  /** Any load of plain keys, with purges that overtake its writes. */
+  'quick-purges': (random) => {
+    const profile =
+      PROFILES[random.pick(['default', 'hot', 'churn', 'expiry', 'losses', 'slow', 'lru', 'moves'])](random);
+    const { purgePace, partitions } = shortLived(profile, random);
+    return { ...profile, purgePace, partitions, deleteShare: 0.5 };
+  },
   /** Pipelines, transactions, scripts and locks that expire, through the Redis endpoint. */
   redis,
-  /** The same while partitions move, or new epochs come. */
+  /** Serial keys of Redis clients in a cache that is full. */
+  'allkeys-lru': (random) => ({
+    ...PROFILES[random.pick(['redis', 'redis-moves'])](random),
+    serialKeys: 12,
+    entriesMax: 15,
+    eviction: 'allkeys-lru',
+  }),
+  /** `redis` while partitions move, or new epochs come. */
   'redis-moves': (random) => ({
     ...serialMoves(random),
     serialClients: 0,
@@ -492,6 +544,12 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   client: ['client', 'watch'],
   expiry: ['expiry', 'clocks'],
   serial: ['serial', 'serial-expiry', 'serial-forgetting'],
+  'serial-epochs': ['serial-epochs', 'short-lived'],
+  'serial-moves': ['serial-moves', 'short-lived-moves'],
+  epochs: ['epochs', 'epochs', 'short-lived', 'short-lived-upgrades'],
+  wide: ['wide', 'short-lived-redis'],
+  hot: ['hot', 'quick-purges'],
+  lru: ['lru', 'lru', 'allkeys-lru'],
   default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis-moves', 'redis-cuts'],
 };
 
@@ -513,6 +571,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   purge: ['audit_purged_total'],
   sediment: ['audit_purged_total', 'compaction_groups_total'],
   lru: ['evictions_total', 'compaction_groups_total'],
+  'allkeys-lru': ['evictions_total', 'serial_operations_total'],
   reject: ['compaction_groups_total'],
   rot: ['scrub_corrupt_total where=file', 'audit_repaired_total'],
   backup: ['backups', 'transfer_partitions_dropped_total'],
@@ -530,6 +589,11 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   'serial-forgetting': ['serial_operations_total'],
   'serial-detours': ['serial_operations_total', 'audit_repaired_total'],
   'serial-moves': ['serial_operations_total', 'transfer_partitions_total'],
+  'short-lived': ['serial_keys_purged', 'serial_openings_decided', 'serial_openings_repeated'],
+  'short-lived-moves': ['serial_keys_purged', 'transfer_partitions_total'],
+  'short-lived-redis': ['serial_keys_purged', 'serial_openings_decided'],
+  'short-lived-upgrades': ['serial_keys_purged'],
+  'quick-purges': ['audit_purged_total'],
   redis: ['serial_operations_total', 'redis_transactions', 'redis_locks_expired'],
   'redis-moves': ['serial_operations_total', 'transfer_partitions_total'],
   'redis-cuts': ['redis_locks_expired'],

@@ -77,6 +77,8 @@ class Run {
       redisClients: 0,
       serialClients: 3,
       serialTtlShare: 0,
+      serialKeys: 3,
+      areShortLived: false,
       serialKeyOperations: 60,
       serialStrayShare: 0,
       keys: Array.from({ length: random.pick([4, 40]) }, (_, index) => `key-${index}`),

@@ -19,7 +19,7 @@ import { Journal } from '../checks/journal.js';
 import { OwedWatch } from '../checks/owed-watch.js';
 import { PurgeWatch } from '../checks/purge-watch.js';
 import { RecoveryWatch } from '../checks/recovery-watch.js';
-import { isRedisKey } from '../checks/redis-history.js';
+import { isRedisKey, noteEvictions } from '../checks/redis-history.js';
 import { checkSerial } from '../checks/serial-history.js';
 import { SerialWatch } from '../checks/serial-watch.js';
 import { watchStore } from '../checks/store-watch.js';
@@ -174,6 +174,7 @@ class Run {
   readonly #keys: readonly string[];
   readonly #loadMs: number;
   readonly #floors: FloorWatch;
+  readonly #purges: PurgeWatch;
   readonly #serialWatch: SerialWatch | undefined;
   readonly #activity: Activity;
   readonly #evicts: boolean;
@@ -202,7 +203,7 @@ class Run {
     this.#lasting = !random.chance(0.15) && !this.#forgets;
     this.#loadMs = options.minutes === undefined ? profile.loadMs : options.minutes * 60_000;
     this.#keys = keysOf(profile.keys, profile.keyBytes);
-    this.#evicts = profile.eviction === 'lru';
+    this.#evicts = profile.eviction !== 'reject';
     this.#activity = new Activity(MUST_RISE[workload] ?? []);
     const recovery = new RecoveryWatch(this.#keys, this.#forgets, broken);
     const epochs = new EpochWatch(broken);
@@ -210,7 +211,7 @@ class Run {
     const { memoryBytesMax, entriesMax, eviction, serialOperationsMax } = profile;
     const names = Array.from({ length: nodes + spares }, (_, index) => `n${index + 1}`);
     const drops = random.fork('drops');
-    const older = new OlderNodes(world, names, asksForOlder(profile), broken);
+    const older = new OlderNodes(world, names, nodes, asksForOlder(profile), broken);
     this.#cluster = new SimCluster(world, {
       nodes: nodes + spares,
       founders: nodes,
@@ -226,7 +227,9 @@ class Run {
       serialOperationsMax,
       redis: profile.redisClients > 0,
       watchLimits: profile.watch?.limits,
+      purgePace: profile.purgePace,
       features: older.features,
+      formats: older.formats,
       dropMs: profile.sparesAreProcesses === true ? () => drops.pick([0, 100, 600]) : undefined,
       partOf: profile.sparesAreProcesses === true ? (name) => partOf(names.indexOf(name), profile) : undefined,
       onEnd: (name, node) => {
@@ -252,7 +255,9 @@ class Run {
           this.#serialWatch?.listen(name, this.#cluster.node(name));
           this.#late.listen(name, this.#cluster.node(name));
           epochs.listen(name, this.#cluster.node(name));
-          purges.listen(name, this.#cluster.node(name));
+          this.#purges.listen(name, this.#cluster.node(name));
+          this.#owed.listen(this.#cluster.node(name));
+          if (this.#evicts) noteEvictions(this.#cluster.node(name), () => this.load.redis);
           watchStore(name, this.#cluster.node(name), broken);
         }
         if (!journal.on || (level === 'debug' && options.trace !== 'all')) return;
@@ -262,7 +267,7 @@ class Run {
     this.#serialWatch = new SerialWatch(world, this.#cluster, broken, options.trace === 'all' ? journal : undefined);
     this.#late = new LateEpochs(world, this.#cluster);
     this.#owed = new OwedWatch(world, this.#cluster, broken);
-    const purges = new PurgeWatch(world, this.#cluster, broken);
+    this.#purges = new PurgeWatch(world, this.#cluster, broken);
     this.#cluster.start();
     this.#cluster.awaitReady();
     const { syncMsMax, faultMs, faults } = profile;
@@ -275,6 +280,7 @@ class Run {
     if (profile.moveMs !== 0) {
       const onWiped = (name: string): void => {
         recovery.forget(name);
+        older.formats.delete(name);
         this.#serialWatch?.forget(name);
       };
       this.#mover = new Mover(world, this.#cluster, journal, {
@@ -314,7 +320,15 @@ class Run {
   }
 
   activity(): Record<string, number> {
-    return { ...this.#activity.total(this.#cluster), ...this.load.redis.activity, backups: this.load.backups };
+    const { made = 0, decided = 0 } = this.#serialWatch?.openings ?? {};
+    return {
+      ...this.#activity.total(this.#cluster),
+      ...this.load.redis.activity,
+      backups: this.load.backups,
+      serial_keys_purged: this.#purges.serialKeys,
+      serial_openings_decided: decided,
+      serial_openings_repeated: made - decided,
+    };
   }
 
   async execute(): Promise<void> {

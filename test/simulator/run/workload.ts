@@ -40,6 +40,10 @@ export interface ClientMix {
   readonly redisClients: number;
   /** Share of values with a time to live, among the writes of the serial clients. */
   readonly serialTtlShare: number;
+  /** Serial keys in use at a time. */
+  readonly serialKeys: number;
+  /** They are often deleted, and then purged within moments, so that a key may be plain again at any time. */
+  readonly areShortLived: boolean;
   /** Operations on one serial key before a new key replaces it. The checker's work grows fast with this number. */
   readonly serialKeyOperations: number;
   /** Chance that a serial client resends an old operation along with a new one. */
@@ -101,8 +105,6 @@ export interface Actor {
 }
 
 const BURST_MS = 500;
-/** Serial keys in use at a time. */
-const SERIAL_KEYS = 3;
 
 /** Share of the time in which clients send requests, given the length of the silences. */
 export function busyShare(silenceMs: number): number {
@@ -193,7 +195,7 @@ export class Workload {
 
   /** Picks one of a few keys. A key is replaced after `serialKeyOperations` operations. */
   serialKey(random: SimRandom): string {
-    const at = random.below(SERIAL_KEYS);
+    const at = random.below(this.context.options.serialKeys);
     const known = this.#serialKeys[at];
     if (known !== undefined && this.serial.count(known) < this.context.options.serialKeyOperations) return known;
     const key = `serial-${this.#serialNames++}`;
@@ -201,9 +203,9 @@ export class Workload {
     return key;
   }
 
-  /** Whether a serial write on the key was acknowledged. */
+  /** Whether a serial write on the key was acknowledged, and no purge can have followed. */
   isSerial(key: string): boolean {
-    return this.#isSerial.has(key);
+    return this.#isSerial.has(key) && !this.context.options.areShortLived;
   }
 
   /** A value that the key had not long ago; undefined: none was seen. */

@@ -1,5 +1,5 @@
 import type { ServerPart, WireTopology } from '@memdb/protocol';
-import type { WatchLimits } from '../../../src/model/limits.js';
+import type { PurgePace, WatchLimits } from '../../../src/model/limits.js';
 import type { Departure } from '../../../src/node/departure.js';
 import { createNode, type Node } from '../../../src/node/node.js';
 import type { NodeConfig, NodeKeys } from '../../../src/node/options.js';
@@ -28,10 +28,11 @@ export interface SimClusterOptions {
   readonly valueBytesMax?: number;
   readonly memoryBytesMax?: number;
   readonly entriesMax?: number;
-  readonly eviction?: 'reject' | 'lru';
+  readonly eviction?: 'reject' | 'lru' | 'allkeys-lru';
   readonly compression?: boolean;
   readonly serialOperationsMax?: number;
   readonly watchLimits?: WatchLimits | undefined;
+  readonly purgePace?: PurgePace | undefined;
   /** Every node has a Redis endpoint. It uses promises, so the world must be driven by `play` or `settle`. */
   readonly redis?: boolean;
   /** CPU time of one handshake; default: 0. */
@@ -325,6 +326,7 @@ export class SimCluster {
         requestTimeoutMs: 2000,
         ...(options.serialOperationsMax === undefined ? {} : { serialOperationsMax: options.serialOperationsMax }),
         ...(options.watchLimits === undefined ? {} : { watch: options.watchLimits }),
+        ...(options.purgePace === undefined ? {} : { purge: options.purgePace }),
       },
     };
   }

@@ -119,12 +119,20 @@ function versionOf(node: number, place: number, result: QuorumGetResult): OwnerV
     };
   }
   const isNewest = stamp.counter === result.stamp.counter && stamp.node === result.stamp.node;
-  const holds = stamp.counter === 0 ? 'nothing' : isNewest ? 'newest' : 'older';
+  const holds = isWatermark(stamp) ? 'nothing' : isNewest ? 'newest' : 'older';
   return { node, place, holds, stamp, bytes: response?.bytes, error: undefined, consensus: undefined };
+}
+
+/** An owner that lacks a key answers with its purge watermark, which no node has stamped. */
+function isWatermark({ node }: WireStamp): boolean {
+  return node === 0;
 }
 
 function whyOf({ stamp, bytes }: QuorumGetResult, versions: readonly OwnerVersion[]): string {
   if (stamp.counter === 0) return 'No replica that answered has ever held this key.';
+  if (isWatermark(stamp)) {
+    return 'No replica that answered holds this key: it was never written, or it was purged after its deletion or expiry.';
+  }
   const what = bytes === undefined ? 'The deletion' : 'This value';
   const stamped = `${what} was stamped ${stamp.counter} by node ${stamp.node}`;
   const rival = versions.find(({ holds }) => holds === 'older');

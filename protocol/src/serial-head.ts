@@ -1,0 +1,258 @@
+import { readCounter, writeCounter } from './frame.js';
+import { APPLIED_OPERATION_BYTES } from './operation-ids.js';
+import { BALLOT_BYTES, STAMP_BYTES, writeStamp } from './stamp.js';
+
+/**
+ * One acceptor's state of one key, as logged and as sent between nodes (PROTOCOL.md, "Serial state"). The counter and
+ * node of the accepted ballot precede it: in the header of the record, or as a stamp in the frame.
+ *
+ *    0 u8 flags · 1 u8 content and more flags · 2 u16 operations · 4 u32 restart count of the accepted ballot
+ *    8 promised ballot, flag 2 · stamp of the content, flag 4 · u64 forgotten, flag 8 · u64 forgotten retries, flag 128
+ *      base, flag 64: u64 counter, u16 node, u16 content · u64 deadline, flag 16
+ *      operations of 28 bytes: id 16, stamp of the result 10, u8 verdict, u8 zero · value
+ */
+export const SERIAL_FIXED_BYTES = 8;
+/** The most operations that a state remembers: 1023 × 28 = 28 KiB, plus 8 KiB of results for a counter. */
+export const SERIAL_OPERATIONS_MAX = 1023;
+/** A state keeps at least this many operations of clients when it drops old ones. */
+export const SERIAL_OPERATIONS_MIN = 8;
+
+/** What the key holds: the accepted content or, before any accept, the plain version that the promise found. */
+export const SerialContent = { never: 0, value: 1, tombstone: 2 } as const;
+
+/** Bits of the first two bytes, as a u16. */
+const VOTE = 1;
+const PROMISE = 2;
+const STAMP = 4;
+const FORGOTTEN = 8;
+const EXPIRES = 16;
+const FORGOTTEN_TO_BALLOT = 32;
+const BASE = 64;
+const RETRIES = 128;
+const CONTENT = 0xf00;
+/** The state is of cluster format 2. Only such a state has the flags `BASE`, `RETRIES` and `PROMISES_NEXT`. */
+const COMPACT = 0x1000;
+const PROMISES_NEXT = 0x2000;
+const UNKNOWN = 0xc000;
+
+const COUNTER_BYTES = 8;
+
+/** `SerialHead.baseContent` of a state that is no opening. */
+export const NO_BASE = -1;
+
+/**
+ * The fields of a serial state in front of its operations; `SerialState` explains them. The object is reused, so that
+ * reading and writing a state allocates nothing. Hot.
+ */
+export class SerialHead {
+  acceptedCounter = 0;
+  acceptedNode = 0;
+  acceptedGeneration = 0;
+  promisedCounter = 0;
+  promisedNode = 0;
+  promisedGeneration = 0;
+  isVote = false;
+  content: number = SerialContent.never;
+  stampCounter = 0;
+  stampNode = 0;
+  expiresAtMs = 0;
+  forgotten = 0;
+  /** False for a state of format 1, which has no `forgottenRetries`. */
+  isCompact = false;
+  forgottenRetries = 0;
+  baseContent: number = NO_BASE;
+  baseCounter = 0;
+  baseNode = 0;
+  /** The number of remembered operations. */
+  operations = 0;
+
+  /**
+   * Reads the state at `start`, whose accepted ballot has this counter and node, and returns the offset of its
+   * operations. If a flipped bit announces a field that is missing, the result is wrong, but stays within `view`.
+   */
+  read(view: DataView, start: number, counter: number, node: number): number {
+    const word = view.getInt32(start, true);
+    const flags = start + headBytes(word) > view.byteLength ? word & CONTENT : word;
+    const generation = view.getUint32(start + 4, true);
+    this.acceptedCounter = counter;
+    this.acceptedNode = node;
+    this.acceptedGeneration = generation;
+    this.isVote = (flags & VOTE) !== 0;
+    this.isCompact = (flags & COMPACT) !== 0;
+    this.content = (flags & CONTENT) >> 8;
+    this.operations = word >>> 16;
+    let at = start + SERIAL_FIXED_BYTES + ((flags & PROMISE) === 0 ? 0 : BALLOT_BYTES);
+    const hasStamp = (flags & STAMP) !== 0;
+    this.stampCounter = hasStamp ? readCounter(view, at) : counter;
+    this.stampNode = hasStamp ? view.getUint16(at + 8, true) : node;
+    if (hasStamp) at += STAMP_BYTES;
+    if ((flags & PROMISE) === 0) {
+      this.promisedCounter = (flags & PROMISES_NEXT) === 0 ? counter : this.nextCounter;
+      this.promisedNode = node;
+      this.promisedGeneration = generation;
+    } else {
+      this.promisedCounter = readCounter(view, start + SERIAL_FIXED_BYTES);
+      this.promisedNode = view.getUint16(start + SERIAL_FIXED_BYTES + 8, true);
+      this.promisedGeneration = view.getUint32(start + SERIAL_FIXED_BYTES + 12, true);
+    }
+    this.forgotten = (flags & FORGOTTEN_TO_BALLOT) === 0 ? 0 : counter;
+    if ((flags & FORGOTTEN) !== 0) {
+      this.forgotten = readCounter(view, at);
+      at += COUNTER_BYTES;
+    }
+    this.forgottenRetries = this.forgotten;
+    if ((flags & RETRIES) !== 0) {
+      this.forgottenRetries = readCounter(view, at);
+      at += COUNTER_BYTES;
+    }
+    this.baseContent = NO_BASE;
+    if ((flags & BASE) !== 0) {
+      this.baseCounter = readCounter(view, at);
+      this.baseNode = view.getUint16(at + 8, true);
+      this.baseContent = view.getUint16(at + 10, true);
+      at += STAMP_BYTES;
+    }
+    this.expiresAtMs = (flags & EXPIRES) === 0 ? 0 : readCounter(view, at);
+    return (flags & EXPIRES) === 0 ? at : at + COUNTER_BYTES;
+  }
+
+  /** The counter of the proposer's next ballot, which a compact state promises without storing it. */
+  get nextCounter(): number {
+    return Math.max(this.acceptedCounter, this.stampCounter) + 1;
+  }
+
+  /** Whether the promise is to the proposer of the accepted ballot, in the same run of that node. */
+  get promisesProposer(): boolean {
+    return this.promisedNode === this.acceptedNode && this.promisedGeneration === this.acceptedGeneration;
+  }
+
+  /** Whether this is a proposal of format 2 as its proposer made it, with the promise of the next ballot. */
+  get promisesNext(): boolean {
+    return (
+      this.isCompact && this.acceptedCounter !== 0 && this.promisesProposer && this.promisedCounter === this.nextCounter
+    );
+  }
+
+  /** The length of the encoded fields. */
+  get bytes(): number {
+    return headBytes(this.#flags);
+  }
+
+  /** Writes the fields without the counter and node of the accepted ballot, and returns the offset behind them. */
+  write(view: DataView, start: number): number {
+    const flags = this.#flags;
+    view.setUint32(start, flags | (this.content << 8) | (this.operations << 16), true);
+    view.setUint32(start + 4, this.acceptedGeneration, true);
+    let at = start + SERIAL_FIXED_BYTES;
+    if ((flags & PROMISE) !== 0) {
+      writeStamp(view, at, this.promisedCounter, this.promisedNode);
+      view.setUint32(at + STAMP_BYTES, this.promisedGeneration, true);
+      at += BALLOT_BYTES;
+    }
+    if ((flags & STAMP) !== 0) {
+      writeStamp(view, at, this.stampCounter, this.stampNode);
+      at += STAMP_BYTES;
+    }
+    if ((flags & FORGOTTEN) !== 0) {
+      writeCounter(view, at, this.forgotten);
+      at += COUNTER_BYTES;
+    }
+    if ((flags & RETRIES) !== 0) {
+      writeCounter(view, at, this.forgottenRetries);
+      at += COUNTER_BYTES;
+    }
+    if ((flags & BASE) !== 0) {
+      writeStamp(view, at, this.baseCounter, this.baseNode | (this.baseContent << 16));
+      at += STAMP_BYTES;
+    }
+    if ((flags & EXPIRES) === 0) return at;
+    writeCounter(view, at, this.expiresAtMs);
+    return at + COUNTER_BYTES;
+  }
+
+  get #flags(): number {
+    const { acceptedCounter, forgotten } = this;
+    let flags = this.isVote ? VOTE : 0;
+    if (this.promisesNext) flags |= PROMISES_NEXT;
+    else if (this.promisedCounter !== acceptedCounter || !this.promisesProposer) flags |= PROMISE;
+    if (this.stampCounter !== acceptedCounter || this.stampNode !== this.acceptedNode) flags |= STAMP;
+    if (forgotten !== 0) flags |= forgotten === acceptedCounter ? FORGOTTEN_TO_BALLOT : FORGOTTEN;
+    if (this.expiresAtMs !== 0) flags |= EXPIRES;
+    if (!this.isCompact) return flags;
+    if (this.forgottenRetries !== forgotten) flags |= RETRIES;
+    return flags | COMPACT | (this.baseContent === NO_BASE ? 0 : BASE);
+  }
+}
+
+function headBytes(flags: number): number {
+  return (
+    SERIAL_FIXED_BYTES +
+    ((flags & PROMISE) === 0 ? 0 : BALLOT_BYTES) +
+    ((flags & STAMP) === 0 ? 0 : STAMP_BYTES) +
+    ((flags & FORGOTTEN) === 0 ? 0 : COUNTER_BYTES) +
+    ((flags & RETRIES) === 0 ? 0 : COUNTER_BYTES) +
+    ((flags & BASE) === 0 ? 0 : STAMP_BYTES) +
+    ((flags & EXPIRES) === 0 ? 0 : COUNTER_BYTES)
+  );
+}
+
+/** The fields behind the fixed bytes, in their order. Each begins with a counter. */
+const FIELDS: readonly number[] = [PROMISE, STAMP, FORGOTTEN, RETRIES, BASE, EXPIRES];
+
+/** Whether `[start, end)` is a state that this version understands; `counter` is that of its accepted ballot. Hot. */
+export function isSerialState(view: DataView, start: number, end: number, counter: number): boolean {
+  if (end - start < SERIAL_FIXED_BYTES) return false;
+  const flags = view.getUint16(start, true);
+  const operations = serialOperations(view, start);
+  if (!areSound(flags, counter) || operations > SERIAL_OPERATIONS_MAX) return false;
+  if (counter === 0 && view.getUint32(start + 4, true) !== 0) return false;
+  const valueAt = start + serialValueOffset(view, start);
+  const isValue = serialContent(view, start) === SerialContent.value;
+  if (valueAt > end || (!isValue && (valueAt !== end || (flags & EXPIRES) !== 0))) return false;
+  // Counters stay below 2^53, wherever they stand.
+  let at = start + SERIAL_FIXED_BYTES;
+  for (let index = 0; index < FIELDS.length; index++) {
+    const field = flags & FIELDS[index];
+    if (field === 0) continue;
+    if (view.getUint32(at + 4, true) >>> 21 !== 0) return false;
+    if (field === BASE && view.getUint16(at + 10, true) > SerialContent.tombstone) return false;
+    at += headBytes(field) - SERIAL_FIXED_BYTES;
+  }
+  for (; at < valueAt; at += APPLIED_OPERATION_BYTES) {
+    if (view.getUint32(at + 4, true) >>> 21 !== 0 || view.getUint32(at + 20, true) >>> 21 !== 0) return false;
+    if (view.getUint8(at + APPLIED_OPERATION_BYTES - 1) !== 0) return false;
+  }
+  return true;
+}
+
+function areSound(flags: number, counter: number): boolean {
+  if ((flags & UNKNOWN) !== 0 || (flags & CONTENT) >> 8 > SerialContent.tombstone) return false;
+  if ((flags & FORGOTTEN) !== 0 && (flags & FORGOTTEN_TO_BALLOT) !== 0) return false;
+  if ((flags & PROMISE) !== 0 && (flags & PROMISES_NEXT) !== 0) return false;
+  if ((flags & COMPACT) === 0 && (flags & (BASE | RETRIES | PROMISES_NEXT)) !== 0) return false;
+  return counter !== 0 || (flags & (VOTE | COMPACT)) === 0;
+}
+
+/**
+ * Offset of the value from the start of the state. This and the accessors below are hot. If a flipped bit announces a
+ * field that is missing, they return a wrong result but stay within `view`.
+ */
+export function serialValueOffset(view: DataView, start: number): number {
+  return headBytes(view.getUint8(start)) + serialOperations(view, start) * APPLIED_OPERATION_BYTES;
+}
+export function serialContent(view: DataView, start: number): number {
+  return view.getUint8(start + 1) & (CONTENT >> 8);
+}
+/** The number of remembered operations. */
+export function serialOperations(view: DataView, start: number): number {
+  return view.getUint16(start + 2, true);
+}
+/** Unix milliseconds from which on the value counts as absent; 0: it never expires. */
+export function serialExpiresAtMs(view: DataView, start: number): number {
+  const flags = view.getUint8(start);
+  const end = start + headBytes(flags);
+  return (flags & EXPIRES) === 0 || end > view.byteLength ? 0 : readCounter(view, end - COUNTER_BYTES);
+}
+export function serialIsVote(view: DataView, start: number): boolean {
+  return (view.getUint8(start) & VOTE) !== 0;
+}

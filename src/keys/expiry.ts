@@ -1,0 +1,51 @@
+import { keyHash } from '@memdb/protocol';
+import { EXPIRED_LONG_BYTES, EXPIRY_REMOVED_PER_TICK, EXPIRY_SLOTS_PER_TICK } from '../model/limits.js';
+import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../model/record.js';
+import type { Turn } from '../ports/turn.js';
+import type { Segment } from '../storage/log/segment.js';
+import { verifyRecord } from '../storage/log/verify-record.js';
+import type { Store } from '../storage/store.js';
+import type { Remover } from './remover.js';
+
+export interface ExpiryOptions {
+  readonly hashSeed: number;
+  readonly store: Store;
+  readonly turn: Turn;
+  readonly remover: Remover;
+  /** Whether purges wait, as they do for a member that is away. */
+  readonly isPurgeBlocked: () => boolean;
+}
+
+/**
+ * Deletes the expired values that should not wait for a purge (docs/design/quorum.md#expiry-and-eviction): long ones
+ * while memory is short, and serial ones while watchers follow the log, since they wait for locks to be free.
+ */
+export class Expiry {
+  readonly #options: ExpiryOptions;
+
+  constructor(options: ExpiryOptions) {
+    this.#options = options;
+  }
+
+  /** An estimate of the bytes that expired values are about to give up. */
+  get freeingBytes(): number {
+    return this.#options.store.expired.bytes(this.#options.isPurgeBlocked());
+  }
+
+  tick(): void {
+    const { store, turn, remover, hashSeed } = this.#options;
+    const isShort = store.isShortOfMemory;
+    const isWatched = store.audit.expiredKeptMs !== 0;
+    const wanted = (segment: Segment, offset: number): boolean =>
+      (isShort && segment.sizeAt(offset) > EXPIRED_LONG_BYTES) ||
+      (isWatched && segment.kindAt(offset) === RecordKind.serial);
+    let left = EXPIRY_REMOVED_PER_TICK;
+    for (const { segment, offset } of store.expired.step(EXPIRY_SLOTS_PER_TICK, turn.wallMs, wanted)) {
+      verifyRecord(segment, offset);
+      const { bytes, view } = segment;
+      const hash = keyHash(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);
+      const outcome = remover.remove(segment, offset, hash);
+      if (outcome === 'no-room' || (outcome === 'removed' && --left === 0)) return;
+    }
+  }
+}

@@ -1,0 +1,88 @@
+import { partitionOfHash } from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import {
+  RECORD_HEADER_BYTES,
+  RecordKind,
+  recordBytes,
+  recordCounter,
+  recordKeyLength,
+  recordNode,
+} from '../model/record.js';
+import type { OutgoingStream } from '../replicas/outgoing-stream.js';
+import type { Segment } from '../storage/log/segment.js';
+import type { Store } from '../storage/store.js';
+
+/** Deletes the values of serial keys by rounds. */
+export interface SerialRemover {
+  drives(segment: Segment, offset: number, hash: number): boolean;
+  remove(segment: Segment, offset: number, hash: number): boolean;
+}
+
+export interface RemoverOptions {
+  readonly self: number;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  /** By member number. */
+  readonly streams: readonly (OutgoingStream | undefined)[];
+  readonly reachable: (member: number) => boolean;
+  readonly serial: SerialRemover;
+}
+
+/**
+ * Deletes values that no client has asked to delete, on all owners: those that are evicted, or have expired. One owner
+ * does so for all, and never deletes a newer value than the one it saw.
+ *
+ * For a plain value it writes a tombstone **with the stamp of that value**, and at equal stamps the tombstone wins
+ * (docs/decisions/eviction-at-the-stamp-it-saw.md). For a serial value it runs a round that compares the stamp.
+ */
+export class Remover {
+  readonly #options: RemoverOptions;
+
+  constructor(options: RemoverOptions) {
+    this.#options = options;
+  }
+
+  /** Whether this node is the first owner of the partition that can be reached, which removes its plain values. */
+  isFirst(partition: number): boolean {
+    const { sets, self, reachable } = this.#options;
+    for (const member of sets.preference(partition)) {
+      if (member === self) return true;
+      if (reachable(member)) return false;
+    }
+    return false;
+  }
+
+  /** Removes the value in the verified record at `offset`, if that is up to this node and the key is not in use. */
+  remove(segment: Segment, offset: number, hash: number): 'removed' | 'skipped' | 'no-room' {
+    const { store, sets, streams, self, serial } = this.#options;
+    const { bytes, view } = segment;
+    const keyLength = recordKeyLength(view, offset);
+    // A client may still wait for a version that is not durable.
+    if (segment.lsnAt(offset) > store.durableLsn) return 'skipped';
+    if (store.room(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return 'no-room';
+    if (segment.kindAt(offset) === RecordKind.serial) {
+      return serial.drives(segment, offset, hash) && serial.remove(segment, offset, hash) ? 'removed' : 'skipped';
+    }
+    if (!this.isFirst(partitionOfHash(hash, sets.partitions))) return 'skipped';
+    const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
+    const keyStart = offset + RECORD_HEADER_BYTES;
+    const lsn = store.append(
+      RecordKind.tombstone,
+      counter,
+      node,
+      hash,
+      bytes,
+      keyStart,
+      keyLength,
+      bytes,
+      keyStart,
+      0,
+      0,
+    );
+    const { appended } = store;
+    for (const member of sets.ofHash(hash).members) {
+      if (member !== self) streams[member]?.enqueue(appended.segment, appended.offset, appended.bytes, lsn);
+    }
+    return 'removed';
+  }
+}

@@ -1,0 +1,177 @@
+import { decodeKeyChange, type KeyChange, readCounter, STAMP_BYTES, writeCounter, writeStamp } from '@memdb/protocol';
+import { Span } from './span.js';
+
+/** The kinds of a change's parts, by their numbers on the wire (PROTOCOL.md, "change"). */
+export const Condition = { none: 0, absent: 1, present: 2, value: 3, otherValue: 4, stamp: 5 } as const;
+export const Effect = { keep: 0, remove: 1, put: 2, append: 3, add: 4 } as const;
+export const Expiry = { keep: 0, never: 1, at: 2 } as const;
+/** Which value the reply carries. `refused` is for a cas: the value that failed the comparison. It is never sent. */
+export const Tells = { nothing: 0, before: 1, after: 2, refused: 3 } as const;
+
+export const NUMBER_MIN: bigint = -(2n ** 63n);
+export const NUMBER_MAX: bigint = 2n ** 63n - 1n;
+/** Numbers of up to 15 digits add exactly as doubles. */
+const SMALL_NUMBER_MAX = 999_999_999_999_999;
+
+/** An add whose amount is large, or which has bounds. */
+export type WideAdd = Omit<KeyChange['effect'] & { readonly kind: 'add' }, 'kind'>;
+
+const FIXED_BYTES = 4;
+const FLAG = 16;
+const AMOUNTS_BYTES = 24;
+const TWO_32 = 4294967296;
+const SIGN = 0x80000000;
+const ONES = 0xffffffff;
+
+/**
+ * A `KeyChange` as an object that is reused, and whose values stay in their buffers. Every serial write of a key is one:
+ * a `cas` and a `set` too. Hot.
+ */
+export class Change {
+  condition: number = Condition.none;
+  effect: number = Effect.keep;
+  expiry: number = Expiry.keep;
+  tells: number = Tells.nothing;
+  /** For the conditions on a value, and on a stamp. */
+  readonly compared: Span = new Span();
+  stampCounter = 0;
+  stampNode = 0;
+  /** For `put` and `append`. */
+  readonly value: Span = new Span();
+  /** For `add`, unless it is `wide`. */
+  amount = 0;
+  wide: WideAdd | undefined = undefined;
+  /** For `Expiry.at`. */
+  expiresAtMs = 0;
+  unlessSet = false;
+
+  /** Begins a change that has no operands yet. */
+  reset(condition: number, effect: number, expiry: number, tells: number): this {
+    this.condition = condition;
+    this.effect = effect;
+    this.expiry = expiry;
+    this.tells = tells;
+    this.compared.length = 0;
+    this.value.length = 0;
+    this.wide = undefined;
+    this.expiresAtMs = 0;
+    this.unlessSet = false;
+    return this;
+  }
+
+  /** Takes the fields of `other`, and points to the same values. */
+  pointLike(other: Change): void {
+    this.reset(other.condition, other.effect, other.expiry, other.tells);
+    if (other.compared.length !== 0) this.compared.pointLike(other.compared);
+    if (other.value.length !== 0) this.value.pointLike(other.value);
+    this.stampCounter = other.stampCounter;
+    this.stampNode = other.stampNode;
+    this.amount = other.amount;
+    this.wide = other.wide;
+    this.expiresAtMs = other.expiresAtMs;
+    this.unlessSet = other.unlessSet;
+  }
+
+  /** Not hot. */
+  load({ condition, effect, expiry, tells }: KeyChange): this {
+    this.reset(Condition[condition.kind], Effect[effect.kind], Expiry[expiry.kind], Tells[tells]);
+    if ('value' in condition) this.compared.pointToAll(condition.value);
+    if (condition.kind === 'stamp') {
+      this.stampCounter = condition.stamp.counter;
+      this.stampNode = condition.stamp.node;
+    }
+    if ('value' in effect) this.value.pointToAll(effect.value);
+    if (effect.kind === 'add') {
+      this.amount = Number(effect.amount);
+      const isBounded = effect.saturates || effect.least !== NUMBER_MIN || effect.most !== NUMBER_MAX;
+      if (isBounded || Math.abs(this.amount) > SMALL_NUMBER_MAX) this.wide = effect;
+    }
+    if (expiry.kind === 'at') {
+      this.expiresAtMs = expiry.ms;
+      this.unlessSet = expiry.unlessSet;
+    }
+    return this;
+  }
+
+  /** Reads an encoded change in place. Throws `ProtocolError`. */
+  read(bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    if (!this.#readUsual(bytes, view, start, end)) this.load(decodeKeyChange(bytes.subarray(start, end)));
+  }
+
+  /** False for what is rare or malformed. */
+  #readUsual(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+    let at = start + FIXED_BYTES;
+    if (at > end) return false;
+    const { condition, effect, expiry, tells } = this.reset(
+      bytes[start],
+      bytes[start + 1],
+      bytes[start + 2],
+      bytes[start + 3],
+    );
+    if (condition > Condition.stamp || effect > Effect.add || expiry > Expiry.at || tells > Tells.after) return false;
+    if (condition === Condition.stamp) {
+      if (at + STAMP_BYTES > end || !isCounter(view, at) || view.getUint16(at + 10, true) !== 0) return false;
+      this.stampCounter = readCounter(view, at);
+      this.stampNode = view.getUint16(at + 8, true);
+      at += STAMP_BYTES;
+    } else if (condition >= Condition.value) {
+      if (at + 4 > end || view.getUint32(at, true) > end - at - 4) return false;
+      at += 4 + this.compared.point(bytes, view, at + 4, view.getUint32(at, true)).length;
+    }
+    if (expiry === Expiry.at) {
+      if (at + 8 > end || !isCounter(view, at)) return false;
+      this.expiresAtMs = readCounter(view, at);
+      at += 8;
+    }
+    if (effect === Effect.add) return at + AMOUNTS_BYTES === end && this.#readSmallAdd(view, at);
+    if (effect >= Effect.put) at += this.value.point(bytes, view, at, end - at).length;
+    return at === end;
+  }
+
+  #readSmallAdd(view: DataView, at: number): boolean {
+    this.amount = view.getUint32(at, true) + view.getInt32(at + 4, true) * TWO_32;
+    const hasNoLeast = view.getUint32(at + 8, true) === 0 && view.getUint32(at + 12, true) === SIGN;
+    const hasNoMost = view.getUint32(at + 16, true) === ONES && view.getUint32(at + 20, true) === SIGN - 1;
+    return hasNoLeast && hasNoMost && Math.abs(this.amount) <= SMALL_NUMBER_MAX;
+  }
+
+  /** The length of the encoded change. */
+  get bytes(): number {
+    const { condition } = this;
+    const compared = condition === Condition.stamp ? STAMP_BYTES : condition >= Condition.value ? 4 : 0;
+    const rest = (this.expiry === Expiry.at ? 8 : 0) + (this.effect === Effect.add ? AMOUNTS_BYTES : 0);
+    return FIXED_BYTES + compared + this.compared.length + rest + this.value.length;
+  }
+
+  write(bytes: Uint8Array, view: DataView, start: number): void {
+    const { condition, wide } = this;
+    bytes[start] = condition;
+    bytes[start + 1] = this.effect | (wide?.saturates === true ? FLAG : 0);
+    bytes[start + 2] = this.expiry | (this.unlessSet ? FLAG : 0);
+    bytes[start + 3] = this.tells;
+    let at = start + FIXED_BYTES;
+    if (condition === Condition.stamp) {
+      writeStamp(view, at, this.stampCounter, this.stampNode);
+      at += STAMP_BYTES;
+    } else if (condition >= Condition.value) {
+      view.setUint32(at, this.compared.length, true);
+      at = this.compared.copyTo(bytes, view, at + 4);
+    }
+    if (this.expiry === Expiry.at) {
+      writeCounter(view, at, this.expiresAtMs);
+      at += 8;
+    }
+    if (this.effect !== Effect.add) this.value.copyTo(bytes, view, at);
+    else {
+      if (wide === undefined) writeCounter(view, at, this.amount);
+      else view.setBigInt64(at, wide.amount, true);
+      view.setBigInt64(at + 8, wide?.least ?? NUMBER_MIN, true);
+      view.setBigInt64(at + 16, wide?.most ?? NUMBER_MAX, true);
+    }
+  }
+}
+
+/** Whether the u64 at `at` is below 2^53. */
+export function isCounter(view: DataView, at: number): boolean {
+  return view.getUint32(at + 4, true) >>> 21 === 0;
+}

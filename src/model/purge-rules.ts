@@ -1,0 +1,62 @@
+import {
+  APPLIED_OPERATION_BYTES,
+  compareStamps,
+  fillSerialHead,
+  highestRemembered,
+  NO_BASE,
+  SerialContent,
+  SerialHead,
+  type SerialState,
+  viewOf,
+  type WireFloor,
+} from '@memdb/protocol';
+import { kindOf, RecordKind, recordCounter, recordKindLength, recordNode } from './record.js';
+import { goneAtMs, LASTING, readHead } from './serial-record.js';
+
+/**
+ * What a purge watermark covers (docs/design/copies.md#purging-deletions). It covers a key that is deleted, or expired by
+ * its cutoff, if the stamp is at or below it. For a serial key, the ballot and the ids of its operations count too.
+ */
+
+const HEAD = new SerialHead();
+
+/** Whether the floor covers the version or state at `view[offset]`. Every owner may treat such a record as absent. */
+export function isRecordPurgedBy(floor: WireFloor, view: DataView, offset: number): boolean {
+  const kind = kindOf(recordKindLength(view, offset));
+  if (kind === RecordKind.serial) {
+    return floor.serial !== undefined && isHeadPurgedBy(floor, HEAD, view, readHead(HEAD, view, offset));
+  }
+  if (compareStamps(recordCounter(view, offset), recordNode(view, offset), floor.counter, floor.node) > 0) return false;
+  const goneMs = goneAtMs(kind, view, offset);
+  return goneMs !== LASTING && goneMs <= floor.cutoffMs;
+}
+
+/** As `isRecordPurgedBy`, and the record holds no promise that the floor does not keep for it. */
+export function isRecordErasedBy(floor: WireFloor, view: DataView, offset: number): boolean {
+  if (!isRecordPurgedBy(floor, view, offset)) return false;
+  const isSerial = kindOf(recordKindLength(view, offset)) === RecordKind.serial;
+  return !isSerial || HEAD.promisedCounter < (floor.serial?.counter ?? 0);
+}
+
+/** `isRecordPurgedBy` for the accepted state of a key. */
+export function isStatePurgedBy(floor: WireFloor, state: SerialState): boolean {
+  if (floor.serial === undefined || state.accepted.counter === 0) return false;
+  return isHeadPurgedBy(floor, fillSerialHead(HEAD, state), viewOf(state.operations), 0);
+}
+
+function isHeadPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view: DataView, at: number): boolean {
+  if (serial === undefined || head.nextCounter > serial.counter) return false;
+  if (head.content === SerialContent.value && (head.expiresAtMs === 0 || head.expiresAtMs > cutoffMs)) return false;
+  return retryBoundOf(head, view, at) <= serial.forgotten;
+}
+
+/**
+ * The top sequence of the operations whose retry a state would recognize, or refuse as forgotten; 0 if there are none.
+ * Its operations stand at `view[at]`. The base of an opening counts, since that plain write may still become a round.
+ */
+export function retryBoundOf(head: SerialHead, view: DataView, at: number): number {
+  const hasBase = head.baseContent !== NO_BASE && head.baseContent !== SerialContent.never;
+  const count = Math.min(head.operations, Math.floor((view.byteLength - at) / APPLIED_OPERATION_BYTES));
+  const remembered = highestRemembered(view, at, count);
+  return Math.max(head.forgotten, head.forgottenRetries, hasBase ? head.baseCounter : 0, remembered);
+}

@@ -1,0 +1,38 @@
+import type { PurgeBlock } from '@memdb/protocol';
+import type { Telemetry } from '../ports/telemetry.js';
+import type { Reading } from './limit-readings.js';
+
+/** A block counts from this many checks on, since every restart and move causes a short one. */
+const CHECKS_MIN = 5;
+/** The growth of memory is that over so many checks. */
+const CHECKS_MAX = 60;
+const MEMORY_LIMITS: readonly string[] = ['max_memory', 'log', 'container'];
+
+/** Tells how long the memory lasts while deleted and expired keys cannot be purged. */
+export class PurgeOutlook {
+  /** Undefined while purges go on. */
+  block: PurgeBlock | undefined;
+  /** The limits on memory at the last checks of this block, oldest first. */
+  #history: (readonly Reading[])[] = [];
+
+  constructor(telemetry: Telemetry) {
+    const help = 'While purges are blocked: when memory is full at the present rate. Otherwise -1.';
+    telemetry.gauge('purge_blocked_full_in_seconds', help, () => this.block?.fullInSeconds ?? -1);
+  }
+
+  /** Called once a second. */
+  check(isBlocked: boolean, readings: readonly Reading[]): void {
+    const now = readings.filter(({ name }) => MEMORY_LIMITS.includes(name));
+    this.#history = isBlocked ? [...this.#history, now].slice(-CHECKS_MAX) : [];
+    this.block = this.#history.length < CHECKS_MIN ? undefined : {};
+    if (this.block === undefined) return;
+    for (const { name, subject, used, max } of now) {
+      const before = this.#history[0].find((reading) => reading.name === name)?.used ?? used;
+      if (used <= before) continue;
+      const fullInSeconds = Math.round((Math.max(0, max - used) * (this.#history.length - 1)) / (used - before));
+      if (fullInSeconds < (this.block.fullInSeconds ?? Number.POSITIVE_INFINITY)) {
+        this.block = { fullInSeconds, limit: subject };
+      }
+    }
+  }
+}

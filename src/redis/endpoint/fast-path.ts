@@ -1,0 +1,188 @@
+import {
+  Consistency,
+  copyBytes,
+  decodeErrorBody,
+  Flag,
+  FRAME_HEADER_BYTES,
+  frameCorrelation,
+  frameFlags,
+  frameOpcode,
+  Namespace,
+  Opcode,
+  type OutgoingBuffer,
+  STAMP_BYTES,
+} from '@memdb/protocol';
+import type { ReplyTarget } from '../../replies/replies.js';
+import { Request } from '../../replies/request.js';
+import { SerialOperation } from '../../serial/operation.js';
+import { KEYS_AT_ONCE } from '../commands/key-window.js';
+import { WOULD_OVERFLOW } from '../commands/numbers.js';
+import { OK, RedisError, type Reply } from '../commands/reply.js';
+import type { CommandRunner, RunnerContext } from './command-runner.js';
+import type { ConnectionState } from './connection-state.js';
+import { errorText } from './error-text.js';
+import { GatheredReplies } from './gathered-replies.js';
+import { readLevel } from './node-database.js';
+import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
+import { NUMBER_BITS, type ReplyOrder } from './reply-order.js';
+import type { RespRequest } from './resp-reader.js';
+import { beginBulk, beginInteger, writeError, writeNil } from './resp-writer.js';
+import { ReplyForm, serialCommandOf } from './serial-command.js';
+
+/** The parts of a connection that its fast path uses. */
+export interface FastConnection {
+  /** Gets the reply frames. */
+  readonly target: ReplyTarget;
+  readonly order: ReplyOrder;
+  readonly state: ConnectionState;
+  readonly runner: CommandRunner;
+  readonly reply: (number: number, reply: Reply) => void;
+}
+
+const OK_LINE = '+OK\r\n';
+const NUMBER_MASK: number = 2 ** NUMBER_BITS - 1;
+/** In the reply to a change: whether it was applied, whether a value follows, and the value. */
+const APPLIED_AT: number = STAMP_BYTES;
+const HAS_VALUE_AT: number = STAMP_BYTES + 1;
+const VALUE_AT: number = STAMP_BYTES + 12;
+/** Shared by all connections, since each use ends within its call. */
+const OPERATION = new SerialOperation();
+
+/**
+ * The everyday commands of a connection. Each becomes an operation of this node at once, and its reply frame is
+ * translated to RESP; MGET and MSET become one operation per key. Hot: nothing is allocated for a command on one key.
+ */
+export class FastPath {
+  readonly gathered: GatheredReplies;
+  readonly #context: RunnerContext;
+  readonly #connection: FastConnection;
+  readonly #request: Request = new Request();
+
+  constructor(context: RunnerContext, connection: FastConnection) {
+    this.#context = context;
+    this.#connection = connection;
+    this.gathered = new GatheredReplies(connection.reply);
+  }
+
+  /** False if the command needs the slow path, or has to wait for the node to have room. `bytes` is its length. */
+  run(command: RespRequest, bytes: number): boolean {
+    const { operations } = this.#context;
+    const { runner, order, target } = this.#connection;
+    if (command.count < 2 || !runner.allowsFastPath) return false;
+    const ttlMs = plainTtlMs(command);
+    if (ttlMs === NOT_PLAIN) return this.#runSerially(command, bytes) || this.#runMany(command, bytes);
+    const isSet = command.count > 2;
+    if (runner.isBusyWith(command) || (isSet && operations.isHeldUp(target.inflight + 1, bytes))) return false;
+    runner.lastCommand = isSet ? 'set' : 'get';
+    this.#runPlain(command, 1, isSet, ttlMs, order.begin());
+    return true;
+  }
+
+  #runMany(command: RespRequest, bytes: number): boolean {
+    const { runner, order } = this.#connection;
+    const each = argumentsPerKey(command);
+    if (each === NOT_PLAIN || runner.isBusy) return false;
+    const isSet = each === 2;
+    const keys = (command.count - 1) / each;
+    if (keys > KEYS_AT_ONCE || (isSet && !this.#context.operations.takes(keys, bytes))) return false;
+    runner.lastCommand = isSet ? 'mset' : 'mget';
+    const first = this.gathered.begin(order.begin(), keys);
+    for (let key = 0; key < keys; key++) this.#runPlain(command, 1 + key * each, isSet, 0, first + key);
+    return true;
+  }
+
+  #runSerially(command: RespRequest, bytes: number): boolean {
+    const { operations, turn } = this.#context;
+    const { runner, order, target } = this.#connection;
+    const known = serialCommandOf(command);
+    if (known === undefined) return false;
+    const operation = OPERATION.reset('change', Namespace.key);
+    if (!known.fill(operation.change, command, Math.floor(turn.beginMs))) return false;
+    if (runner.isBusyWith(command) || operations.isHeldUp(target.inflight + 1, bytes)) return false;
+    runner.lastCommand = known.name;
+    operation.key.point(command.bytes, command.view, command.starts[1], command.lengths[1]);
+    operations.runSerially(this.#begin(Opcode.change, order.begin() | (known.form << NUMBER_BITS), 0), operation);
+    return true;
+  }
+
+  /** `at` is the index of the key among the arguments; the value of a SET follows it. */
+  #runPlain(command: RespRequest, at: number, isSet: boolean, ttlMs: number, correlation: number): void {
+    const { bytes, view, starts, lengths } = command;
+    const request = this.#begin(isSet ? Opcode.set : Opcode.get, correlation, ttlMs);
+    request.consistency = isSet ? Consistency.quorum : readLevel(this.#connection.state.isReadOnly);
+    const { keyValue } = request;
+    keyValue.bytes = bytes;
+    keyValue.view = view;
+    keyValue.keyStart = starts[at];
+    keyValue.keyLength = lengths[at];
+    keyValue.valueStart = isSet ? starts[at + 1] : starts[at] + lengths[at];
+    keyValue.valueLength = isSet ? lengths[at + 1] : 0;
+    this.#context.operations.run(request);
+  }
+
+  #begin(opcode: number, correlation: number, ttlMs: number): Request {
+    const { operations, lamport } = this.#context;
+    const { target } = this.#connection;
+    const request = this.#request;
+    target.inflight++;
+    request.target = target;
+    request.opcode = opcode;
+    request.correlation = correlation;
+    request.ttlMs = ttlMs;
+    request.deadlineMs = operations.deadlineOf(0);
+    // Redis clients send no token, so assume that the client has seen every stamp that this node has.
+    request.token = lamport.current;
+    return request;
+  }
+
+  /** Translates a reply frame to RESP. */
+  answer(bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const { order, state } = this.#connection;
+    const correlation = frameCorrelation(view, start);
+    const flags = frameFlags(view, start);
+    const opcode = frameOpcode(view, start);
+    if (opcode === Opcode.get && (flags & Flag.error) === 0) this.#context.lookups.count((flags & Flag.absent) === 0);
+    if (GatheredReplies.isPart(correlation)) {
+      this.gathered.take(correlation, replyOf(bytes, view, start, end));
+      return;
+    }
+    const number = correlation & NUMBER_MASK;
+    const out = order.outOf(number);
+    const body = start + FRAME_HEADER_BYTES;
+    if ((flags & Flag.error) !== 0)
+      writeError(out, errorText(decodeErrorBody(bytes, view, body, end), opcode !== Opcode.get));
+    else if (opcode === Opcode.change) this.#answerChange(out, correlation >>> NUMBER_BITS, bytes, view, body, end);
+    else if (opcode === Opcode.set) out.appendText(OK_LINE);
+    else if ((flags & Flag.absent) !== 0) writeNil(out, state.version);
+    else writeBulk(out, bytes, view, body + STAMP_BYTES, end);
+    order.done(number);
+  }
+
+  #answerChange(out: OutgoingBuffer, form: number, bytes: Uint8Array, view: DataView, body: number, end: number): void {
+    const isApplied = bytes[body + APPLIED_AT] === 1;
+    if (form === ReplyForm.oneIfApplied) out.appendText(isApplied ? ':1\r\n' : ':0\r\n');
+    else if (form === ReplyForm.okIfApplied && isApplied) out.appendText(OK_LINE);
+    else if (form === ReplyForm.sum && !isApplied) writeError(out, WOULD_OVERFLOW);
+    else if (bytes[body + HAS_VALUE_AT] === 0) writeNil(out, this.#connection.state.version);
+    else if (form === ReplyForm.value) writeBulk(out, bytes, view, body + VALUE_AT, end);
+    else {
+      const at = beginInteger(out, end - body - VALUE_AT);
+      copyBytes(out.bytes, out.view, at, bytes, view, body + VALUE_AT, end - body - VALUE_AT);
+    }
+  }
+}
+
+function writeBulk(out: OutgoingBuffer, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  const at = beginBulk(out, end - start);
+  copyBytes(out.bytes, out.view, at, bytes, view, start, end - start);
+}
+
+/** Decodes the reply frame for one key of an MGET or MSET. */
+function replyOf(bytes: Uint8Array, view: DataView, start: number, end: number): Reply {
+  const flags = frameFlags(view, start);
+  const body = start + FRAME_HEADER_BYTES;
+  const isSet = frameOpcode(view, start) === Opcode.set;
+  if ((flags & Flag.error) !== 0) return new RedisError(errorText(decodeErrorBody(bytes, view, body, end), isSet));
+  if (isSet) return OK;
+  return (flags & Flag.absent) !== 0 ? null : Buffer.from(bytes.subarray(body + STAMP_BYTES, end));
+}

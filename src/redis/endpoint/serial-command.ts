@@ -1,0 +1,88 @@
+import { DEADLINE_MS_MAX } from '@memdb/protocol';
+import { type Change, Condition, Effect, Expiry, Tells } from '../../model/change.js';
+import { isWord, NOT_PLAIN, positiveAt, unitMsAt } from './plain-command.js';
+import type { RespRequest } from './resp-reader.js';
+
+/** How the reply to a change becomes that of its command. */
+export const ReplyForm = { sum: 1, okIfApplied: 2, oneIfApplied: 3, value: 4 } as const;
+
+/** A command that the fast path turns into one change, in its usual spellings. `commands/` has the whole command. */
+export interface SerialCommand {
+  readonly name: string;
+  /** A `ReplyForm`. */
+  readonly form: number;
+  /** Fills the change; false for arguments that need the slow path. `nowMs` is whole Unix milliseconds. */
+  readonly fill: (change: Change, request: RespRequest, nowMs: number) => boolean;
+}
+
+const { sum, okIfApplied, oneIfApplied, value } = ReplyForm;
+
+const COMMANDS: readonly SerialCommand[] = [
+  { name: 'set', form: okIfApplied, fill: fillSet },
+  { name: 'incr', form: sum, fill: (change, { count }) => count === 2 && fillAdd(change, 1, 1) },
+  { name: 'decr', form: sum, fill: (change, { count }) => count === 2 && fillAdd(change, 1, -1) },
+  { name: 'expire', form: oneIfApplied, fill: (change, request, nowMs) => fillExpire(change, request, nowMs, 1000) },
+  { name: 'pexpire', form: oneIfApplied, fill: (change, request, nowMs) => fillExpire(change, request, nowMs, 1) },
+  {
+    name: 'incrby',
+    form: sum,
+    fill: (change, request) => request.count === 3 && fillAdd(change, positiveAt(request, 2), 1),
+  },
+  {
+    name: 'decrby',
+    form: sum,
+    fill: (change, request) => request.count === 3 && fillAdd(change, positiveAt(request, 2), -1),
+  },
+  {
+    name: 'setnx',
+    form: oneIfApplied,
+    fill: (change, request) => request.count === 3 && fillPut(change, request, Condition.absent),
+  },
+  { name: 'getex', form: value, fill: fillGetAndExpire },
+];
+
+/** The command with this request's name; undefined if it has no fast path here. Hot. */
+export function serialCommandOf(request: RespRequest): SerialCommand | undefined {
+  for (let index = 0; index < COMMANDS.length; index++) {
+    if (isWord(request, 0, COMMANDS[index].name)) return COMMANDS[index];
+  }
+  return undefined;
+}
+
+function fillAdd(change: Change, amount: number, sign: number): boolean {
+  change.reset(Condition.none, Effect.add, Expiry.keep, Tells.after).amount = sign * amount;
+  return amount !== NOT_PLAIN;
+}
+
+function fillPut(change: Change, { bytes, view, starts, lengths }: RespRequest, condition: number): boolean {
+  change.reset(condition, Effect.put, Expiry.never, Tells.nothing).value.point(bytes, view, starts[2], lengths[2]);
+  return true;
+}
+
+/** SET with NX or XX, and maybe EX or PX before or behind it. */
+function fillSet(change: Change, request: RespRequest, nowMs: number): boolean {
+  const { count } = request;
+  if (count !== 4 && count !== 6) return false;
+  const conditionAt = count === 6 && unitMsAt(request, 3) !== NOT_PLAIN ? 5 : 3;
+  const isNew = isWord(request, conditionAt, 'nx');
+  if (!isNew && !isWord(request, conditionAt, 'xx')) return false;
+  fillPut(change, request, isNew ? Condition.absent : Condition.present);
+  const unitAt = conditionAt === 5 ? 3 : 4;
+  return count === 4 || fillDeadline(change, nowMs, positiveAt(request, unitAt + 1), unitMsAt(request, unitAt));
+}
+
+function fillExpire(change: Change, request: RespRequest, nowMs: number, unitMs: number): boolean {
+  change.reset(Condition.present, Effect.keep, Expiry.at, Tells.nothing);
+  return request.count === 3 && fillDeadline(change, nowMs, positiveAt(request, 2), unitMs);
+}
+
+function fillGetAndExpire(change: Change, request: RespRequest, nowMs: number): boolean {
+  change.reset(Condition.present, Effect.keep, Expiry.at, Tells.before);
+  return request.count === 4 && fillDeadline(change, nowMs, positiveAt(request, 3), unitMsAt(request, 2));
+}
+
+function fillDeadline(change: Change, nowMs: number, time: number, unitMs: number): boolean {
+  change.expiry = Expiry.at;
+  change.expiresAtMs = Math.min(nowMs + time * unitMs, DEADLINE_MS_MAX);
+  return time !== NOT_PLAIN && unitMs !== NOT_PLAIN;
+}

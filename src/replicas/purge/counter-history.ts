@@ -1,0 +1,21 @@
+/** The values that this node's Lamport clock had in the recent past. They tell how old a stamp is. */
+export class CounterHistory {
+  /** The oldest first. */
+  readonly #samples: { readonly atMs: number; readonly counter: number }[] = [];
+  readonly #keptMs: number;
+
+  constructor(keptMs: number) {
+    this.#keptMs = keptMs;
+  }
+
+  sample(nowMs: number, counter: number): void {
+    const samples = this.#samples;
+    samples.push({ atMs: nowMs, counter });
+    while (samples.length > 1 && nowMs - samples[1].atMs >= this.#keptMs) samples.shift();
+  }
+
+  /** A counter that the clock had reached at `atMs`; 0 if that is before the first sample. */
+  at(atMs: number): number {
+    return this.#samples.findLast((sample) => sample.atMs <= atMs)?.counter ?? 0;
+  }
+}

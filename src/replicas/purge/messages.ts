@@ -1,0 +1,110 @@
+import {
+  BodyReader,
+  BodyWriter,
+  readPartitionFloor,
+  readWireFloor,
+  writePartitionFloor,
+  writeWireFloor,
+} from '@memdb/protocol';
+import type { Floor } from '../../storage/index/floors.js';
+import { AUDIT_TABLE_WORDS } from '../../storage/index/partition-digests.js';
+import type { Survey, SurveyRequest } from '../../storage/index/purge.js';
+
+/**
+ * Bodies of the frames of a purge (PROTOCOL.md, "Purging"). The decoders throw `ProtocolError`. Not hot.
+ *
+ * purgeSurvey  u32 partition · floor · u64 counter · buckets as two u32
+ *   reply      floor · u64 starts · u64 LSN · u64 cutoff · u64 limit · u64 forgotten · u32 erasable · the table
+ * purgeCommit  u32 partition · floor · u64 LSN; no reply
+ * purgeWanted  u32 partition; no reply
+ */
+
+/** An owner's answer to a survey. */
+export interface SurveyReply extends Survey {
+  /** Its own floor. */
+  readonly floor: Floor;
+  /** The sum of the restart counts of all owners, as far as this one has heard of them. */
+  readonly starts: number;
+  /** The survey covers its log up to here. */
+  readonly lsn: number;
+  /** It lets values go whose deadline is at or before this time. */
+  readonly cutoffMs: number;
+}
+
+export interface PurgeCommit {
+  readonly partition: number;
+  readonly floor: Floor;
+  /** The LSN of the receiver's first answer in this purge. */
+  readonly lsn: number;
+}
+
+/** A body in `bytes[start, end)`. */
+export interface Body {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+  readonly start: number;
+  readonly end: number;
+}
+
+export function encodeSurveyRequest({ partition, floor, counter, buckets }: SurveyRequest): Uint8Array {
+  return writePartitionFloor(new BodyWriter(), partition, floor)
+    .u64(counter)
+    .u32(buckets.low)
+    .u32(buckets.high)
+    .finish();
+}
+
+export function decodeSurveyRequest(body: Body): SurveyRequest {
+  return read('purgeSurvey', body, (reader) => ({
+    ...readPartitionFloor(reader, body.view),
+    counter: reader.u64('counter'),
+    buckets: { low: reader.u32('buckets'), high: reader.u32('buckets') },
+  }));
+}
+
+export function encodeSurveyReply(reply: SurveyReply): Uint8Array {
+  const body = writeWireFloor(new BodyWriter(), reply.floor).u64(reply.starts).u64(reply.lsn).u64(reply.cutoffMs);
+  body.u64(reply.limit).u64(reply.forgotten).u32(reply.erasable);
+  for (const word of reply.table) body.u32(word);
+  return body.finish();
+}
+
+export function decodeSurveyReply(body: Body): SurveyReply {
+  return read('answer to purgeSurvey', body, (reader) => ({
+    floor: readWireFloor(reader, body.view),
+    starts: reader.u64('starts'),
+    lsn: reader.u64('LSN'),
+    cutoffMs: reader.u64('cutoff'),
+    limit: reader.u64('limit'),
+    forgotten: reader.u64('forgotten'),
+    erasable: reader.u32('erasable'),
+    table: new Int32Array(AUDIT_TABLE_WORDS).map(() => reader.u32('digest')),
+  }));
+}
+
+export function encodePurgeCommit({ partition, floor, lsn }: PurgeCommit): Uint8Array {
+  return writePartitionFloor(new BodyWriter(), partition, floor).u64(lsn).finish();
+}
+
+export function decodePurgeCommit(body: Body): PurgeCommit {
+  return read('purgeCommit', body, (reader) => ({ ...readPartitionFloor(reader, body.view), lsn: reader.u64('LSN') }));
+}
+
+export function encodePurgeWanted(partition: number): Uint8Array {
+  return new BodyWriter().u32(partition).finish();
+}
+
+export function decodePurgeWanted(body: Body): number {
+  return read('purgeWanted', body, (reader) => reader.u32('partition'));
+}
+
+function read<Message>(
+  what: string,
+  { bytes, view, start, end }: Body,
+  fields: (reader: BodyReader) => Message,
+): Message {
+  const reader = new BodyReader(what, bytes, view, start, end);
+  const message = fields(reader);
+  reader.finish();
+  return message;
+}

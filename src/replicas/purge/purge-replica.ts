@@ -1,0 +1,104 @@
+import type { ReplicaSet, ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import type { PeerLink } from '../../cluster/links/peer-link.js';
+import type { LamportClock } from '../../model/lamport-clock.js';
+import type { PurgePace } from '../../model/limits.js';
+import type { Counter, Telemetry } from '../../ports/telemetry.js';
+import type { Turn } from '../../ports/turn.js';
+import type { SurveyRequest } from '../../storage/index/purge.js';
+import type { Store } from '../../storage/store.js';
+import { CounterHistory } from './counter-history.js';
+import type { PurgeCommit, SurveyReply } from './messages.js';
+
+export interface PurgeReplicaOptions {
+  readonly self: number;
+  /** Restart count of the data directory. */
+  readonly generation: number;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly lamport: LamportClock;
+  readonly turn: Turn;
+  readonly telemetry: Telemetry;
+  readonly purgePace: PurgePace;
+  /** By member number. */
+  readonly links: readonly (PeerLink | undefined)[];
+  /** The LSN of the oldest plain write to these owners that this node has yet to answer; infinity for none. */
+  readonly pendingLsn: (set: ReplicaSet) => number;
+  /**
+   * Makes this node give up its ballots below `counter`, except on values that live beyond `cutoffMs`. Returns a counter
+   * that is at or below every version of the serial operations that are in flight in the partition.
+   */
+  readonly closeBallots: (partition: number, counter: number, cutoffMs: number) => number;
+}
+
+/** This node as one of the owners that must agree on a purge (docs/design/copies.md#purging-deletions). */
+export class PurgeReplica {
+  readonly history: CounterHistory;
+  readonly #options: PurgeReplicaOptions;
+  readonly #purged: Counter;
+
+  constructor(options: PurgeReplicaOptions) {
+    this.#options = options;
+    this.history = new CounterHistory(Math.max(options.purgePace.remembersMs, options.purgePace.ageMs));
+    this.#purged = options.telemetry.counter('audit_purged_total', 'Tombstones and expired values erased for good.');
+  }
+
+  /**
+   * Undefined if this node cannot take part now. The reply may leave once the log is synced.
+   *
+   * From here on this node stamps nothing below the request's counter, not even after a restart, and proposes nothing
+   * in a ballot that the purge could end. So whatever it has made below that counter is in this survey.
+   */
+  survey(request: SurveyRequest): SurveyReply | undefined {
+    const { sets, store, lamport, turn, purgePace, pendingLsn, closeBallots } = this.#options;
+    const { partition, counter, floor } = request;
+    const set = sets.ofPartition(partition);
+    const starts = this.#startsOf(set);
+    lamport.observe(counter);
+    if (!set.coordinates || set.next !== 0 || starts === undefined || !lamport.hasStamps(0, 1)) return undefined;
+    const { wallMs, nowMs } = turn;
+    const cutoffMs = Math.max(0, Math.floor(wallMs - store.audit.expiredKeptMs));
+    const oldest = closeBallots(partition, counter, Math.max(cutoffMs, floor.cutoffMs));
+    const remembersMs = store.isShortOfMemory ? purgePace.remembersShortMs : purgePace.remembersMs;
+    const { table, limit, erasable, forgotten } = store.audit.survey(request, {
+      wallMs,
+      cutoffMs,
+      forgets: this.history.at(nowMs - remembersMs),
+      keptLsn: store.audit.purgeableLsn,
+      pendingLsn: pendingLsn(set),
+    });
+    const own = store.audit.floorOf(partition);
+    return {
+      table,
+      limit: Math.min(limit, oldest),
+      erasable,
+      forgotten,
+      floor: own,
+      starts,
+      lsn: store.lastLsn,
+      cutoffMs,
+    };
+  }
+
+  /** False if the log has no room for the floor. */
+  commit({ partition, floor, lsn }: PurgeCommit): boolean {
+    const erased = this.#options.store.audit.purge(partition, floor, lsn);
+    this.#purged.value += erased ?? 0;
+    return erased !== undefined;
+  }
+
+  /**
+   * A node that has crashed may have sent records that its own log lost, and they may still be in flight. A peer ignores
+   * them once it has heard of the restart. So all owners must have heard of the same restarts.
+   */
+  #startsOf({ members }: ReplicaSet): number | undefined {
+    const { self, generation, links } = this.#options;
+    let starts = generation;
+    for (const member of members) {
+      if (member === self) continue;
+      const link = links[member];
+      if (link?.isUp !== true) return undefined;
+      starts += link.generation;
+    }
+    return starts;
+  }
+}

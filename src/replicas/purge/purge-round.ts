@@ -1,0 +1,67 @@
+import { PURGE_ATTEMPTS_MAX } from '../../model/limits.js';
+import { type Floor, higherFloor, risesAbove } from '../../storage/index/floors.js';
+import { ALL_BUCKETS, type Buckets, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
+import type { SurveyRequest } from '../../storage/index/purge.js';
+import type { SurveyReply } from './messages.js';
+
+/**
+ * One purge of one partition, as its first owner sees it. It surveys all owners, and again in the buckets where writes
+ * in flight made them differ, until each bucket has been equal once.
+ */
+export class PurgeRound {
+  readonly partition: number;
+  /** Answers are awaited. */
+  isAsking = false;
+  /** By owner: the LSN of its first answer. Later records were not compared in every bucket. */
+  lsns: readonly number[] = [];
+  readonly #counter: number;
+  #floor: Floor;
+  #buckets: Buckets = ALL_BUCKETS;
+  #attempts = 0;
+  #limit = Number.POSITIVE_INFINITY;
+  #cutoffMs = Number.POSITIVE_INFINITY;
+  #forgotten = 0;
+  #erasable = 0;
+
+  /** The floor is to rise from `floor` to `counter`. */
+  constructor(partition: number, counter: number, floor: Floor) {
+    this.partition = partition;
+    this.#counter = counter;
+    this.#floor = floor;
+  }
+
+  get request(): SurveyRequest {
+    const floor = this.#floor;
+    const counter = Math.max(this.#counter, floor.serial?.counter ?? 0);
+    return { partition: this.partition, counter, buckets: this.#buckets, floor };
+  }
+
+  /** Takes the answers of all owners to `request`, always in the same order. */
+  take(replies: readonly SurveyReply[]): 'agreed' | 'again' | 'over' {
+    const [own, ...others] = replies;
+    if (++this.#attempts > PURGE_ATTEMPTS_MAX || others.some(({ starts }) => starts !== own.starts)) return 'over';
+    if (replies.some(({ floor }) => risesAbove(floor, this.#floor))) {
+      this.#floor = replies.reduce((highest, { floor }) => higherFloor(highest, floor), this.#floor);
+      this.#buckets = ALL_BUCKETS;
+      return 'again';
+    }
+    if (this.lsns.length === 0) this.lsns = replies.map(({ lsn }) => lsn);
+    for (const { limit, cutoffMs, forgotten, erasable } of replies) {
+      this.#limit = Math.min(this.#limit, limit);
+      this.#cutoffMs = Math.min(this.#cutoffMs, cutoffMs);
+      this.#forgotten = Math.max(this.#forgotten, forgotten);
+      this.#erasable += erasable;
+    }
+    if (this.#erasable === 0) return 'over';
+    this.#buckets = differingBuckets(replies.map(({ table }) => table));
+    return hasNoBucket(this.#buckets) ? 'agreed' : 'again';
+  }
+
+  /** The floor on which the owners have agreed. */
+  get agreed(): Floor {
+    const { serial, cutoffMs } = this.#floor;
+    const counter = Math.max(this.#limit, serial?.counter ?? 0);
+    const forgotten = Math.max(this.#forgotten, serial?.forgotten ?? 0);
+    return { counter, node: 0, cutoffMs: Math.max(this.#cutoffMs, cutoffMs), serial: { counter, forgotten } };
+  }
+}

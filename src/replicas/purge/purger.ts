@@ -1,0 +1,261 @@
+import { Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
+import type { PeerLink } from '../../cluster/links/peer-link.js';
+import { PeerAsks } from '../../cluster/rebalance/peer-asks.js';
+import { FORMAT_SERIAL_STREAMS } from '../../model/cluster-format.js';
+import { PURGE_KEYS_PER_MORTAL, PURGE_KEYS_PER_TICK, PURGE_ROUNDS_MAX } from '../../model/limits.js';
+import type { Timer, Timers } from '../../ports/timers.js';
+import { type Replies, type ReplyTarget, refusal } from '../../replies/replies.js';
+import {
+  type Body,
+  decodePurgeCommit,
+  decodePurgeWanted,
+  decodeSurveyReply,
+  decodeSurveyRequest,
+  encodePurgeCommit,
+  encodePurgeWanted,
+  encodeSurveyReply,
+  encodeSurveyRequest,
+  type SurveyReply,
+} from './messages.js';
+import { PurgeReplica, type PurgeReplicaOptions } from './purge-replica.js';
+import { PurgeRound } from './purge-round.js';
+
+export interface PurgerOptions extends PurgeReplicaOptions {
+  readonly topology: WireTopology;
+  readonly timers: Timers;
+  readonly replies: Replies;
+}
+
+/** A partition that this node owns. */
+interface Owned {
+  readonly partition: number;
+  /** The other owners, and the former owners that may still hold something. */
+  readonly others: readonly number[];
+  former: readonly number[];
+  /** When it was last surveyed, and when it was last purged or seen with nothing to purge. */
+  surveyedMs: number;
+  cleanMs: number;
+  /** Another owner has asked for a purge. */
+  isWanted: boolean;
+}
+
+const NOT_NOW = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
+/** The other owners ask for a purge when none has come for this many intervals. */
+const WANTED_AFTER_INTERVALS = 3;
+const MS_PER_SECOND = 1000;
+
+/**
+ * Erases deleted and expired keys, plain and serial (docs/design/copies.md#purging-deletions). The first owner of a
+ * partition runs a `PurgeRound`, and tells the other owners the result.
+ *
+ * Invariants: a floor rises only by agreement of all owners, in one epoch. Only one node raises it, and logs it before
+ * it tells the others, so of two floors of a partition one covers the other.
+ */
+export class Purger {
+  readonly #options: PurgerOptions;
+  readonly #replica: PurgeReplica;
+  readonly #asks: PeerAsks;
+  /** In the order in which they are served. */
+  #owned: Map<number, Owned> = new Map();
+  readonly #rounds: Map<number, PurgeRound> = new Map();
+  /** Members that have a gauge already. */
+  readonly #measured: Set<number> = new Set();
+  /** Keys that may be surveyed now. */
+  #budget = 0;
+  #mortalsAdded = 0;
+  #timer: Timer | undefined;
+
+  constructor(options: PurgerOptions) {
+    this.#options = options;
+    const { links, sets, telemetry, turn } = options;
+    this.#replica = new PurgeReplica(options);
+    this.#asks = new PeerAsks(links, () => sets.epoch);
+    telemetry.gauge('purge_oldest_seconds', 'How long the partition that waits longest has not been purged.', () => {
+      const oldestMs = [...this.#owned.values()].reduce((oldest, { cleanMs }) => Math.min(oldest, cleanMs), turn.nowMs);
+      return (turn.nowMs - oldestMs) / MS_PER_SECOND;
+    });
+    this.onEpoch(options.topology);
+    this.#tick();
+  }
+
+  /** Another epoch is in force, which ends every round. There may be new owners, which hold nothing yet. */
+  onEpoch(topology: WireTopology): void {
+    const { self, sets, turn, telemetry } = this.#options;
+    this.#asks.forget();
+    this.#rounds.clear();
+    this.#owned = new Map();
+    const { nowMs } = turn;
+    for (let partition = 0; partition < topology.partitions; partition++) {
+      const set = sets.ofPartition(partition);
+      if (!set.coordinates) continue;
+      const others = set.members.filter((member) => member !== self);
+      this.#owned.set(partition, { partition, others, former: [], surveyedMs: nowMs, cleanMs: nowMs, isWanted: false });
+    }
+    for (const { partition, node } of topology.former) {
+      const owned = this.#owned.get(partition);
+      if (owned !== undefined && node !== self && !owned.others.includes(node)) owned.former = [...owned.former, node];
+    }
+    for (const { number: member } of topology.nodes) {
+      if (member === self || this.#measured.has(member)) continue;
+      this.#measured.add(member);
+      const help = 'Partitions that cannot be purged for want of a comparison with this member.';
+      telemetry.gauge('purge_blocked_partitions', help, () => this.blockedBy(member), { member });
+    }
+  }
+
+  /** A former owner reports in this epoch that it has dropped the partition, so purges no longer wait for it. */
+  onReleased(partition: number, node: number): void {
+    const owned = this.#owned.get(partition);
+    if (owned !== undefined) owned.former = owned.former.filter((former) => former !== node);
+  }
+
+  /** The number of partitions with something to purge that wait for this member. */
+  blockedBy(member: number): number {
+    const isAway = this.#options.links[member]?.isUp !== true;
+    const waits = ({ others, former }: Owned): boolean =>
+      former.includes(member) || (isAway && others.includes(member));
+    return [...this.#owned.values()].filter((owned) => waits(owned) && this.#hasGone(owned)).length;
+  }
+
+  /** Whether some partition has deleted or expired keys that cannot be purged now. Renewed in each tick. */
+  isBlocked = false;
+
+  stop(): void {
+    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+    this.#asks.forget();
+    this.#rounds.clear();
+  }
+
+  onDown(member: number): void {
+    this.#asks.onDown(member);
+  }
+
+  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    this.#asks.onReply(link, bytes, view, start, end);
+  }
+
+  /** A purgeSurvey of this epoch. Throws `ProtocolError` when it is malformed. */
+  onSurvey(target: ReplyTarget, correlation: number, body: Body): void {
+    const { store, replies, turn } = this.#options;
+    const request = decodeSurveyRequest(body);
+    const owned = this.#ownedOf(request.partition, body);
+    const reply = owned && this.#replica.survey(request);
+    if (owned === undefined || reply === undefined) {
+      replies.error(target, Opcode.purgeSurvey, correlation, NOT_NOW);
+      return;
+    }
+    owned.surveyedMs = turn.nowMs;
+    store.whenSynced(() => replies.body(target, Opcode.purgeSurvey, 0, correlation, encodeSurveyReply(reply)));
+  }
+
+  /** A purgeCommit or purgeWanted of this epoch. Throws `ProtocolError` when it is malformed. */
+  onNotice(opcode: number, body: Body): void {
+    const commit = opcode === Opcode.purgeCommit ? decodePurgeCommit(body) : undefined;
+    const owned = this.#ownedOf(commit?.partition ?? decodePurgeWanted(body), body);
+    if (owned === undefined) return;
+    if (commit === undefined) owned.isWanted = true;
+    else if (this.#replica.commit(commit)) owned.cleanMs = this.#options.turn.nowMs;
+    this.#options.turn.wake();
+  }
+
+  #ownedOf(partition: number, { start }: Body): Owned | undefined {
+    if (partition < this.#options.sets.partitions) return this.#owned.get(partition);
+    throw new ProtocolError('bad-request', start, `there is no partition ${partition}`);
+  }
+
+  readonly #tick = (): void => {
+    const { store, lamport, timers, turn, purgePace } = this.#options;
+    const { nowMs } = turn;
+    this.#timer = timers.start(purgePace.tickMs, this.#tick);
+    this.#replica.history.sample(nowMs, lamport.current);
+    this.#asks.expire(nowMs);
+    const earned = PURGE_KEYS_PER_TICK + PURGE_KEYS_PER_MORTAL * (store.audit.mortalsAdded - this.#mortalsAdded);
+    this.#mortalsAdded = store.audit.mortalsAdded;
+    this.#budget = Math.min(this.#budget, 0) + earned;
+    for (const round of [...this.#rounds.values()]) if (!round.isAsking) this.#ask(round);
+    const intervalMs = store.isShortOfMemory ? purgePace.intervalShortMs : purgePace.intervalMs;
+    this.isBlocked = false;
+    for (const owned of [...this.#owned.values()]) {
+      const hasGone = this.#hasGone(owned);
+      if (!hasGone) owned.cleanMs = nowMs;
+      if (!hasGone && !owned.isWanted) continue;
+      if (!this.#canAgree(owned)) this.isBlocked ||= hasGone;
+      else if (nowMs - owned.surveyedMs >= intervalMs) this.#serve(owned, nowMs);
+    }
+  };
+
+  #hasGone({ partition }: Owned): boolean {
+    return this.#options.store.audit.hasGone(partition, this.#options.turn.wallMs);
+  }
+
+  #canAgree({ partition, others, former }: Owned): boolean {
+    const { sets, links } = this.#options;
+    const isSettled = former.length === 0 && sets.ofPartition(partition).next === 0;
+    return isSettled && sets.format >= FORMAT_SERIAL_STREAMS && others.every((member) => links[member]?.isUp === true);
+  }
+
+  /** Begins a round, or asks the first owner for one. */
+  #serve(owned: Owned, nowMs: number): void {
+    const { self, sets, store, links, purgePace } = this.#options;
+    const { partition } = owned;
+    const [first] = sets.preference(partition);
+    if (first !== self) {
+      if (!store.isShortOfMemory && nowMs - owned.surveyedMs < WANTED_AFTER_INTERVALS * purgePace.intervalMs) return;
+      owned.surveyedMs = nowMs;
+      links[first]?.send(Opcode.purgeWanted, encodePurgeWanted(partition), 0);
+      return;
+    }
+    if (this.#budget <= 0 || this.#rounds.size >= PURGE_ROUNDS_MAX || this.#rounds.has(partition)) return;
+    // Every node surveys for the other first owners too.
+    this.#budget -= store.audit.keysOf(partition) * sets.replicas;
+    owned.surveyedMs = nowMs;
+    this.#owned.delete(partition);
+    this.#owned.set(partition, owned);
+    const counter = this.#replica.history.at(nowMs - purgePace.ageMs) + 1;
+    const round = new PurgeRound(partition, counter, store.audit.floorOf(partition));
+    this.#rounds.set(partition, round);
+    this.#ask(round);
+  }
+
+  #ask(round: PurgeRound): void {
+    const { request, partition } = round;
+    const owned = this.#owned.get(partition);
+    const own = this.#replica.survey(request);
+    const isFirst = round.lsns.length === 0;
+    if (owned === undefined || own === undefined || (isFirst && own.erasable === 0 && !owned.isWanted)) {
+      this.#rounds.delete(partition);
+      return;
+    }
+    const replies: (SurveyReply | undefined)[] = [own];
+    let awaited = owned.others.length;
+    round.isAsking = true;
+    for (const [at, member] of owned.others.entries()) {
+      this.#asks.ask(member, Opcode.purgeSurvey, encodeSurveyRequest(request), this.#options.turn.nowMs, (answer) => {
+        replies[at + 1] = answer && decodeSurveyReply(answer);
+        if (--awaited === 0) this.#onReplies(round, owned, replies);
+      });
+    }
+    if (owned.others.length === 0) this.#onReplies(round, owned, replies);
+  }
+
+  #onReplies(round: PurgeRound, owned: Owned, replies: readonly (SurveyReply | undefined)[]): void {
+    const { store, links, turn } = this.#options;
+    const { partition } = round;
+    round.isAsking = false;
+    const outcome = replies.every((reply) => reply !== undefined) ? round.take(replies) : 'over';
+    if (outcome === 'again') return;
+    owned.isWanted = false;
+    this.#rounds.delete(partition);
+    const floor = round.agreed;
+    if (outcome === 'over' || !this.#replica.commit({ partition, floor, lsn: round.lsns[0] })) return;
+    owned.cleanMs = turn.nowMs;
+    store.whenSynced(() => {
+      if (this.#owned.get(partition) !== owned) return;
+      for (const [at, member] of owned.others.entries()) {
+        const body = encodePurgeCommit({ partition, floor, lsn: round.lsns[at + 1] });
+        if (links[member]?.isUp === true) links[member].send(Opcode.purgeCommit, body, 0);
+      }
+      turn.wake();
+    });
+  }
+}

@@ -1,0 +1,92 @@
+import {
+  encodeResolveReply,
+  encodeSerialAddReply,
+  Flag,
+  Opcode,
+  REGISTER_NUMBER_BYTES,
+  STAMP_BYTES,
+  writeCounter,
+  writeStamp,
+} from '@memdb/protocol';
+import { OUT_OF_RANGE, OVERFLOW } from '../counters/errors.js';
+import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
+import type { Replies, ReplyTarget } from '../replies/replies.js';
+import { CANCELLED, FORGOTTEN, NO_NUMBER, OVERTAKEN, STALE, UNTOLD, VALUE_TOO_LONG } from '../replies/serial-errors.js';
+import type { SerialOperation } from './operation.js';
+
+/** Results of a round that are answered as errors. */
+const FAILURES = {
+  'no-number': NO_NUMBER,
+  'too-long': VALUE_TOO_LONG,
+  untold: UNTOLD,
+  overflow: OVERFLOW,
+  cancelled: CANCELLED,
+  overtaken: OVERTAKEN,
+} as const;
+
+/** The acceptors that hold the state on which an operation is answered. */
+export interface Holders {
+  readonly holders: readonly number[];
+}
+
+/** Writes the reply for the decided result of an operation. Hot. */
+export function answer(replies: Replies, target: ReplyTarget, operation: SerialOperation, round: Holders): void {
+  const { opcode, correlation, result, task } = operation;
+  const { kind, counter, node } = result;
+  if (kind === 'forgotten') replies.error(target, opcode, correlation, operation.isRepeated ? FORGOTTEN : STALE);
+  else if (kind !== 'applied' && kind !== 'unmet') replies.error(target, opcode, correlation, FAILURES[kind]);
+  else if (opcode === Opcode.change || opcode === Opcode.cas) answerChange(replies, target, operation);
+  else if (task === 'change') replies.stamp(target, opcode, 0, correlation, counter, node);
+  else if (task === 'read') answerRead(replies, target, operation, round);
+  else answerNumber(replies, target, operation);
+}
+
+/** See `ChangeReply` and `CasReply`. The latter has no deadline. */
+function answerChange(replies: Replies, target: ReplyTarget, { opcode, correlation, result }: SerialOperation): void {
+  const isApplied = result.kind === 'applied';
+  // A refusal may be replaced by an error if its connection is saturated. A client must learn of an applied change.
+  const saturation = isApplied ? undefined : target.saturation;
+  if (target.closed) target.inflight--;
+  else if (saturation !== undefined) replies.error(target, opcode, correlation, saturation);
+  else {
+    const fixedBytes = STAMP_BYTES + (opcode === Opcode.cas ? 4 : 12);
+    const at = replies.begin(target, opcode, 0, correlation, fixedBytes + (result.hasValue ? result.value.length : 0));
+    const { bytes, view } = target.out;
+    writeStamp(view, at, result.counter, result.node);
+    view.setUint32(at + STAMP_BYTES, (isApplied ? 1 : 0) | (result.hasValue ? 256 : 0), true);
+    if (opcode === Opcode.change) writeCounter(view, at + STAMP_BYTES + 4, result.expiresAtMs);
+    if (result.hasValue) result.value.copyTo(bytes, view, at + fixedBytes);
+  }
+}
+
+function answerRead(replies: Replies, target: ReplyTarget, operation: SerialOperation, round: Holders): void {
+  const { opcode, correlation, result } = operation;
+  const { counter, node, hasValue, expiresAtMs } = result;
+  if (opcode === Opcode.quorumGet) {
+    // The acceptors that answered hold the decided state. The others do not matter.
+    const responses = round.holders.map((holder) => ({ node: holder, kind: 'same' }) as const);
+    const value = hasValue ? result.value.subarray() : undefined;
+    replies.quorumGet(target, correlation, { agreed: true, stamp: { counter, node }, value, expiresAtMs, responses });
+  } else if (!hasValue) replies.stamp(target, opcode, Flag.absent, correlation, counter, node);
+  else if (opcode === Opcode.contains) replies.stamp(target, opcode, 0, correlation, counter, node);
+  else replies.value(target, opcode, correlation, result);
+}
+
+/** For the operations on a counter, and `resolve`. Not hot. */
+function answerNumber(
+  replies: Replies,
+  target: ReplyTarget,
+  { task, opcode, correlation, result }: SerialOperation,
+): void {
+  const { counter, node, number } = result;
+  const stamp = { counter, node };
+  if (task === 'add') replies.body(target, opcode, 0, correlation, encodeSerialAddReply({ stamp, value: number }));
+  else if (task === 'resolve') {
+    replies.body(target, opcode, 0, correlation, encodeResolveReply({ resolution: Number(number), stamp }));
+  } else if (number < NUMBER_MIN || number > NUMBER_MAX) replies.error(target, opcode, correlation, OUT_OF_RANGE);
+  else {
+    const body = Buffer.alloc(REGISTER_NUMBER_BYTES);
+    body.writeBigInt64LE(number);
+    replies.body(target, opcode, 0, correlation, body);
+  }
+}

@@ -1,0 +1,64 @@
+import type { SerialOperation } from './operation.js';
+
+/** A power of two. More ids than this in flight end the range, as a retry does. */
+const CAPACITY = 16_384;
+
+/**
+ * The range of this node's operation ids that were all answered at their only attempt. Each forwarded write carries it,
+ * so that its key can drop those ids (docs/design/serial-keys.md#an-operation-has-its-effect-once). Hot.
+ */
+export class AnsweredIds {
+  /** A ring of the sequences above `#upTo`, ascending, and whether each is answered. */
+  readonly #sequences: Float64Array = new Float64Array(CAPACITY);
+  readonly #isAnswered: Uint8Array = new Uint8Array(CAPACITY);
+  #head = 0;
+  #size = 0;
+  #above: number;
+  #upTo: number;
+
+  /** All ids will be above `counter`. */
+  constructor(counter: number) {
+    this.#above = counter;
+    this.#upTo = counter;
+  }
+
+  /** The operation has just got its id. */
+  begin(operation: SerialOperation): void {
+    if (this.#size === CAPACITY) this.#restart();
+    const slot = this.#slotAt(this.#size++);
+    this.#sequences[slot] = operation.sequence;
+    this.#isAnswered[slot] = 0;
+    operation.answeredAbove = this.#above;
+    operation.answeredUpTo = this.#upTo > this.#above ? this.#upTo : 0;
+  }
+
+  /** Unless the attempt `isAnswered`, it may still arrive or be repeated, and a new range begins above it. */
+  end(sequence: number, isAnswered: boolean): void {
+    if (sequence <= this.#upTo || this.#size === 0) return;
+    if (!isAnswered) {
+      this.#restart();
+      return;
+    }
+    let low = 0;
+    for (let high = this.#size - 1; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.#sequences[this.#slotAt(middle)] < sequence) low = middle + 1;
+      else high = middle;
+    }
+    if (this.#sequences[this.#slotAt(low)] === sequence) this.#isAnswered[this.#slotAt(low)] = 1;
+    for (; this.#size !== 0 && this.#isAnswered[this.#head] === 1; this.#size--) {
+      this.#upTo = this.#sequences[this.#head];
+      this.#head = this.#slotAt(1);
+    }
+  }
+
+  #restart(): void {
+    this.#above = this.#sequences[this.#slotAt(this.#size - 1)];
+    this.#upTo = this.#above;
+    this.#size = 0;
+  }
+
+  #slotAt(index: number): number {
+    return (this.#head + index) & (CAPACITY - 1);
+  }
+}

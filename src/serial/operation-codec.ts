@@ -1,0 +1,191 @@
+import {
+  ANSWERED_BYTES,
+  Consistency,
+  decodeSerialRequest,
+  encodeCounterGet,
+  encodeSerialAdd,
+  KEY_REQUEST_FIXED_BYTES,
+  Namespace,
+  OPERATION_ID_BYTES,
+  Opcode,
+  type OperationId,
+  type OutgoingBuffer,
+  ProtocolError,
+  RequestOption,
+  readCounter,
+  TTL_BYTES,
+  writeCounter,
+} from '@memdb/protocol';
+import { Condition, Effect, Expiry, isCounter, Tells } from '../model/change.js';
+import type { Request } from '../replies/request.js';
+import type { SerialOperation } from './operation.js';
+
+/**
+ * Reads and writes the body of a serial request in place (PROTOCOL.md, "Serial operations"). `SerialRequest` of the
+ * protocol is the same as an object. Hot.
+ */
+
+const EXPIRY_OPTIONS: number = RequestOption.ttl | RequestOption.expiresAt;
+
+/**
+ * Fills `operation` from the body `bytes[start, end)`, and in `request` what it says about expiry. `request.opcode` is
+ * set already. Throws `ProtocolError`.
+ */
+export function readOperation(
+  operation: SerialOperation,
+  request: Request,
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  end: number,
+): void {
+  const { opcode } = request;
+  const isCas = opcode === Opcode.cas;
+  const hasValue = isCas || opcode === Opcode.set || opcode === Opcode.change;
+  const at = readHead(operation, request, bytes, view, start, end);
+  const options = bytes[start + 1];
+  const isExpirySound = (options & RequestOption.expiresAt) === 0 || (hasValue && (options & RequestOption.ttl) === 0);
+  if (at !== -1 && isExpirySound && readValues(operation, opcode, options, bytes, view, at, end)) return;
+  decodeSerialRequest(bytes, view, start, end, isCas, hasValue);
+  throw new ProtocolError('bad-request', start, 'a serial request is malformed');
+}
+
+/** Returns the offset behind the id; -1 if the body is malformed. */
+function readHead(
+  operation: SerialOperation,
+  request: Request,
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  end: number,
+): number {
+  let at = start + KEY_REQUEST_FIXED_BYTES;
+  if (at > end || bytes[start] !== Consistency.serial) return -1;
+  const { opcode } = request;
+  const options = bytes[start + 1];
+  const isRead = opcode === Opcode.get || opcode === Opcode.contains;
+  const task = isRead ? 'read' : opcode === Opcode.resolve ? 'resolve' : 'change';
+  operation.reset(task, (options & RequestOption.counter) === 0 ? Namespace.key : Namespace.counter);
+  operation.isRepeated = (options & RequestOption.repeated) !== 0;
+  at += operation.key.point(bytes, view, at, view.getUint16(start + 2, true)).length;
+  const hasId = (options & RequestOption.operation) !== 0;
+  const hasRange = hasId && task === 'change' && (options & RequestOption.answered) !== 0;
+  request.tellsDeadline = isRead && (options & RequestOption.deadline) !== 0;
+  if ((options & EXPIRY_OPTIONS) !== 0) {
+    if (at + TTL_BYTES > end || !isCounter(view, at)) return -1;
+    if ((options & RequestOption.ttl) !== 0) request.ttlMs = readCounter(view, at);
+    // A deadline of 0 is refused like one that is out of range.
+    else request.expiresAtMs = readCounter(view, at) || -1;
+    at += TTL_BYTES;
+  }
+  if (!hasId) return at > end ? -1 : at;
+  if (at + OPERATION_ID_BYTES + (hasRange ? ANSWERED_BYTES : 0) > end || !isCounter(view, at)) return -1;
+  operation.sequence = readCounter(view, at);
+  operation.sessionLow = view.getInt32(at + 8, true);
+  operation.sessionHigh = view.getInt32(at + 12, true);
+  at += OPERATION_ID_BYTES;
+  if (operation.sequence === 0 || !hasRange) return operation.sequence === 0 ? -1 : at;
+  if (!isCounter(view, at) || !isCounter(view, at + 8)) return -1;
+  operation.answeredAbove = readCounter(view, at);
+  operation.answeredUpTo = readCounter(view, at + 8);
+  return at + ANSWERED_BYTES;
+}
+
+/** False if the body is malformed. */
+function readValues(
+  { change }: SerialOperation,
+  opcode: number,
+  options: number,
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  end: number,
+): boolean {
+  const deletes = opcode === Opcode.delete || (options & RequestOption.deletes) !== 0;
+  const mustExist = (options & RequestOption.expected) !== 0;
+  let at = start;
+  if (opcode === Opcode.change) {
+    change.read(bytes, view, at, end);
+    return !deletes;
+  }
+  const effect = deletes ? Effect.remove : Effect.put;
+  if (opcode === Opcode.cas) {
+    change.reset(mustExist ? Condition.value : Condition.absent, effect, Expiry.at, Tells.refused);
+    if (at + 4 > end || view.getUint32(at, true) > (mustExist ? end - at - 4 : 0)) return false;
+    at += 4 + change.compared.point(bytes, view, at + 4, view.getUint32(at, true)).length;
+  } else if (opcode === Opcode.set || opcode === Opcode.delete) {
+    change.reset(Condition.none, effect, Expiry.at, Tells.nothing);
+  } else return at === end;
+  if (!deletes) at += change.value.point(bytes, view, at, end - at).length;
+  return at === end;
+}
+
+/** Appends the body with which the operation is forwarded. */
+export function writeOperation(operation: SerialOperation, out: OutgoingBuffer): void {
+  const { task, opcode, key, change, sequence } = operation;
+  if (task === 'add' || task === 'sum') {
+    out.append(counterBodyOf(operation));
+    return;
+  }
+  const isWrite = task === 'change';
+  const isCas = opcode === Opcode.cas;
+  const expires = isWrite && opcode !== Opcode.change && change.effect === Effect.put && change.expiresAtMs !== 0;
+  const hasRange = isWrite && operation.answeredUpTo > operation.answeredAbove;
+  const options =
+    (expires ? RequestOption.expiresAt : 0) |
+    (sequence === 0 ? 0 : RequestOption.operation) |
+    (isWrite && operation.isRepeated ? RequestOption.repeated : 0) |
+    (isCas && change.condition === Condition.value ? RequestOption.expected : 0) |
+    (isCas && change.effect === Effect.remove ? RequestOption.deletes : 0) |
+    (operation.namespace === Namespace.counter ? RequestOption.counter : 0) |
+    (hasRange ? RequestOption.answered : 0) |
+    (task === 'read' && operation.target?.tellsDeadline === true ? RequestOption.deadline : 0);
+  const idBytes = (sequence === 0 ? 0 : OPERATION_ID_BYTES) + (hasRange ? ANSWERED_BYTES : 0);
+  const valueBytes = opcode === Opcode.change ? change.bytes : (isCas ? 4 : 0) + operation.heldBytes;
+  const start = out.reserve(KEY_REQUEST_FIXED_BYTES + key.length + (expires ? TTL_BYTES : 0) + idBytes + valueBytes);
+  const { bytes, view } = out;
+  view.setUint32(start, Consistency.serial | (options << 8) | (key.length << 16), true);
+  let at = key.copyTo(bytes, view, start + KEY_REQUEST_FIXED_BYTES);
+  if (expires) {
+    writeCounter(view, at, change.expiresAtMs);
+    at += TTL_BYTES;
+  }
+  if (sequence !== 0) writeId(operation, view, at, hasRange);
+  at += idBytes;
+  if (opcode === Opcode.change) change.write(bytes, view, at);
+  else if (isCas) {
+    view.setUint32(at, change.compared.length, true);
+    change.value.copyTo(bytes, view, change.compared.copyTo(bytes, view, at + 4));
+  } else change.value.copyTo(bytes, view, at);
+}
+
+function writeId(operation: SerialOperation, view: DataView, at: number, hasRange: boolean): void {
+  writeCounter(view, at, operation.sequence);
+  view.setInt32(at + 8, operation.sessionLow, true);
+  view.setInt32(at + 12, operation.sessionHigh, true);
+  if (!hasRange) return;
+  writeCounter(view, at + OPERATION_ID_BYTES, operation.answeredAbove);
+  writeCounter(view, at + OPERATION_ID_BYTES + 8, operation.answeredUpTo);
+}
+
+/** Not hot. */
+function counterBodyOf({
+  task,
+  key,
+  amount,
+  sequence,
+  sessionLow,
+  sessionHigh,
+  isRepeated,
+}: SerialOperation): Uint8Array {
+  if (task === 'sum') return encodeCounterGet(Consistency.quorum, key.subarray());
+  const id = { sequence, sessionLow: sessionLow >>> 0, sessionHigh: sessionHigh >>> 0 };
+  return encodeSerialAdd({ name: key.subarray(), amount, id, isRepeated });
+}
+
+/** Gives the operation this id. */
+export function setOperationId(operation: SerialOperation, { sequence, sessionLow, sessionHigh }: OperationId): void {
+  operation.sequence = sequence;
+  operation.sessionLow = sessionLow | 0;
+  operation.sessionHigh = sessionHigh | 0;
+}

@@ -1,0 +1,204 @@
+import { type Ballot, Namespace, NO_BASE, SerialContent, type SerialState } from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
+import type { LamportClock } from '../model/lamport-clock.js';
+import { SERIAL_BATCH_IDS_MAX, SERIAL_BATCH_MAX } from '../model/limits.js';
+import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
+import type { Turn } from '../ports/turn.js';
+import type { OutgoingStream } from '../replicas/outgoing-stream.js';
+import type { Store } from '../storage/store.js';
+import { apply, expire } from './apply.js';
+import type { Ballots } from './ballots.js';
+import { SerialDraft } from './draft.js';
+import type { Memory } from './memory.js';
+import type { Round } from './round.js';
+
+export interface ProposerOptions {
+  readonly self: number;
+  /** Restart count of the data directory: part of every ballot. */
+  readonly generation: number;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly lamport: LamportClock;
+  readonly turn: Turn;
+  readonly ballots: Ballots;
+  /** By member number. */
+  readonly streams: readonly (OutgoingStream | undefined)[];
+}
+
+/** Stamps that a round may need: one for each operation, for an expiry or absence, and for two ballots. */
+const STAMPS: number = SERIAL_BATCH_MAX + 3;
+/** Stands for a ballot that is chosen once the state is made, so that it can equal the stamp and take no room. */
+const FRESH = 0;
+
+/**
+ * Makes the proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `make…` moves waiting
+ * operations into the round's batch and leaves the proposal in `draft`, which the caller sends at once. It returns false,
+ * and changes nothing, if it does not apply. Hot.
+ */
+export class Proposer {
+  readonly draft: SerialDraft = new SerialDraft();
+  readonly #options: ProposerOptions;
+  readonly #memory: Memory;
+  /** This acceptor has promised no more than the draft's ballot, and its record was the last one looked up. */
+  #isOwnReady = false;
+
+  constructor(options: ProposerOptions, memory: Memory) {
+    this.#options = options;
+    this.#memory = memory;
+  }
+
+  /** Whether the clock's lease covers a round whose state has this stamp. If not, it does within moments. */
+  hasStamps(counter: number): boolean {
+    const { lamport } = this.#options;
+    lamport.observe(counter);
+    return lamport.hasStamps(0, STAMPS);
+  }
+
+  /** Proposes without Prepare: continues this node's own ballot, or with `mayOpen` opens a key that is not serial. */
+  makeAtOnce(round: Round, mayOpen: boolean): boolean {
+    const { store, turn } = this.#options;
+    const { set, namespace, hash } = round;
+    const has = this.#lookup(round);
+    const { found } = store;
+    if (!set.coordinates || !this.hasStamps(found.counter)) return false;
+    if (has) found.verify();
+    if (found.serial) return this.#continue(round);
+    // The key's record must be stored here, since nothing else can carry an opening.
+    const isPossible = mayOpen && this.#isCompact && namespace === Namespace.key && set.next === 0;
+    if (!isPossible || store.room(RECORD_HEADER_BYTES, RecordKind.tombstone) !== 'ok') return false;
+    this.draft.loadPlain(has, found, turn.wallMs);
+    this.draft.inherit(store.serial.forgottenOf(hash));
+    this.#make(round, FRESH, true);
+    return true;
+  }
+
+  #continue(round: Round): boolean {
+    const { self, store, ballots } = this.#options;
+    const { head, lsn } = store.found;
+    const isAlone = round.set.members.length === 1 && head.acceptedCounter !== 0 && head.stampNode === self;
+    const isPromised = this.#isOwnProposal() && ballots.isPromised(round.hash, lsn);
+    if (!isAlone && (!isPromised || ballots.isClosed(round.hash, head.promisedCounter, head))) return false;
+    this.draft.loadRecord(round.namespace, store.found);
+    this.draft.makeFirm();
+    this.#make(round, isAlone ? FRESH : head.promisedCounter, true);
+    return true;
+  }
+
+  /** Whether the record that was found is a proposal of this run of this node, with the promise that came with it. */
+  #isOwnProposal(): boolean {
+    const { self, generation, store } = this.#options;
+    const { head } = store.found;
+    const isOwn = head.isVote && head.acceptedNode === self && head.acceptedGeneration === generation;
+    return isOwn && head.promisesProposer && head.promisedCounter === head.nextCounter;
+  }
+
+  /**
+   * Repeats the round's opening, which a majority holds, as a firm state. Its batch stays as it is. False if another
+   * proposer has come in between.
+   */
+  makeFirm(round: Round): boolean {
+    const { store } = this.#options;
+    const { found } = store;
+    if (!this.#lookup(round) || !found.serial || found.lsn !== round.lsn || !this.hasStamps(0)) return false;
+    found.verify();
+    this.draft.loadRecord(round.namespace, found);
+    this.draft.makeFirm();
+    this.#isOwnReady = true;
+    this.#finish(round, found.head.promisedCounter);
+    return true;
+  }
+
+  /**
+   * Proposes in a ballot that a quorum has promised, on the state that ranks highest among their answers. `forgotten`
+   * is from their floors. `hasStamps` must hold.
+   */
+  makePrepared(round: Round, ballot: Ballot, base: SerialState, forgotten: number): void {
+    const { draft } = this;
+    const { head } = draft;
+    const { self, store } = this.#options;
+    draft.loadState(round.namespace, base);
+    if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.inherit(forgotten);
+    draft.makeFirm();
+    // Whoever made this version may still ask whether it became part of the history.
+    const isAsked = head.acceptedCounter === 0 || this.#isCompact;
+    if (isAsked && head.content !== SerialContent.never) draft.remembered.addVersion(head.stampCounter, head.stampNode);
+    const isOwner = round.set.selfIndex !== -1 && this.#lookup(round) && store.found.serial;
+    const { promisedCounter, promisedNode } = store.found.head;
+    if (isOwner) store.found.verify();
+    this.#make(round, ballot.counter, isOwner && promisedCounter === ballot.counter && promisedNode === self);
+  }
+
+  #make(round: Round, ballot: number, isOwnReady: boolean): void {
+    const options = this.#options;
+    const { draft } = this;
+    const { head, remembered } = draft;
+    const { waiting, batch } = round;
+    const since = options.lamport.current;
+    const isCompact = this.#isCompact;
+    const most = this.#memory.most(waiting.size, remembered.count);
+    head.isCompact = isCompact;
+    this.#isOwnReady = isOwnReady;
+    if (head.expiresAtMs !== 0) expire(draft, options.turn.wallMs, options);
+    let ids = 0;
+    while (batch.size < SERIAL_BATCH_MAX && ids < SERIAL_BATCH_IDS_MAX) {
+      const operation = waiting.shift();
+      if (operation === undefined) break;
+      batch.push(operation);
+      operation.since ||= since;
+      if (isCompact && operation.answeredUpTo !== 0) remembered.dropAnswered(operation);
+      apply(draft, operation, options);
+      operation.isSent = true;
+      if (operation.sequence !== 0) ids++;
+    }
+    // The key may have had versions that are purged, so its absence needs a stamp above theirs.
+    if (isCompact && head.content === SerialContent.never && round.namespace === Namespace.key) {
+      head.content = SerialContent.tombstone;
+      draft.stamp(options.lamport.next(0), options.self);
+    }
+    if (remembered.count !== 0) remembered.forget(head, most, this.#memory.oldCounter, batch.size);
+    round.stampCounter = draft.isWritten ? head.stampCounter : 0;
+    this.#finish(round, ballot === FRESH ? round.stampCounter || options.lamport.next(0) : ballot);
+  }
+
+  #finish(round: Round, ballot: number): void {
+    const { self, generation, lamport } = this.#options;
+    const { head } = this.draft;
+    this.draft.finish();
+    head.acceptedCounter = ballot;
+    head.acceptedNode = head.promisedNode = self;
+    head.acceptedGeneration = head.promisedGeneration = generation;
+    head.promisedCounter = head.nextCounter;
+    lamport.observe(head.promisedCounter);
+    round.isOpening = head.baseContent !== NO_BASE;
+  }
+
+  /**
+   * Accepts the draft here, and queues its record for the other owners. Returns its LSN; 0 if this node cannot accept
+   * it, or the cluster's format has no proposals on streams.
+   */
+  stream({ namespace, hash, key, set }: Round): number {
+    const { self, store, streams } = this.#options;
+    const { head, remembered, value } = this.draft;
+    const { members } = set;
+    if (!this.#isOwnReady || !(this.#isCompact || members.length === 1)) return 0;
+    const operations = remembered.span;
+    const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
+    // Like a repair, consensus may exceed the memory limit.
+    if (store.room(bytes, RecordKind.tombstone) !== 'ok') return 0;
+    const lsn = store.appendSerial(namespace, hash, key, head, operations, value);
+    const { appended } = store;
+    for (let at = 0; at < members.length; at++) {
+      if (members[at] !== self) streams[members[at]]?.enqueue(appended.segment, appended.offset, appended.bytes, lsn);
+    }
+    return lsn;
+  }
+
+  get #isCompact(): boolean {
+    return this.#options.sets.format >= FORMAT_SERIAL_STREAMS;
+  }
+
+  #lookup({ namespace, hash, key }: Round): boolean {
+    return this.#options.store.lookup(hash, key.view, key.start, key.length, namespace);
+  }
+}

@@ -1,0 +1,178 @@
+import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { SERIAL_OPENING_WAIT_MS } from '../model/limits.js';
+import type { Timer, Timers } from '../ports/timers.js';
+import type { Turn } from '../ports/turn.js';
+import type { OutgoingStream } from '../replicas/outgoing-stream.js';
+import type { Store } from '../storage/store.js';
+import { type Round, RoundList } from './round.js';
+
+export interface StreamedProposalsOptions {
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly turn: Turn;
+  readonly timers: Timers;
+  /** By member number. */
+  readonly streams: readonly (OutgoingStream | undefined)[];
+}
+
+/** The proposals to one set of owners. */
+interface Lane {
+  readonly set: ReplicaSet;
+  /** Those that wait for a majority, and the openings that have one and wait for the rest. */
+  readonly proposed: RoundList;
+  readonly established: RoundList;
+}
+
+/**
+ * Counts the acknowledgements of the proposals that travel on the streams. An owner has accepted a proposal if it has
+ * acknowledged its LSN without refusing it.
+ *
+ * Invariant: a firm proposal is decided by a quorum, and an opening only by all owners. Hot.
+ */
+export class StreamedProposals {
+  readonly #options: StreamedProposalsOptions;
+  #lanes: Lane[] = [];
+  /** By member number: the LSN of an opening for which it came too late. Nothing waits for it until it has that one. */
+  readonly #missedLsns: number[] = [];
+  #timer: Timer | undefined;
+
+  constructor(options: StreamedProposalsOptions) {
+    this.#options = options;
+    this.onEpoch();
+  }
+
+  /** Another epoch is in force. The rounds leave the old lanes by themselves. */
+  onEpoch(): void {
+    this.#lanes = this.#options.sets.sets.map((set) => ({
+      set,
+      proposed: new RoundList(),
+      established: new RoundList(),
+    }));
+  }
+
+  /** The round's record was appended just now. */
+  add(round: Round): void {
+    const { set, lsn } = round;
+    if (set.members.length === 1 && lsn <= this.#options.store.syncedLsn) round.onDecided(1);
+    else this.#lanes[set.index].proposed.push(round);
+  }
+
+  /**
+   * The lowest LSN of a proposal in flight. If compaction dropped its record before a stream has read it, the peer would
+   * acknowledge what it never got.
+   */
+  get readLsn(): number {
+    let lowest = Number.POSITIVE_INFINITY;
+    for (const { proposed, established } of this.#lanes) {
+      for (let round = established.first; round !== undefined; round = round.later)
+        lowest = Math.min(lowest, round.lsn);
+      lowest = Math.min(lowest, proposed.first?.lsn ?? lowest);
+    }
+    return lowest;
+  }
+
+  /** A member has refused the record at `lsn`. Called before `release` for the same acknowledgement. */
+  onRefused(member: number, lsn: number, promised: number): void {
+    for (const { set, proposed, established } of this.#lanes) {
+      const round = find(proposed, lsn) ?? find(established, lsn);
+      const at = set.members.indexOf(member);
+      if (round === undefined || at === -1) continue;
+      round.refused |= 1 << at;
+      round.onRefused(at, promised);
+      return;
+    }
+  }
+
+  /** Goes on with the proposals that enough owners hold now. Called after a sync or a peer's acknowledgement. */
+  release(): void {
+    const lanes = this.#lanes;
+    for (let index = 0; index < lanes.length; index++) {
+      const lane = lanes[index];
+      if (lane.established.first !== undefined) this.#releaseEstablished(lane);
+      if (lane.proposed.first !== undefined) this.#releaseProposed(lane);
+    }
+  }
+
+  #releaseProposed({ set, proposed, established }: Lane): void {
+    for (let round = proposed.first; round !== undefined; ) {
+      const { later } = round;
+      const reached = this.#reached(set, round.lsn);
+      if (!round.isEnough(reached)) return;
+      const holders = reached & ~round.refused;
+      if (round.isEnough(holders)) {
+        proposed.remove(round);
+        if (!round.isOpening || holders === set.owners) round.onDecided(holders);
+        else if (this.#mayCome(round, set.owners & ~holders)) this.#await(established, round);
+        else round.onEstablished();
+      }
+      round = later;
+    }
+  }
+
+  #releaseEstablished({ set, established }: Lane): void {
+    for (let round = established.first; round !== undefined; round = established.first) {
+      if (this.#reached(set, round.lsn) !== set.owners) return;
+      established.remove(round);
+      if (round.refused === 0) round.onDecided(set.owners);
+      else round.onEstablished();
+    }
+  }
+
+  /** The owners that have acknowledged this LSN, as bits. */
+  #reached(set: ReplicaSet, lsn: number): number {
+    let reached = 0;
+    for (let at = 0; at < set.members.length; at++) if (this.#heldLsn(set, at) >= lsn) reached |= 1 << at;
+    return reached;
+  }
+
+  /** Whether these owners are likely to accept the opening soon. */
+  #mayCome({ set, asked, failed }: Round, missing: number): boolean {
+    if ((missing & ~(asked & ~failed)) !== 0) return false;
+    const { members } = set;
+    for (let at = 0; at < members.length; at++) {
+      if ((missing & (1 << at)) !== 0 && this.#heldLsn(set, at) < (this.#missedLsns[members[at]] ?? 0)) return false;
+    }
+    return true;
+  }
+
+  #heldLsn({ members, selfIndex }: ReplicaSet, at: number): number {
+    const { store, streams } = this.#options;
+    return at === selfIndex ? store.syncedLsn : (streams[members[at]]?.acknowledgedLsn ?? 0);
+  }
+
+  /** Waits as long again as the majority took, since a firm proposal would take no less. */
+  #await(established: RoundList, round: Round): void {
+    const { turn, timers } = this.#options;
+    const { nowMs } = turn;
+    round.dueMs = nowMs + Math.max(SERIAL_OPENING_WAIT_MS, nowMs - round.beganMs);
+    established.push(round);
+    this.#timer ??= timers.start(SERIAL_OPENING_WAIT_MS, this.#onTimer);
+  }
+
+  readonly #onTimer = (): void => {
+    const { turn, timers } = this.#options;
+    this.#timer = undefined;
+    for (const { set, established } of this.#lanes) {
+      for (let round = established.first; round !== undefined && round.dueMs <= turn.nowMs; round = established.first) {
+        const reached = this.#reached(set, round.lsn);
+        for (const [at, member] of set.members.entries()) {
+          if ((reached & (1 << at)) === 0) this.#missedLsns[member] = round.lsn;
+        }
+        established.remove(round);
+        round.onEstablished();
+      }
+      if (established.first !== undefined) this.#timer ??= timers.start(SERIAL_OPENING_WAIT_MS, this.#onTimer);
+    }
+  };
+
+  stop(): void {
+    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+    this.#timer = undefined;
+  }
+}
+
+function find(list: RoundList, lsn: number): Round | undefined {
+  let round = list.first;
+  while (round !== undefined && round.lsn !== lsn) round = round.later;
+  return round;
+}

@@ -1,0 +1,130 @@
+import type { Mutant } from './mutants.js';
+
+const RULES = 'dist/src/model/acceptor-rules.js';
+const PROPOSER = 'dist/src/serial/proposer.js';
+const STREAMED = 'dist/src/serial/streamed-proposals.js';
+
+/** Planted in openings, and in proposals on the streams. */
+export const OPENING_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'opening-forgets-its-base',
+    why: 'The plain write under an opening is not remembered, so its coordinator applies it again.',
+    workload: 'short-lived',
+    file: 'dist/src/serial/draft.js',
+    find: 'if (head.baseContent > SerialContent.never)',
+    replace: 'if (false)',
+    also: [{ file: 'dist/src/serial/apply.js', find: 'if (isBaseOf(head, operation))', replace: 'if (false)' }],
+  },
+  {
+    name: 'opening-over-a-newer-version',
+    why: 'An owner takes an opening although it holds a version that is newer than the base.',
+    workload: 'short-lived',
+    file: RULES,
+    find: 'return comparePlain(state, base) <= 0;',
+    replace: 'return true;',
+  },
+  {
+    name: 'opening-over-a-promise',
+    why: 'An owner takes an opening although the key is serial there.',
+    workload: 'short-lived',
+    file: RULES,
+    find: 'if (state.promised.counter !== 0) return false;',
+    replace: 'if (state.promised.counter !== 0) return true;',
+  },
+  {
+    name: 'opening-decided-by-a-majority',
+    why: 'An opening counts as decided once a majority has it.',
+    workload: 'short-lived',
+    file: STREAMED,
+    find: 'if (!round.isOpening || holders === set.owners)',
+    replace: 'if (true)',
+  },
+  {
+    name: 'opening-ranks-as-firm',
+    why: 'A round prefers an opening to a newer plain version, and a read trusts it.',
+    workload: 'short-lived',
+    file: RULES,
+    find: 'return accepted.counter !== 0 && base === undefined;',
+    replace: 'return accepted.counter !== 0;',
+  },
+  {
+    name: 'opening-ignored-by-rounds',
+    why: 'A round ranks an opening below its base.',
+    workload: 'short-lived',
+    file: RULES,
+    find: 'other.base ?? other) || ballots;',
+    replace: 'other.base ?? other) || -ballots;',
+  },
+  {
+    name: 'opening-read-from-a-majority',
+    why: 'A serial read answers an opening that only a majority holds.',
+    workload: 'short-lived',
+    file: 'dist/src/serial/quorum-states.js',
+    find: 'state.isVote && isFirmState(state) &&',
+    replace: 'state.isVote &&',
+  },
+  {
+    name: 'opening-relayed',
+    why: 'Repair and comparison copy an opening as if it were firm.',
+    workload: 'short-lived',
+    file: RULES,
+    find: '|| copy.base !== undefined ||',
+    replace: '||',
+  },
+  {
+    name: 'refusal-counts-as-a-vote',
+    why: 'An owner that acknowledges the LSN of a proposal counts, although it has refused the record.',
+    workload: 'short-lived',
+    file: STREAMED,
+    find: 'const holders = reached & ~round.refused;',
+    replace: 'const holders = reached;',
+    also: [{ file: STREAMED, find: 'round.onRefused(at, promised);', replace: '' }],
+  },
+  {
+    name: 'given-up-ballot-continued',
+    why: 'A proposer goes on from its own record although no quorum has accepted that.',
+    workload: 'short-lived',
+    file: PROPOSER,
+    find: '&& ballots.isPromised(round.hash, lsn)',
+    replace: '',
+  },
+  {
+    name: 'ballot-continued-after-a-restart',
+    why: 'A proposer goes on in a ballot of its earlier run.',
+    workload: 'short-lived',
+    file: PROPOSER,
+    find: '&& head.acceptedGeneration === generation',
+    replace: '',
+    also: [
+      {
+        file: PROPOSER,
+        find: '&& ballots.isPromised(round.hash, lsn)',
+        replace: '&& (head.acceptedGeneration !== this.#options.generation || ballots.isPromised(round.hash, lsn))',
+      },
+    ],
+  },
+  {
+    name: 'taken-over-version-not-remembered',
+    why: 'A proposer does not name the version that it takes over, so the former one applies its operations again.',
+    workload: 'short-lived-redis',
+    file: PROPOSER,
+    find: 'head.acceptedCounter === 0 || this.#isCompact;',
+    replace: 'head.acceptedCounter === 0;',
+  },
+  {
+    name: 'unanswered-ids-dropped',
+    why: 'A key drops the ids of a sender that are still in flight.',
+    workload: 'short-lived-redis',
+    file: 'dist/src/serial/remembered-operations.js',
+    find: 'isOfSender && sequence > answeredAbove && sequence <= answeredUpTo',
+    replace: 'isOfSender',
+  },
+  {
+    name: 'opening-not-listed',
+    why: 'A scan takes the opening of a new key for a value below the purge watermark.',
+    workload: 'redis',
+    file: 'dist/src/keys/merge-pages.js',
+    find: 'isOpening === true ? !isNewer(floor, stamp) :',
+    replace: 'false ? 0 :',
+  },
+];

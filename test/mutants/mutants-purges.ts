@@ -1,0 +1,107 @@
+import type { Mutant } from './mutants.js';
+
+const RULES = 'dist/src/model/acceptor-rules.js';
+const REPLICA = 'dist/src/replicas/purge/purge-replica.js';
+const SURVEY = 'dist/src/storage/index/purge.js';
+const STATES = 'dist/src/serial/quorum-states.js';
+
+/** Planted in the purge of serial keys. */
+export const PURGE_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'purged-promise-forgotten',
+    why: 'A purged key takes a ballot below the floor.',
+    workload: 'short-lived',
+    file: RULES,
+    find: 'promised.counter === 0 ? ballot.counter < floor :',
+    replace: 'promised.counter === 0 ? false :',
+    also: [{ file: 'dist/src/storage/index/serial-intake.js', find: 'return isAboveFloor &&', replace: 'return' }],
+  },
+  {
+    name: 'ballot-continued-after-a-purge',
+    why: 'A proposer goes on in a ballot whose promises other owners have purged.',
+    workload: 'short-lived',
+    file: 'dist/src/serial/ballots.js',
+    find: 'return acceptedCounter === 0 || !isAlive;',
+    replace: 'return false;',
+  },
+  {
+    name: 'purged-ids-not-inherited',
+    why: 'A key that is opened again takes a retry whose first attempt was purged.',
+    workload: 'short-lived',
+    file: 'dist/src/serial/draft.js',
+    find: 'inherit(forgotten) {',
+    replace: 'inherit() { const forgotten = 0;',
+  },
+  {
+    name: 'purged-state-adopted',
+    why: 'A round starts from a state that one of its acceptors has purged.',
+    workload: 'short-lived',
+    file: STATES,
+    find: 'floors.some((floor) => isStatePurgedBy(floor, state))',
+    replace: 'false',
+  },
+  {
+    name: 'purge-passes-a-round-in-flight',
+    why: 'The floor rises above the versions of operations that are still in flight.',
+    workload: 'short-lived',
+    file: REPLICA,
+    find: 'limit: Math.min(limit, oldest),',
+    replace: 'limit,',
+  },
+  {
+    name: 'purge-passes-a-pending-write',
+    why: 'A serial state is purged while a plain write that it replaced still gathers its quorum.',
+    workload: 'short-lived',
+    file: SURVEY,
+    find: '(isSerial && lsn > bounds.pendingLsn)',
+    replace: 'false',
+  },
+  {
+    name: 'purge-ignores-restarts',
+    why: 'Owners purge although one has not heard that another was restarted.',
+    workload: 'short-lived',
+    file: 'dist/src/replicas/purge/purge-round.js',
+    find: 'starts !== own.starts',
+    replace: 'false',
+  },
+  {
+    name: 'purge-passes-a-base',
+    why: 'A survey leaves out the plain version under a promise or an opening.',
+    workload: 'short-lived',
+    file: SURVEY,
+    find: 'this.#toggleBase(hash);',
+    replace: ';',
+  },
+  {
+    name: 'purge-erases-a-live-lock',
+    why: 'The floor covers a serial value that has not expired.',
+    workload: 'short-lived',
+    file: 'dist/src/model/purge-rules.js',
+    find: '(head.expiresAtMs === 0 || head.expiresAtMs > cutoffMs)',
+    replace: 'head.expiresAtMs === 0',
+  },
+  {
+    name: 'absence-without-a-stamp',
+    why: 'A purged key has the same stamp as before its first write, so WATCH misses a set and a delete.',
+    workload: 'short-lived-redis',
+    file: 'dist/src/serial/proposer.js',
+    find: 'isCompact && head.content === SerialContent.never &&',
+    replace: 'false &&',
+  },
+  {
+    name: 'eviction-of-a-newer-serial-value',
+    why: 'The round that evicts a serial key removes whatever value it finds.',
+    workload: 'allkeys-lru',
+    file: 'dist/src/serial/settler.js',
+    find: 'change.reset(Condition.stamp,',
+    replace: 'change.reset(Condition.none,',
+  },
+  {
+    name: 'copy-taken-for-clean-for-ever',
+    why: 'Compaction leaves out a purged tombstone whose value has died in an older copy since that was made.',
+    workload: 'sediment',
+    file: 'dist/src/storage/compaction/compactor.js',
+    find: 'job.copy.cleanLsn = log.lastLsn;',
+    replace: 'job.copy.cleanLsn = Number.MAX_SAFE_INTEGER;',
+  },
+];
