@@ -61,6 +61,8 @@ function isMet(change: Change, head: SerialHead, hasValue: boolean, value: Span)
     case Condition.otherValue:
       return !(hasValue && value.equals(change.compared));
     case Condition.stamp:
+      // A plain value keeps its stamp when it expires. A put that keeps its deadline would bring it back without one.
+      if (!hasValue && change.effect === Effect.put && change.expiry === Expiry.keep) return false;
       return head.stampCounter === change.stampCounter && head.stampNode === change.stampNode;
     default:
       return true;
