@@ -63,14 +63,6 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     replace: 'isRead(earlier.opcode) ? isWrite && !(isSameRoute && isSerial) :',
   },
   {
-    name: 'script-sees-the-key-before-the-last-one',
-    why: 'A script uses a read that began before the previous script of its connection had written.',
-    workload: 'redis',
-    file: 'dist/src/redis/endpoint/node-database.js',
-    find: 'isFirst ? content : undefined',
-    replace: 'isFirst ? content : await this.get(key)',
-  },
-  {
     name: 'watch-takes-absences-as-equal',
     why: 'EXEC runs although its watched key was set and deleted.',
     workload: 'redis',
@@ -95,11 +87,11 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     replace: 'if (!(await database.has(key, true)))',
   },
   {
-    name: 'readonly-weakens-scripts',
-    why: 'After READONLY, a script runs on what one replica holds.',
+    name: 'script-trusts-its-guess',
+    why: 'A script that writes nothing is answered from what one replica holds.',
     workload: 'redis-cuts',
-    file: 'dist/src/redis/endpoint/node-database.js',
-    find: 'read: read() }',
-    replace: 'read: this.get(key, this.#selection.isReadOnly) }',
+    file: 'dist/src/redis/commands/key-steps.js',
+    find: 'tries > 0 || guess === undefined',
+    replace: 'true',
   },
 ];

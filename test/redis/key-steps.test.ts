@@ -66,3 +66,23 @@ test('steps are done again where somebody else has changed the key, and end wher
   key.before = () => {};
   t.is(await steps.run(KEY, key.content, increment), 11n);
 });
+
+test('a step that writes needs no read, and one that does not write is answered only on what a read confirms', async (t) => {
+  const key = new OneKey();
+  let reads = 0;
+  const steps = new KeySteps({ change: key.change.bind(key), get: () => key.get().finally(() => reads++) });
+  key.set('1');
+  const stale = key.content;
+  t.deepEqual([await steps.run(KEY, stale, increment), reads], [2n, 0]);
+  const isAsBefore: KeyStep<boolean> = async (view) => view.isAsAt(stale);
+  t.deepEqual([await steps.run(KEY, stale, isAsBefore), reads], [false, 1]);
+});
+
+test('a step does not bring back a value that has expired since it was read', async (t) => {
+  const key = new OneKey();
+  key.content = { ...key.content, value: Buffer.from('41'), expiresAtMs: 5000 };
+  key.before = () => {
+    key.content = { ...key.content, value: undefined, expiresAtMs: 0 };
+  };
+  t.is(await new KeySteps(key).run(KEY, key.content, increment), 1n);
+});

@@ -52,8 +52,8 @@ export class ClientDatabase extends ClusterDatabase {
     return this.#client.relayChange(key, change, lifetime && 'ttlMs' in lifetime ? lifetime : {});
   }
 
-  async step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
-    return this.#steps.run(key, await this.get(key), step);
+  step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
+    return this.#steps.run(key, undefined, step);
   }
 
   pause(): Promise<void> {

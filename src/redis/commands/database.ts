@@ -10,7 +10,7 @@ export interface KeyPage {
 
 /** The keys that commands work on, reached through a node or through a client. Failures are `MemDbError`s. */
 export interface Database {
-  /** A quorum read. With `mayBeStale`, which nothing that goes on to write may pass, one replica may answer. */
+  /** A quorum read. With `mayBeStale` one replica may answer, so no write may rely on the answer unchecked. */
   get(key: Uint8Array, mayBeStale?: boolean): Promise<KeyContent>;
   has(key: Uint8Array, mayBeStale?: boolean): Promise<boolean>;
   /** The arguments are those of `NextContent`. */

@@ -28,38 +28,45 @@ export class KeySteps {
     this.#database = database;
   }
 
-  /** `content` saves a read. It must have been read after the step's command arrived, and its earlier writes ended. */
-  run<Result>(key: Uint8Array, content: KeyContent | undefined, step: KeyStep<Result>): Promise<Result> {
+  /**
+   * Call it once the earlier writes of the step's connection have ended. `guess` is any version of the key, and saves a
+   * read if the step writes, since the write compares it.
+   */
+  run<Result>(key: Uint8Array, guess: KeyContent | undefined, step: KeyStep<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const one = { step, resolve, reject };
       const waiting = this.#waiting.get(byteText(key));
-      if (waiting === undefined) void this.#begin(key, content, one);
+      if (waiting === undefined) void this.#begin(key, guess, one);
       else waiting.push(one);
     });
   }
 
-  async #begin(key: Uint8Array, content: KeyContent | undefined, first: Waiting): Promise<void> {
+  async #begin(key: Uint8Array, guess: KeyContent | undefined, first: Waiting): Promise<void> {
     const waiting: Waiting[] = [];
     this.#waiting.set(byteText(key), waiting);
-    await this.#runGroup(key, [first], content);
+    await this.#runGroup(key, [first], guess);
     while (waiting.length > 0) await this.#runGroup(key, waiting.splice(0, GROUP_MAX), undefined);
     this.#waiting.delete(byteText(key));
   }
 
-  /** Runs the steps in order, stores their combined result, and answers them. `known` saves the first read. */
-  async #runGroup(key: Uint8Array, group: readonly Waiting[], known: KeyContent | undefined): Promise<void> {
+  /** Runs the steps in order, stores their combined result, and answers them. */
+  async #runGroup(key: Uint8Array, group: readonly Waiting[], guess: KeyContent | undefined): Promise<void> {
     try {
-      let content = known;
+      let content = guess ?? (await this.#database.get(key));
       for (let tries = 0; tries < TRIES_MAX; tries++) {
-        content ??= await this.#database.get(key);
         const view = new KeyView(content);
         const answers: (() => void)[] = [];
         for (const one of group) answers.push(await answerOf(one, view));
-        if (view.next === undefined || (await this.#replace(key, content, view.next, view.isWatched))) {
-          for (const answer of answers) answer();
-          return;
+        const { next, isWatched } = view;
+        let isValid =
+          next === undefined ? tries > 0 || guess === undefined : await this.#replace(key, content, next, isWatched);
+        if (!isValid) {
+          content = await this.#database.get(key);
+          isValid = next === undefined && view.isAsAt(content);
         }
-        content = undefined;
+        if (!isValid) continue;
+        for (const answer of answers) answer();
+        return;
       }
       throw new MemDbError('overloaded', TOO_BUSY);
     } catch (error) {

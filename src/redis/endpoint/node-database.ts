@@ -154,7 +154,7 @@ export class NodeDatabase extends ClusterDatabase implements ReplyTarget {
     const stored = this.prefixed(key);
     const name = byteText(stored);
     // The first step's read follows the connection's earlier commands. Later steps queue behind that step, and read anew.
-    const read = (): Promise<KeyContent> => this.#onKey(Opcode.get, Consistency.quorum, key, NO_BYTES, 0, true);
+    const read = (): Promise<KeyContent> => this.#onKey(Opcode.get, Consistency.one, key, NO_BYTES, 0, true);
     const running = this.#stepping.get(name) ?? { steps: 0, read: read() };
     this.#stepping.set(name, running);
     const isFirst = running.steps++ === 0;
