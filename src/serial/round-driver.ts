@@ -354,6 +354,8 @@ export class RoundDriver extends Round {
     else {
       const { namespace, hash } = this;
       const [key, proposal] = [this.key.copy(), proposer.draft.toState()];
+      // If the own acceptor cannot store the proposal, its record goes on promising the ballot that is used up now.
+      options.ballots.doubt(hash, options.store.lastLsn);
       this.#ask(alive, Opcode.serialAccept, encodeSerialAccept({ namespace, key, proposal }), (answer) =>
         options.acceptor.accept(namespace, hash, key, proposal, answer),
       );

@@ -13,7 +13,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     file: 'dist/src/serial/draft.js',
     find: 'if (head.baseContent > SerialContent.never)',
     replace: 'if (false)',
-    also: [{ file: 'dist/src/serial/apply.js', find: 'if (isBaseOf(head, operation))', replace: 'if (false)' }],
+    also: [{ file: 'dist/src/serial/apply.js', find: 'return isBase ||', replace: 'return' }],
   },
   {
     name: 'opening-over-a-newer-version',
@@ -108,8 +108,8 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'A proposer does not name the version that it takes over, so the former one applies its operations again.',
     workload: 'short-lived-redis',
     file: PROPOSER,
-    find: 'head.acceptedCounter === 0 || this.#isCompact;',
-    replace: 'head.acceptedCounter === 0;',
+    find: 'else if (this.#isCompact)',
+    replace: 'else if (false)',
   },
   {
     name: 'unanswered-ids-dropped',
@@ -126,5 +126,13 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     file: 'dist/src/keys/merge-pages.js',
     find: 'isOpening === true ? !isNewer(floor, stamp) :',
     replace: 'false ? 0 :',
+  },
+  {
+    name: 'unstored-ballot-used-again',
+    why: 'A proposer whose disk is full proposes twice in the ballot that its record promises.',
+    workload: 'full',
+    file: 'dist/src/serial/round-driver.js',
+    find: 'options.ballots.doubt(hash, options.store.lastLsn);',
+    replace: '',
   },
 ];
