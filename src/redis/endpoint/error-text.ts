@@ -9,6 +9,8 @@ const WORDS: Partial<Record<ErrorCodeName, string>> = {
   'storage-full': 'OOM',
   'not-permitted': 'NOPERM',
   aborted: 'TRYAGAIN',
+  // The node has chosen the id, and gives the next attempt a new one.
+  'operation-forgotten': 'TRYAGAIN',
 };
 
 /** Translates a MemDB error into the text of a Redis error. */
