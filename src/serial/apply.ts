@@ -1,4 +1,4 @@
-import { NO_BASE, Resolution, SerialContent, SerialHead, SerialVerdict } from '@memdb/protocol';
+import { Opcode, Resolution, SerialContent, SerialHead, SerialVerdict } from '@memdb/protocol';
 import { applyChangeTo } from '../model/apply-change.js';
 import { NUMBER_MAX, NUMBER_MIN, Tells } from '../model/change.js';
 import type { LamportClock } from '../model/lamport-clock.js';
@@ -50,13 +50,10 @@ function isProposed({ remembered }: SerialDraft, { proposed, result }: SerialOpe
 function isKnown(draft: SerialDraft, operation: SerialOperation): boolean {
   const { remembered, head } = draft;
   const { result, sequence } = operation;
-  if (isBaseOf(head, operation)) {
-    result.set('applied', head.baseCounter, head.baseNode);
-    return true;
-  }
   const index = sequence === 0 ? -1 : remembered.find(operation);
   if (index === -1) {
-    if (isForgotten(head, operation)) result.set('forgotten', 0, 0);
+    if (isCoveredPlainWrite(draft, operation)) result.set('applied', sequence, operation.sessionLow);
+    else if (isForgotten(head, operation)) result.set('forgotten', 0, 0);
     else if (sequence !== 0 && remembered.hasLater(operation)) {
       remembered.add(operation, SerialVerdict.cancelled, 0, 0);
       result.set('overtaken', 0, 0);
@@ -68,11 +65,17 @@ function isKnown(draft: SerialDraft, operation: SerialOperation): boolean {
   return true;
 }
 
-/** Whether the operation is the plain write on which the draft, an opening, is made. */
-function isBaseOf({ baseContent, baseCounter, baseNode }: SerialHead, operation: SerialOperation): boolean {
-  const isStamp =
-    operation.sessionHigh === 0 && operation.sequence === baseCounter && operation.sessionLow === baseNode;
-  return isStamp && baseContent !== NO_BASE && baseContent !== SerialContent.never;
+/**
+ * Whether the operation began as a plain write that is the base of the draft, or that a later one of its coordinator has
+ * overwritten. Applied now, it would pass that later write, which may be of the same connection.
+ */
+function isCoveredPlainWrite({ head, remembered }: SerialDraft, operation: SerialOperation): boolean {
+  const { opcode, sequence, sessionLow, sessionHigh } = operation;
+  const isPlain = sequence !== 0 && sessionHigh === 0 && (opcode === Opcode.set || opcode === Opcode.delete);
+  // In format 1 serial operations have such ids too.
+  if (!isPlain || !head.isCompact) return false;
+  const isBase = head.baseContent > SerialContent.never && head.baseNode === sessionLow && head.baseCounter >= sequence;
+  return isBase || remembered.hasLaterPlainWrite(operation);
 }
 
 /**

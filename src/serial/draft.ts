@@ -97,7 +97,7 @@ export class SerialDraft {
    */
   makeFirm(): void {
     const { head } = this;
-    if (head.baseContent > SerialContent.never) this.remembered.addVersion(head.baseCounter, head.baseNode);
+    if (head.baseContent > SerialContent.never) this.remembered.addPlainWrite(head.baseCounter, head.baseNode);
     head.baseContent = NO_BASE;
   }
 

@@ -121,8 +121,10 @@ export class Proposer {
     if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.inherit(forgotten);
     draft.makeFirm();
     // Whoever made this version may still ask whether it became part of the history.
-    const isAsked = head.acceptedCounter === 0 || this.#isCompact;
-    if (isAsked && head.content !== SerialContent.never) draft.remembered.addVersion(head.stampCounter, head.stampNode);
+    if (head.content !== SerialContent.never) {
+      if (head.acceptedCounter === 0) draft.remembered.addPlainWrite(head.stampCounter, head.stampNode);
+      else if (this.#isCompact) draft.remembered.addVersion(head.stampCounter, head.stampNode);
+    }
     const isOwner = round.set.selfIndex !== -1 && this.#lookup(round) && store.found.serial;
     const { promisedCounter, promisedNode } = store.found.head;
     if (isOwner) store.found.verify();

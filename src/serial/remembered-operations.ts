@@ -124,9 +124,26 @@ export class RememberedOperations {
     return this.#add(sequence, sessionLow, sessionHigh, verdict, counter, node);
   }
 
-  /** Remembers that a version is part of the key's history, as an operation whose id is the version's stamp. */
+  /** Remembers that a serial version is part of the key's history. Nobody asks for it by an id, so its sequence is 0. */
   addVersion(counter: number, node: number): void {
-    if (!this.hasVersion(counter, node)) this.#add(counter, node, 0, SerialVerdict.applied, counter, node);
+    if (!this.hasVersion(counter, node)) this.#add(0, node, 0, SerialVerdict.applied, counter, node);
+  }
+
+  /** Remembers the plain version on which the history began, as an operation whose id is its stamp. */
+  addPlainWrite(counter: number, node: number): void {
+    this.#add(counter, node, 0, SerialVerdict.applied, counter, node);
+  }
+
+  /** Whether a plain write that this operation's coordinator stamped after it was applied. */
+  hasLaterPlainWrite({ sequence, sessionLow }: SerialOperation): boolean {
+    const view = this.#view;
+    for (let index = 0; index < this.count; index++) {
+      const at = index * SIZE;
+      const isOfNode =
+        view.getInt32(at + SESSION_HIGH, true) === 0 && view.getInt32(at + SESSION_LOW, true) === sessionLow;
+      if (isOfNode && readCounter(view, at) > sequence && this.isAppliedAt(index)) return true;
+    }
+    return false;
   }
 
   #add(sequence: number, low: number, high: number, verdict: number, counter: number, node: number): number {

@@ -63,8 +63,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A plain version that a round takes over is not remembered as an operation that was applied.',
     workload: 'serial',
     file: 'dist/src/serial/proposer.js',
-    find: 'const isAsked = head.acceptedCounter === 0 || this.#isCompact;',
-    replace: 'const isAsked = head.acceptedCounter !== 0;',
+    find: 'draft.remembered.addPlainWrite(head.stampCounter, head.stampNode);',
+    replace: ';',
   },
   {
     name: 'operation-id-dropped-on-re-proposal',

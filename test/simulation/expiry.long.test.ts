@@ -1,6 +1,7 @@
 import { createClient } from '@memdb/client';
 import { keyHash } from '@memdb/protocol';
 import test from 'ava';
+import { PURGE_PACE } from '../../src/model/limits.js';
 import { RecordKind, recordExpiresAtMs } from '../../src/model/record.js';
 import { LEVEL } from '../simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../simulator/world/sim-cluster.js';
@@ -19,10 +20,14 @@ function setWallClock(world: SimWorld, name: string, nowMs: number): void {
   clock.jumpWall(nowMs - clock.wallMs());
 }
 
-function running(seed: number, nodes = 3): { cluster: SimCluster; world: SimWorld; session: SimSession } {
+function running(
+  seed: number,
+  nodes = 3,
+  purgePace = PURGE_PACE,
+): { cluster: SimCluster; world: SimWorld; session: SimSession } {
   const world = new SimWorld(seed);
   for (let number = 1; number <= nodes; number++) setWallClock(world, `n${number}`, NOON_MS);
-  const cluster = new SimCluster(world, { nodes });
+  const cluster = new SimCluster(world, { nodes, purgePace });
   cluster.start();
   cluster.awaitReady();
   return { cluster, world, session: new SimSession(cluster) };
@@ -51,7 +56,7 @@ function awaitCaughtUp(cluster: SimCluster, world: SimWorld, member: number): vo
 }
 
 test('a value is there until its time to live is over, and absent from then on, by every way of reading', (t) => {
-  const { session, world, cluster } = running(1);
+  const { session, world, cluster } = running(1, 3, { ...PURGE_PACE, intervalMs: DAY_MS });
   const written = session.set('n1', 'k', 'v', LEVEL.all, 10_000);
   t.is(written.error, undefined);
   world.run(world.nowMs + 9_000);

@@ -6,7 +6,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 46 a node asks to join at the very end; in 4161076 a look at a floor finds the damage that took a key below it.
   // In 624370 a node that had stood still went by the clocks from before, until its next tick.
   // In 1278819288 the look at a floor read a stamp in which a bit had flipped.
-  any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 624370, 4161076, 1278819288],
+  // In 20603 a failed cas hid the plain write under an opening; in 20797 a proposer's own disk was full.
+  any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 20603, 20797, 624370, 4161076, 1278819288],
   counters: [1563891590, 1563891305, 1563891331],
   // What a node never sent a new owner; what came for a change that was aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],
@@ -18,6 +19,10 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'serial-moves': [253085646],
   // Processes were still leaving when their server was configured with them again.
   servers: [1665973765],
+  // An owner refused a plain write for a serial key, and then purged that key.
+  'short-lived': [2121],
+  'short-lived-redis': [1],
+  'allkeys-lru': [1],
   watch: [1, 2, 15],
   'watch-cuts': [1],
   'watch-moves': [1],

@@ -27,6 +27,14 @@ test('long values of serial writes that wait take up no more than their share, w
     });
     const replies: BareReply[] = [];
     const sent = Math.floor(SERIAL_VALUES_BYTES_MAX / value.length) + 4;
+    // A first write makes the first owner of each key its proposer.
+    for (const key of keys.slice(0, sent)) {
+      const first = session.to(cluster.nameOf(sets.preferenceOfHash(hashOf(cluster, key))[0]) ?? t.fail());
+      const request = { namespace: Namespace.key, key: Buffer.from(key), ttlMs: 0, isRepeated: false };
+      const id = clientOperationId(++first.counter, 3, 4);
+      first.serial(Opcode.set, { ...request, id, expected: undefined, value: request.key }, () => {}, 60_000);
+    }
+    world.run(world.nowMs + 20_000);
     for (const key of keys.slice(0, sent)) {
       const request = { namespace: Namespace.key, key: Buffer.from(key), ttlMs: 0, isRepeated: false };
       const id = clientOperationId(++client.counter, 1, 2);
