@@ -202,7 +202,9 @@ function decide(rules: OperationsRules, base: SerialState, operation: SerialOper
   const found = isPurged ? { ...base, forgotten: 0 } : base;
   const state = PROPOSERS[rules.format].propose(found, operation, isPurged ? base.forgotten : 0);
   const told = toldBy(operation, isRepeated);
-  const effects = state.stamp.counter > state.accepted.counter ? 1 : 0;
+  // A round also stamps the absence of a purged key.
+  const isApplied = operation.isWrite && operation.result.kind === 'applied';
+  const effects = isApplied && state.stamp.counter > state.accepted.counter ? 1 : 0;
   const operations = rules.areIdsKept ? state.operations : NO_OPERATIONS;
   // Nothing has changed but the ballot: the same state, for all that follows.
   if (effects === 0 && Buffer.compare(operations, base.operations) === 0) return { key: base, told, effects };

@@ -72,7 +72,7 @@ test('a bare promise makes a key serial, and a deletion can be decided', async (
   t.regex(promised.why, /nothing was accepted yet/);
   t.is(promised.owners[0]?.consensus?.accepted, undefined);
   const deleted = await explained([state(7, 7, undefined), state(7, 7, undefined), state(7, 7, undefined)]);
-  t.regex(deleted.why, /^The deletion is decided/);
+  t.regex(deleted.why, /^That the key has no value is decided/);
   t.is(deleted.bytes, undefined);
   t.false((await explained([state(0, 0, 'a'), state(0, 0, 'a'), state(0, 0, 'a')])).isSerial);
 });

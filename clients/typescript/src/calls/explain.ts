@@ -241,9 +241,10 @@ function serialWhy(top: SerialState, votes: number, isDecided: boolean, versions
   return `${decisionOf(top)}: this is a serial key, and ${lowerFirst(accepted)}, a majority, so every later round starts from it.${behind}${next}`;
 }
 
+/** A tombstone need not come from a deletion: a round stores any absence as one. */
 function decisionOf({ content }: SerialState): string {
   if (content === SerialContent.never) return 'The key has no value, and no write to it was applied';
-  return content === SerialContent.value ? 'This value is decided' : 'The deletion is decided';
+  return content === SerialContent.value ? 'This value is decided' : 'That the key has no value is decided';
 }
 
 function nameOf({ counter, node, generation }: Ballot): string {
