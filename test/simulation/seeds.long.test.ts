@@ -7,7 +7,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 624370 a node that had stood still went by the clocks from before, until its next tick.
   // In 1278819288 the look at a floor read a stamp in which a bit had flipped.
   // In 20603 a failed cas hid the plain write under an opening; in 20797 a proposer's own disk was full.
-  any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 20603, 20797, 624370, 4161076, 1278819288],
+  // In 30371 a node went on filling a partition that it had dropped for the next epoch.
+  any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 20603, 20797, 30371, 624370, 4161076, 1278819288],
   counters: [1563891590, 1563891305, 1563891331],
   // What a node never sent a new owner; what came for a change that was aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],

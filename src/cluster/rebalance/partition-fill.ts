@@ -64,6 +64,8 @@ export class PartitionFill {
   #sourceFloor: WireFloor = NO_FLOOR;
   #isAsking = false;
   #looks = 0;
+  /** The partition's `droppedLsn` at the first request of this epoch. */
+  #droppedLsn: number | undefined;
 
   /** `isEmpty`: this node has no keys of the partition yet, so it starts with whole pages. */
   constructor(plan: FillPlan, isEmpty: boolean, options: FillOptions) {
@@ -85,6 +87,7 @@ export class PartitionFill {
   /** Called for a new epoch within the same change. Open requests were dropped; the copied data still counts. */
   onEpoch(): void {
     this.#isAsking = false;
+    this.#droppedLsn = undefined;
     this.#restart();
   }
 
@@ -163,9 +166,12 @@ export class PartitionFill {
 
   #send(opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
     const source = this.#source;
+    const droppedLsn = (): number => this.#options.store.droppedLsn(this.plan.partition);
+    this.#droppedLsn ??= droppedLsn();
     this.#isAsking = this.#options.asks.ask(source, opcode, body, nowMs, (answer) => {
       this.#isAsking = false;
-      if (answer !== undefined) done(answer);
+      // A node drops the partition before it enters an epoch that aborts the change. It must not adopt a floor then.
+      if (answer !== undefined && droppedLsn() === this.#droppedLsn) done(answer);
       else this.#fail(source, nowMs);
     });
     if (!this.#isAsking) this.#fail(source, nowMs);
