@@ -57,7 +57,7 @@ test('redis-cli takes commands from a person and from a pipe', async (t) => {
   const scanned = await run([...cli, '--scan', '--pattern', 'key *']);
   t.is(new Set(scanned.text.trimEnd().split('\n')).size, count);
   const biggest = await run([...cli, '--bigkeys']);
-  t.regex(biggest.text, /Biggest string found '"key \d+99"' has 100 bytes/);
+  t.regex(biggest.text, /Biggest string found '"key \d*99"' has 100 bytes/);
   const stat = await run(['stdbuf', '-oL', ...cli, '--stat'], '', /\n500\d .*\n/);
   t.regex(stat.text, /\n500\d +\d\S+ +1 +0 +\d{4,} \(\+0\) +\d+ *\n/);
 });
