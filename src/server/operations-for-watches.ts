@@ -2,100 +2,36 @@ import {
   appendWatchedVersion,
   byteText,
   Consistency,
-  decodeCounterValue,
-  decodeScanReply,
-  ErrorCode,
-  Flag,
-  FRAME_HEADER_BYTES,
-  frameBytes,
-  frameCorrelation,
-  frameFlags,
   Namespace,
-  Opcode,
-  OutgoingBuffer,
+  type OutgoingBuffer,
   partitionOfHash,
-  readCounter,
   type ScanPlace,
-  STAMP_BYTES,
+  type ScanReply,
   scanPosition,
-  stampCounter,
-  stampNode,
   textBytes,
-  viewOf,
   type WatchedVersion,
 } from '@memdb/protocol';
 import { WATCH_STEP_BYTES_MAX } from '../model/limits.js';
-import { EXPIRY_BYTES, nameHash } from '../model/record.js';
+import { nameHash } from '../model/record.js';
 import type { Timers } from '../ports/timers.js';
-import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../replies/replies.js';
-import { Request } from '../replies/request.js';
+import { TARGET_SATURATED } from '../replies/replies.js';
 import type { ListedPage, NameRead, WatchReads } from '../watch/watch-reads.js';
 import { LISTED } from '../watch/watch-tokens.js';
+import { LocalClient, type LocalSession } from './local-client.js';
 import type { Operations } from './operations.js';
 import type { ReplicationComponents } from './replication-components.js';
-
-/** A reply frame: its body is `bytes[start, end)`. */
-interface Answer {
-  readonly correlation: number;
-  readonly flags: number;
-  readonly bytes: Uint8Array;
-  readonly view: DataView;
-  readonly start: number;
-  readonly end: number;
-}
-
-/** The reply target for operations that the node itself asks for. */
-class OwnRequests implements ReplyTarget {
-  readonly out: OutgoingBuffer = new OutgoingBuffer();
-  readonly closed = false;
-  readonly session: object = this;
-  inflight: number;
-  dirty = false;
-  /** Bytes that further values may take. */
-  room: number = Number.POSITIVE_INFINITY;
-  readonly #onAnswer: (answer: Answer) => void;
-  readonly #onAll: () => void;
-
-  constructor(count: number, onAnswer: (answer: Answer) => void, onAll: () => void = () => {}) {
-    this.inflight = count;
-    this.#onAnswer = onAnswer;
-    this.#onAll = onAll;
-  }
-
-  get saturation(): ReplyError | undefined {
-    return this.out.end > this.room ? TARGET_SATURATED : undefined;
-  }
-
-  flush(): void {
-    const { bytes, view, end } = this.out;
-    for (let at = 0; at < end; at += frameBytes(view, at)) {
-      const [correlation, flags] = [frameCorrelation(view, at), frameFlags(view, at)];
-      this.#onAnswer({
-        correlation,
-        flags,
-        bytes,
-        view,
-        start: at + FRAME_HEADER_BYTES,
-        end: at + frameBytes(view, at),
-      });
-    }
-    this.room -= end;
-    this.out.clear();
-    if (this.inflight === 0) this.#onAll();
-  }
-}
 
 /** A position of the listing is `partition * POSITIONS + position in the partition`. */
 const POSITIONS: number = 2 ** 32;
 const NO_BYTES = new Uint8Array(0);
 const NO_STAMP = { counter: 0, node: 0 };
+const UNLIMITED: LocalSession = { closed: false, saturation: undefined };
 
 /** Reads and lists keys for watches, with the same operations that clients use. */
 export class OperationsForWatches implements WatchReads {
   readonly #operations: Operations;
   readonly #replication: ReplicationComponents;
   readonly #timers: Timers;
-  readonly #request: Request = new Request();
 
   constructor(operations: Operations, replication: ReplicationComponents, timers: Timers) {
     this.#timers = timers;
@@ -104,60 +40,46 @@ export class OperationsForWatches implements WatchReads {
   }
 
   read(namespace: number, names: readonly NameRead[], out: OutgoingBuffer, done: () => void): void {
-    const keys = names.map(({ name }) => name).join('');
-    const bytes = textBytes(keys);
-    const starts: number[] = [];
-    const isKey = namespace === Namespace.key;
-    const onAnswer = (answer: Answer): void => {
-      const name = names[answer.correlation];
-      const key = bytes.subarray(starts[answer.correlation], starts[answer.correlation] + name.name.length);
-      const version = isKey ? keyVersion(key, answer) : counterVersion(key, answer);
-      if (version === undefined) {
-        name.hasFailed = target.saturation === undefined;
-        return;
+    const client: LocalClient = new LocalClient(this.#operations, {
+      closed: false,
+      get saturation() {
+        return out.end + client.out.end > WATCH_STEP_BYTES_MAX ? TARGET_SATURATED : undefined;
+      },
+    });
+    let missing = names.length;
+    /** Without a version the read has failed, or its value did not fit. */
+    const end = (name: NameRead, version: WatchedVersion | undefined): void => {
+      if (version === undefined) name.hasFailed = client.saturation === undefined;
+      else {
+        name.start = out.end;
+        appendWatchedVersion(out, version);
+        name.end = out.end;
       }
-      name.start = out.end;
-      appendWatchedVersion(out, version);
-      name.end = out.end;
+      // A sole owner answers at once, so `done` waits for the end of the turn: clients are served between two waves.
+      if (--missing === 0) this.#timers.endOfTurn(done);
     };
-    // A sole owner answers at once, so `done` waits for the end of the turn: clients are served between two waves.
-    const target: OwnRequests = new OwnRequests(names.length, onAnswer, () => this.#timers.endOfTurn(done));
-    target.room = WATCH_STEP_BYTES_MAX - out.end;
-    const operations = this.#operations;
-    const request = this.#request;
-    const { keyValue } = request;
-    const view = viewOf(bytes);
-    let start = 0;
-    for (const [index, { name }] of names.entries()) {
-      starts.push(start);
-      request.target = target;
-      request.opcode = isKey ? Opcode.get : Opcode.counterGet;
-      request.correlation = index;
-      request.consistency = Consistency.quorum;
-      request.deadlineMs = operations.deadlineOf(0);
-      request.tellsDeadline = isKey;
-      keyValue.bytes = bytes;
-      keyValue.view = view;
-      keyValue.keyStart = start;
-      keyValue.keyLength = name.length;
-      start += name.length;
-      keyValue.valueStart = start;
-      if (isKey) operations.run(request);
-      else operations.runCounter(request, undefined);
+    for (const name of names) {
+      const key = textBytes(name.name);
+      if (namespace === Namespace.key) {
+        client.get(key, Consistency.quorum, {
+          resolve: ({ value, stamp, expiresAtMs }) => end(name, { key, value, stamp, expiresAtMs }),
+          reject: () => end(name, undefined),
+        });
+      } else {
+        client.getCounter(key, {
+          resolve: (sum) => end(name, counterVersion(key, textBytes(String(sum)))),
+          // A counter outside the 64-bit range has no value until further adds bring it back.
+          reject: ({ code }) => end(name, code === 'counter-overflow' ? counterVersion(key, undefined) : undefined),
+        });
+      }
     }
   }
 
   list(namespace: number, prefix: string, after: number, done: (page: ListedPage | undefined) => void): void {
-    const { scans, sets, hashSeed } = this.#replication;
-    const opcode = namespace === Namespace.key ? Opcode.scan : Opcode.counterScan;
+    const { sets, hashSeed } = this.#replication;
     const names: string[] = [];
     const lsns: number[] = [];
-    const onPage = ({ flags, bytes, view, start, end }: Answer): void => {
-      if ((flags & Flag.error) !== 0) {
-        done(undefined);
-        return;
-      }
-      const { keys, next } = decodeScanReply(bytes, view, start, end);
+    const resolve = ({ keys, next }: ScanReply): void => {
       for (const key of keys) {
         const hash = nameHash(namespace, key, hashSeed);
         names.push(byteText(key));
@@ -165,32 +87,17 @@ export class OperationsForWatches implements WatchReads {
       }
       const reachLsn = next === undefined ? LISTED : next.partition * POSITIONS + next.position;
       // Long keys with one hash may fill a whole page without moving the position.
-      if (next !== undefined && reachLsn <= after) ask(next);
+      if (next !== undefined && reachLsn <= after) scan(next);
       else done({ names, lsns, reachLsn });
     };
-    const ask = (place: ScanPlace): void => {
-      const deadlineMs = this.#operations.deadlineOf(0);
-      const asker = { target: new OwnRequests(1, onPage), opcode, correlation: 0, deadlineMs };
-      scans.scanCandidates(asker, place, textBytes(prefix));
+    const scan = (place: ScanPlace): void => {
+      const client = new LocalClient(this.#operations, UNLIMITED);
+      client.scanCandidates(namespace, place, textBytes(prefix), { resolve, reject: () => done(undefined) });
     };
-    ask({ partition: Math.floor(after / POSITIONS), position: after % POSITIONS, after: NO_BYTES });
+    scan({ partition: Math.floor(after / POSITIONS), position: after % POSITIONS, after: NO_BYTES });
   }
 }
 
-/** Undefined where the read failed. */
-function keyVersion(key: Uint8Array, { flags, bytes, view, start, end }: Answer): WatchedVersion | undefined {
-  if ((flags & Flag.error) !== 0) return undefined;
-  const stamp = { counter: stampCounter(view, start), node: stampNode(view, start) };
-  if ((flags & Flag.absent) !== 0) return { key, value: undefined, stamp, expiresAtMs: 0 };
-  const valueEnd = (flags & Flag.expires) === 0 ? end : end - EXPIRY_BYTES;
-  const expiresAtMs = valueEnd === end ? 0 : readCounter(view, valueEnd);
-  return { key, value: bytes.subarray(start + STAMP_BYTES, valueEnd), stamp, expiresAtMs };
-}
-
-/** A counter outside the 64-bit range has no value until further adds bring it back. */
-function counterVersion(key: Uint8Array, { flags, view, start, end }: Answer): WatchedVersion | undefined {
-  const isError = (flags & Flag.error) !== 0;
-  if (isError && view.getUint16(start, true) !== ErrorCode['counter-overflow']) return undefined;
-  const value = isError ? undefined : textBytes(String(decodeCounterValue(view, start, end)));
+function counterVersion(key: Uint8Array, value: Uint8Array | undefined): WatchedVersion {
   return { key, value, stamp: NO_STAMP, expiresAtMs: 0 };
 }

@@ -8,6 +8,7 @@ import {
   Namespace,
   Opcode,
   OutgoingBuffer,
+  type ScanPlace,
   type WatchRequest,
 } from '@memdb/protocol';
 import { Expiry } from '../model/change.js';
@@ -229,6 +230,13 @@ export class Operations {
     const replication = this.#options.replication();
     if (replication === undefined) this.refuse(request, NOT_FOUNDED);
     else replication.scans.scan(request, bytes, view, start, end);
+  }
+
+  /** See `Scans.scanCandidates`. */
+  scanCandidates(request: Request, place: ScanPlace, prefix: Uint8Array): void {
+    const replication = this.#options.replication();
+    if (replication === undefined) this.refuse(request, NOT_FOUNDED);
+    else replication.scans.scanCandidates(request, place, prefix);
   }
 
   /** Asks for the changes since a token; the answer may wait for one. */

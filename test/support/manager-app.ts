@@ -26,6 +26,7 @@ const NO_SCRIPTS = {
   add: noScript,
   find: noScript,
   forgetAll: noScript,
+  isPaused: false,
   isValid: noScript,
   compile: noScript,
   run: noScript,

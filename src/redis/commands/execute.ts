@@ -3,10 +3,20 @@ import type { KeyPlan, NextContent, Plan, ScriptPlan } from './plan.js';
 import type { Reply } from './reply.js';
 
 /** Runs one plan against a database. `mayBeStale` lets one replica answer a plan that only reads. */
-export async function execute(
+export function execute(
   database: Database,
   { key, plan }: KeyPlan<Plan | ScriptPlan>,
   mayBeStale = false,
+): Promise<Reply> {
+  if (plan.kind === 'look' || plan.kind === 'script') return database.step(key, (view) => view.runLater(plan));
+  return executeDirectly(database, key, plan, mayBeStale);
+}
+
+async function executeDirectly(
+  database: Database,
+  key: Uint8Array,
+  plan: Exclude<Plan, { kind: 'look' }>,
+  mayBeStale: boolean,
 ): Promise<Reply> {
   switch (plan.kind) {
     case 'write':
@@ -22,9 +32,6 @@ export async function execute(
       return plan.reply(await database.get(key, mayBeStale));
     case 'change':
       return plan.reply(await database.change(key, plan.change));
-    case 'look':
-    case 'script':
-      return database.step(key, (view) => view.runLater(plan));
   }
 }
 

@@ -8,6 +8,9 @@ interface Waiting {
   readonly step: KeyStep<unknown>;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
+  /** Of its last run: the result, or the error if it `hasFailed`. It is delivered once the write has succeeded. */
+  outcome: unknown;
+  hasFailed: boolean;
 }
 
 const TRIES_MAX = 100;
@@ -34,73 +37,61 @@ export class KeySteps {
    */
   run<Result>(key: Uint8Array, guess: KeyContent | undefined, step: KeyStep<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
-      const one = { step, resolve, reject };
-      const waiting = this.#waiting.get(byteText(key));
-      if (waiting === undefined) void this.#begin(key, guess, one);
-      else waiting.push(one);
+      const one = { step, resolve, reject, outcome: undefined, hasFailed: false };
+      const name = byteText(key);
+      const waiting = this.#waiting.get(name);
+      if (waiting !== undefined) waiting.push(one);
+      else {
+        this.#waiting.set(name, []);
+        void this.#runGroup(name, key, [one], guess);
+      }
     });
   }
 
-  async #begin(key: Uint8Array, guess: KeyContent | undefined, first: Waiting): Promise<void> {
-    const waiting: Waiting[] = [];
-    this.#waiting.set(byteText(key), waiting);
-    await this.#runGroup(key, [first], guess);
-    while (waiting.length > 0) await this.#runGroup(key, waiting.splice(0, GROUP_MAX), undefined);
-    this.#waiting.delete(byteText(key));
-  }
-
-  /** Runs the steps in order, stores their combined result, and answers them. */
-  async #runGroup(key: Uint8Array, group: readonly Waiting[], guess: KeyContent | undefined): Promise<void> {
+  /** Runs the steps in order, stores their combined result, answers them, and begins the next group. */
+  async #runGroup(name: string, key: Uint8Array, group: readonly Waiting[], guess?: KeyContent): Promise<void> {
     try {
       let content = guess ?? (await this.#database.get(key));
-      for (let tries = 0; tries < TRIES_MAX; tries++) {
+      for (let tries = 0, isValid = false; !isValid; tries++) {
+        if (tries === TRIES_MAX) throw new MemDbError('overloaded', TOO_BUSY);
         const view = new KeyView(content);
-        const answers: (() => void)[] = [];
-        for (const one of group) answers.push(await answerOf(one, view));
-        const { next, isWatched } = view;
-        let isValid =
-          next === undefined ? tries > 0 || guess === undefined : await this.#replace(key, content, next, isWatched);
-        if (!isValid) {
-          content = await this.#database.get(key);
-          isValid = next === undefined && view.isAsAt(content);
+        for (const one of group) {
+          try {
+            const result = one.step(view);
+            one.outcome = result instanceof Promise ? await result : result;
+            one.hasFailed = false;
+          } catch (error) {
+            one.outcome = error;
+            one.hasFailed = true;
+          }
         }
-        if (!isValid) continue;
-        for (const answer of answers) answer();
-        return;
+        const { next, isWatched } = view;
+        if (next === undefined) isValid = tries > 0 || guess === undefined;
+        else isValid = (await this.#database.change(key, replacing(content, next, isWatched))).applied;
+        if (isValid) break;
+        content = await this.#database.get(key);
+        isValid = next === undefined && view.isAsAt(content);
       }
-      throw new MemDbError('overloaded', TOO_BUSY);
+      for (const { hasFailed, outcome, resolve, reject } of group) (hasFailed ? reject : resolve)(outcome as never);
     } catch (error) {
       for (const { reject } of group) reject(error);
     }
-  }
-
-  /** Compare-and-set: false if the key no longer holds `content`. Unless it `isWatched`, all absences are alike. */
-  async #replace(
-    key: Uint8Array,
-    content: KeyContent,
-    { value, expiresAtMs, isAbsolute = false }: NextContent,
-    isWatched: boolean,
-  ): Promise<boolean> {
-    const expiry: ChangeExpiry =
-      expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false, isAbsolute };
-    const change: KeyChange = {
-      condition:
-        content.value === undefined && !isWatched ? { kind: 'absent' } : { kind: 'stamp', stamp: content.stamp },
-      effect: value === undefined ? { kind: 'remove' } : { kind: 'put', value },
-      // A deadline that is sent again may travel as a time to live, and would move with each write.
-      expiry: expiresAtMs !== 0 && expiresAtMs === content.expiresAtMs ? { kind: 'keep' } : expiry,
-      tells: 'nothing',
-    };
-    return (await this.#database.change(key, change)).applied;
+    const waiting = this.#waiting.get(name) as Waiting[];
+    if (waiting.length === 0) this.#waiting.delete(name);
+    else void this.#runGroup(name, key, waiting.splice(0, GROUP_MAX));
   }
 }
 
-/** Runs a step. Returns a function that delivers its result or error, to be called once the write has succeeded. */
-async function answerOf({ step, resolve, reject }: Waiting, view: KeyView): Promise<() => void> {
-  try {
-    const result = await step(view);
-    return () => resolve(result as never);
-  } catch (error) {
-    return () => reject(error);
-  }
+/** A compare-and-set that fails if the key no longer holds `content`. Unless it `isWatched`, all absences are alike. */
+function replacing(content: KeyContent, next: NextContent, isWatched: boolean): KeyChange {
+  const { value, expiresAtMs, isAbsolute = false } = next;
+  const expiry: ChangeExpiry =
+    expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false, isAbsolute };
+  return {
+    condition: content.value === undefined && !isWatched ? { kind: 'absent' } : { kind: 'stamp', stamp: content.stamp },
+    effect: value === undefined ? { kind: 'remove' } : { kind: 'put', value },
+    // A deadline that is sent again may travel as a time to live, and would move with each write.
+    expiry: expiresAtMs !== 0 && expiresAtMs === content.expiresAtMs ? { kind: 'keep' } : expiry,
+    tells: 'nothing',
+  };
 }

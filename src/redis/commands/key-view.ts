@@ -1,7 +1,7 @@
 import type { KeyChange } from '@memdb/protocol';
 import { applyChange, type KeyContent } from '../../model/apply-change.js';
 import { NOT_AN_INTEGER } from './arguments.js';
-import { DELETED, type NextContent, type Plan, type ScriptPlan } from './plan.js';
+import { DELETED, type Looked, type NextContent, type Plan, type ScriptPlan } from './plan.js';
 import { ErrorAfterWrite, RedisError, type Reply } from './reply.js';
 import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
 import { ValueEditor } from './value-editor.js';
@@ -12,7 +12,7 @@ export const CROSS_SLOT =
   'CROSSSLOT Commands that read or compare work on one key in a transaction; several keys may be written, deleted and looked for';
 
 /** A read-modify-write on one key. It runs again if another client has changed the key meanwhile. */
-export type KeyStep<Result> = (view: KeyView) => Promise<Result>;
+export type KeyStep<Result> = (view: KeyView) => Result | Promise<Result>;
 
 /** A private copy of one key for a transaction or script. Writes change only the copy; the caller stores `next`. */
 export class KeyView {
@@ -89,12 +89,16 @@ export class KeyView {
     }
   }
 
-  /** Like `run`, but also takes scripts, which are asynchronous. Rejects with a RedisError. */
-  async runLater(plan: Plan | ScriptPlan): Promise<Reply> {
+  /** Like `run`, but also takes scripts, which may be asynchronous. Throws, or rejects with, a RedisError. */
+  runLater(plan: Plan | ScriptPlan): Reply | Promise<Reply> {
     if (plan.kind !== 'script') return this.run(plan);
     if (this.#content === undefined) throw new RedisError(CROSS_SLOT);
     this.#editor.release();
-    const { reply, next } = await plan.look(this.#content);
+    const looked = plan.look(this.#content);
+    return looked instanceof Promise ? looked.then((later) => this.#afterScript(later)) : this.#afterScript(looked);
+  }
+
+  #afterScript({ reply, next }: Looked): Reply {
     if (next === undefined) return reply;
     this.#put(next);
     return reply instanceof RedisError ? new ErrorAfterWrite(reply.message) : reply;

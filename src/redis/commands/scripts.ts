@@ -36,6 +36,8 @@ export interface ScriptOutcome<View> {
 
 /** Keeps and runs the scripts of this node. */
 export interface Scripts {
+  /** Scripts have used up this turn of the event loop, and `run` would wait for the next. */
+  readonly isPaused: boolean;
   /** Keeps a script, so that it can be called by its SHA-1. */
   add(source: Uint8Array): Script;
   /** `sha` may be in any case. */

@@ -33,19 +33,20 @@ export class BusyKeys {
 
   /** Marks the keys that are read before they are written as busy, until `replies` settles. */
   hold<Replies>(uses: readonly Use[], replies: Promise<Replies>): Promise<Replies> {
-    const looking = uses.filter((use) => use.plan === undefined || use.plan.kind === 'delete' || isStep(use));
-    if (looking.length === 0) return replies;
-    for (const use of looking) {
-      const held = this.#held.get(byteText(use.key));
-      if (held === undefined) this.#held.set(byteText(use.key), { count: 1, areSteps: isStep(use) });
+    const names: string[] = [];
+    for (const use of uses) {
+      if (use.plan !== undefined && use.plan.kind !== 'delete' && !isStep(use)) continue;
+      const name = byteText(use.key);
+      const held = this.#held.get(name);
+      if (held === undefined) this.#held.set(name, { count: 1, areSteps: isStep(use) });
       else held.count++;
+      names.push(name);
     }
-    return replies.finally(() => {
-      for (const { key } of looking) {
-        const held = this.#held.get(byteText(key));
-        if (held !== undefined && --held.count === 0) this.#held.delete(byteText(key));
-      }
-    });
+    const release = (): void => {
+      for (const name of names) if (--(this.#held.get(name) as Held).count === 0) this.#held.delete(name);
+    };
+    if (names.length !== 0) replies.then(release, release);
+    return replies;
   }
 }
 

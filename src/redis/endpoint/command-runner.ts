@@ -1,5 +1,6 @@
 import { byteText } from '@memdb/protocol';
 import type { Telemetry } from '../../ports/telemetry.js';
+import type { LocalSession } from '../../server/local-client.js';
 import type { Arguments } from '../commands/arguments.js';
 import {
   type Command,
@@ -20,7 +21,7 @@ import { BusyKeys } from './busy-keys.js';
 import type { ClientFacts } from './client-list.js';
 import type { ConnectionState } from './connection-state.js';
 import type { Lookups } from './lookups.js';
-import { type DatabaseSession, NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
+import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
 import type { RespRequest } from './resp-reader.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 import { TransactionQueue } from './transaction-queue.js';
@@ -69,7 +70,7 @@ export class CommandRunner {
   /** The name of the last command that was known. */
   lastCommand = 'NULL';
 
-  constructor(context: RunnerContext, session: DatabaseSession & Subscriber, state: ConnectionState) {
+  constructor(context: RunnerContext, session: LocalSession & Subscriber, state: ConnectionState) {
     this.#context = context;
     this.#state = state;
     this.#database = new NodeDatabase(context, session, state);
@@ -84,6 +85,11 @@ export class CommandRunner {
     return isIdle && this.#state.isAuthenticated && this.#state.prefix.length === 0;
   }
 
+  /** Whether commands are only queued, so that their arguments may stay in memory for long. */
+  get isInTransaction(): boolean {
+    return this.#queue.isOpen;
+  }
+
   /** Whether a command that reads a key and then writes it is in flight. Hot. */
   get isBusy(): boolean {
     return !this.#busy.isEmpty;
@@ -96,7 +102,7 @@ export class CommandRunner {
 
   /** Values that were read for replies which are not complete yet. Hot. */
   get heldBytes(): number {
-    return this.#gatheredBytes + this.#database.out.end;
+    return this.#gatheredBytes + this.#database.replyBytes;
   }
 
   get facts(): Pick<ClientFacts, 'lastCommand' | 'channels' | 'patterns' | 'queued'> {
@@ -151,8 +157,10 @@ export class CommandRunner {
   #begin(command: Command, given: Arguments, pending: number): Running {
     switch (command.kind) {
       case 'keys':
-      case 'script':
         return this.#runOnKeys(command, given);
+      case 'script':
+        // A script that waits in the connection's input costs less than one that waits as objects.
+        return pending > 0 && this.#context.scripts.isPaused ? LATER : this.#runOnKeys(command, given);
       case 'server': {
         if (!command.isAboutAllKeys) return command.run(given, this.#serverContext());
         return pending > 0 ? LATER : this.#alone(() => command.run(given, this.#serverContext()));
@@ -180,8 +188,9 @@ export class CommandRunner {
         return join(await this.#gather(plans, run));
       });
     }
-    const replies = plans.length === 1 ? Promise.all([run(plans[0])]) : this.#gather(plans, run);
-    return this.#busy.hold(plans, replies.then(join));
+    if (plans.length > 1) return this.#busy.hold(plans, this.#gather(plans, run).then(join));
+    const reply = run(plans[0]);
+    return this.#busy.hold(plans, command.kind === 'script' ? reply : reply.then((only) => join([only])));
   }
 
   /** Runs the plans of one command, and counts the bytes of their replies until all are there. */
@@ -236,9 +245,16 @@ export class CommandRunner {
 
   #serverContext(): ServerContext {
     const { turn, scripts, facts, settings } = this.#context;
-    const database = this.#database;
-    const [allDatabases, onFlush, estimateKeys] = [this.#allDatabases, this.#logFlush, this.#estimateKeys];
-    return { nowMs: turn.beginMs, database, allDatabases, onFlush, scripts, estimateKeys, facts, settings };
+    return {
+      nowMs: turn.beginMs,
+      database: this.#database,
+      allDatabases: this.#allDatabases,
+      onFlush: this.#logFlush,
+      estimateKeys: this.#estimateKeys,
+      scripts,
+      facts,
+      settings,
+    };
   }
 
   readonly #estimateKeys = (): KeyEstimate => this.#context.estimateKeys(this.#state.database);

@@ -1,12 +1,13 @@
 import type { Random } from '../../ports/random.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
+import type { LocalSession } from '../../server/local-client.js';
 import { KeySteps } from '../commands/key-steps.js';
 import type { Lua } from '../lua/script.js';
 import { ScriptLibrary } from '../lua/script-library.js';
 import type { RunnerContext } from './command-runner.js';
 import { Lookups } from './lookups.js';
-import { type DatabaseSelection, type DatabaseSession, NodeDatabase } from './node-database.js';
+import { type DatabaseSelection, NodeDatabase } from './node-database.js';
 import type { ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
 
@@ -20,7 +21,7 @@ export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'ste
 }
 
 /** `KeySteps` serves all connections, so its operations must not belong to one that could close meanwhile. */
-const NODE: DatabaseSession & DatabaseSelection = {
+const NODE: LocalSession & DatabaseSelection = {
   closed: false,
   saturation: undefined,
   prefix: new Uint8Array(0),

@@ -283,8 +283,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (pending >= OWN_COMMANDS && this.#context.operations.serialUnderWay >= SERIAL_MAX) return false;
     if (this.out.end + this.#order.earlyBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     if (this.#fast.run(request, bytes)) return true;
-    const [name, ...given] = Array.from({ length: count }, (_, index) => request.argument(index));
-    return this.#run(name, given);
+    const words = request.words(this.#runner.isInTransaction);
+    return this.#run(words[0], words.slice(1));
   }
 
   #run(name: Uint8Array, given: Arguments): boolean {

@@ -1,4 +1,4 @@
-import { viewOf } from '@memdb/protocol';
+import { briefCopy, ownCopy, viewOf } from '@memdb/protocol';
 import { inlineWords } from './inline-command.js';
 
 /** Malformed input, after which the connection must close. The message is the one that Redis uses. */
@@ -19,6 +19,17 @@ export class RespRequest {
     }
     this.starts[this.count] = start;
     this.lengths[this.count++] = length;
+  }
+
+  /** All words, as parts of one copy. Unless they are `kept` for long, that copy shares its memory with others. */
+  words(areKept: boolean): Uint8Array[] {
+    const { count, starts, lengths } = this;
+    const first = starts[0];
+    const copy = (areKept ? ownCopy : briefCopy)(this.bytes, first, starts[count - 1] + lengths[count - 1]);
+    const { buffer, byteOffset } = copy;
+    const words = new Array<Uint8Array>(count);
+    for (let at = 0; at < count; at++) words[at] = new Uint8Array(buffer, byteOffset + starts[at] - first, lengths[at]);
+    return words;
   }
 
   /** A copy of one argument. */

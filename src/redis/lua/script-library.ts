@@ -40,12 +40,16 @@ export class ScriptLibrary implements Scripts {
     this.#runner = new ScriptRunner(options);
   }
 
+  get isPaused(): boolean {
+    return this.#runner.isPaused;
+  }
+
   add(source: Uint8Array): Script {
     const recent = this.#bySource.get(source);
     if (recent !== undefined) return this.#used(recent);
     const sha = createHash('sha1').update(source).digest('hex');
     const known = this.#kept.get(sha);
-    const script = this.#used(known ?? { source, sha });
+    const script = this.#used(known ?? { source: ownCopy(source, 0, source.length), sha });
     if (known === undefined) this.#keptBytes += source.length + ENTRY_BYTES;
     this.#bySource.set(script.source, script);
     for (const oldest of this.#kept.values()) {

@@ -60,13 +60,17 @@ export class ScriptRunner {
     this.#inThread = options.telemetry.counter('redis_slow_scripts_total', 'Lua scripts that needed a thread.');
   }
 
+  get isPaused(): boolean {
+    return this.#steps >= STEPS_AT_ONCE;
+  }
+
   /** Without a `call` the script is only compiled. */
   run<View extends ScriptView>(
     script: Script,
     call: ScriptCall | undefined,
     open: () => View,
   ): Attempt<View> | Promise<Attempt<View>> {
-    if (this.#steps >= STEPS_AT_ONCE) return this.#afterPause(script, call, open);
+    if (this.isPaused) return this.#afterPause(script, call, open);
     const { random } = this.#options;
     const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
     const compiled = this.#compiled.get(script.sha);

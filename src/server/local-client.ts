@@ -1,0 +1,222 @@
+import {
+  briefCopy,
+  type ChangeReply,
+  Consistency,
+  decodeChangeReply,
+  decodeCounterValue,
+  decodeErrorBody,
+  decodeScanReply,
+  decodeWatchReply,
+  encodeScanRequest,
+  Flag,
+  FRAME_HEADER_BYTES,
+  frameBytes,
+  frameCorrelation,
+  frameFlags,
+  type KeyChange,
+  type MemDbError,
+  Namespace,
+  Opcode,
+  OutgoingBuffer,
+  type ScanPlace,
+  type ScanReply,
+  STAMP_BYTES,
+  stampCounter,
+  stampNode,
+  viewOf,
+  type WatchReply,
+  type WatchRequest,
+} from '@memdb/protocol';
+import type { KeyContent } from '../model/apply-change.js';
+import { EXPIRY_BYTES, readDeadline } from '../model/record.js';
+import type { ReplyError, ReplyTarget } from '../replies/replies.js';
+import { Request } from '../replies/request.js';
+import { SerialOperation } from '../serial/operation.js';
+import type { Operations } from './operations.js';
+
+/** Gets the result of one call. The simulator runs watches without promises, so this is not one. */
+export interface Receiver<Result> {
+  readonly resolve: (result: Result) => void;
+  readonly reject: (error: MemDbError) => void;
+}
+
+/** The connection or task on whose behalf a `LocalClient` calls. Its operations on one key keep their order. */
+export interface LocalSession {
+  readonly closed: boolean;
+  readonly saturation: ReplyError | undefined;
+}
+
+type Decoder<Result> = (bytes: Uint8Array, view: DataView, body: number, end: number, flags: number) => Result;
+
+interface Call {
+  readonly decode: Decoder<never>;
+  readonly receiver: Receiver<never>;
+}
+
+const NO_BYTES = new Uint8Array(0);
+/** Shared by all clients, since an operation copies what it keeps before its call returns. */
+const OPERATION = new SerialOperation();
+const KEY_AND_VALUE = new OutgoingBuffer();
+
+/** The operations of this node as typed calls, for callers in the same process. Results arrive at the end of a turn. */
+export class LocalClient implements ReplyTarget {
+  readonly out: OutgoingBuffer = new OutgoingBuffer();
+  readonly session: LocalSession;
+  inflight = 0;
+  dirty = false;
+  readonly #operations: Operations;
+  readonly #token: () => number;
+  readonly #request: Request = new Request();
+  readonly #calls: Map<number, Call> = new Map();
+  #correlation = 0;
+
+  /** `token` gives the Lamport counter up to which the caller may have seen versions. */
+  constructor(operations: Operations, session: LocalSession, token: () => number = () => 0) {
+    this.#operations = operations;
+    this.session = session;
+    this.#token = token;
+  }
+
+  get closed(): boolean {
+    return this.session.closed;
+  }
+
+  get saturation(): ReplyError | undefined {
+    return this.session.saturation;
+  }
+
+  get(key: Uint8Array, consistency: number, receiver: Receiver<KeyContent>): void {
+    const request = this.#begin(Opcode.get, contentOf, receiver);
+    request.tellsDeadline = true;
+    this.#operations.run(withKey(request, consistency, key, NO_BYTES));
+  }
+
+  /**
+   * Reads one replica for a read-modify-write, behind all earlier operations of the session on the key. If this node can
+   * answer at once, `receiver` is called before the method returns.
+   */
+  getBeforeWrite(key: Uint8Array, receiver: Receiver<KeyContent>): void {
+    const { out } = this;
+    const start = out.end;
+    const request = this.#begin(Opcode.get, contentOf, receiver);
+    const { correlation } = request;
+    request.tellsDeadline = true;
+    request.precedesWrite = true;
+    this.#operations.run(withKey(request, Consistency.one, key, NO_BYTES));
+    if (out.end === start || frameCorrelation(out.view, start) !== correlation) return;
+    if (start + frameBytes(out.view, start) !== out.end) return;
+    this.#settle(out.bytes, out.view, start);
+    out.end = start;
+  }
+
+  contains(key: Uint8Array, consistency: number, receiver: Receiver<boolean>): void {
+    this.#operations.run(withKey(this.#begin(Opcode.contains, isPresent, receiver), consistency, key, NO_BYTES));
+  }
+
+  /** At quorum. `expiresAtMs` is Unix milliseconds, or 0 for never. */
+  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, receiver: Receiver<void>): void {
+    const request = this.#begin(Opcode.set, nothing, receiver);
+    request.expiresAtMs = expiresAtMs;
+    this.#operations.run(withKey(request, Consistency.quorum, key, value));
+    KEY_AND_VALUE.clearAndShrink();
+  }
+
+  /** At quorum. */
+  delete(key: Uint8Array, receiver: Receiver<void>): void {
+    this.#operations.run(withKey(this.#begin(Opcode.delete, nothing, receiver), Consistency.quorum, key, NO_BYTES));
+  }
+
+  change(key: Uint8Array, change: KeyChange, receiver: Receiver<ChangeReply>): void {
+    const request = withKey(this.#begin(Opcode.change, decodeChangeReply, receiver), Consistency.serial, key, NO_BYTES);
+    OPERATION.reset('change', Namespace.key).change.load(change);
+    OPERATION.key.point(KEY_AND_VALUE.bytes, KEY_AND_VALUE.view, 0, key.length);
+    this.#operations.runSerially(request, OPERATION);
+  }
+
+  /** At quorum. */
+  getCounter(name: Uint8Array, receiver: Receiver<bigint>): void {
+    const request = this.#begin(Opcode.counterGet, counterValueOf, receiver);
+    this.#operations.runCounter(withKey(request, Consistency.quorum, name, NO_BYTES), undefined);
+  }
+
+  scan(place: ScanPlace, prefix: Uint8Array, receiver: Receiver<ScanReply>): void {
+    const body = encodeScanRequest(place, prefix);
+    this.#operations.scan(this.#begin(Opcode.scan, decodeScanReply, receiver), body, viewOf(body), 0, body.length);
+  }
+
+  /** See `Scans.scanCandidates`. */
+  scanCandidates(namespace: number, place: ScanPlace, prefix: Uint8Array, receiver: Receiver<ScanReply>): void {
+    const opcode = namespace === Namespace.key ? Opcode.scan : Opcode.counterScan;
+    this.#operations.scanCandidates(this.#begin(opcode, decodeScanReply, receiver), place, prefix);
+  }
+
+  /** Polls the change feed. */
+  watch(poll: WatchRequest, receiver: Receiver<WatchReply>): void {
+    const request = this.#begin(Opcode.watch, decodeWatchReply, receiver);
+    request.deadlineMs += poll.waitMs;
+    this.#operations.watch(request, poll);
+  }
+
+  /** Called at the end of a turn: hands each reply that has arrived to its receiver. */
+  flush(): void {
+    const { out } = this;
+    for (let at = 0; at < out.end; at += frameBytes(out.view, at)) this.#settle(out.bytes, out.view, at);
+    out.clearAndShrink();
+  }
+
+  #begin<Result>(opcode: number, decode: Decoder<Result>, receiver: Receiver<Result>): Request {
+    const request = this.#request;
+    const correlation = this.#correlation++ >>> 0;
+    this.#calls.set(correlation, { decode: decode as Decoder<never>, receiver });
+    this.inflight++;
+    request.target = this;
+    request.opcode = opcode;
+    request.correlation = correlation;
+    request.deadlineMs = this.#operations.deadlineOf(0);
+    request.token = this.#token();
+    request.tellsDeadline = false;
+    request.precedesWrite = false;
+    request.expiresAtMs = 0;
+    return request;
+  }
+
+  #settle(bytes: Uint8Array, view: DataView, start: number): void {
+    const correlation = frameCorrelation(view, start);
+    const call = this.#calls.get(correlation);
+    if (call === undefined) return;
+    this.#calls.delete(correlation);
+    const flags = frameFlags(view, start);
+    const body = start + FRAME_HEADER_BYTES;
+    const end = start + frameBytes(view, start);
+    if ((flags & Flag.error) !== 0) call.receiver.reject(decodeErrorBody(bytes, view, body, end));
+    else call.receiver.resolve(call.decode(bytes, view, body, end, flags));
+  }
+}
+
+function withKey(request: Request, consistency: number, key: Uint8Array, value: Uint8Array): Request {
+  const { keyValue } = request;
+  KEY_AND_VALUE.clear();
+  KEY_AND_VALUE.append(key);
+  if (value.length !== 0) KEY_AND_VALUE.append(value);
+  request.consistency = consistency;
+  keyValue.bytes = KEY_AND_VALUE.bytes;
+  keyValue.view = KEY_AND_VALUE.view;
+  keyValue.keyStart = 0;
+  keyValue.keyLength = key.length;
+  keyValue.valueStart = key.length;
+  keyValue.valueLength = value.length;
+  return request;
+}
+
+const nothing: Decoder<void> = () => {};
+const isPresent: Decoder<boolean> = (_bytes, _view, _body, _end, flags) => (flags & Flag.absent) === 0;
+const counterValueOf: Decoder<bigint> = (_bytes, view, body, end) => decodeCounterValue(view, body, end);
+
+function contentOf(bytes: Uint8Array, view: DataView, body: number, end: number, flags: number): KeyContent {
+  const stamp = { counter: stampCounter(view, body), node: stampNode(view, body) };
+  if ((flags & Flag.absent) !== 0) return { value: undefined, expiresAtMs: 0, stamp };
+  const expires = (flags & Flag.expires) !== 0;
+  const valueEnd = expires ? end - EXPIRY_BYTES : end;
+  const value = briefCopy(bytes, body + STAMP_BYTES, valueEnd);
+  return { value, expiresAtMs: expires ? readDeadline(view, valueEnd) : 0, stamp };
+}
