@@ -7,6 +7,8 @@ const random = seededRandom('history clients');
 const KEYS = 4;
 /** Operations on one key, before another takes its place: the checker's work grows fast with them. */
 const KEY_OPERATIONS_MAX = 120;
+/** A key that has had its operations is deleted, and used once more after this time, in which a purge can erase it. */
+const REUSED_AFTER_MS = 35_000;
 /** A client that was refused waits this long: a node that is down shall not cost a core. */
 const REFUSED_PAUSE_MS = 20;
 /** So often an unknown outcome is asked for (`resolve`); otherwise it stays unknown. */
@@ -22,11 +24,16 @@ export class HistoryClients {
   readonly #counts: Map<string, number> = new Map();
   readonly #keys: string[] = [];
   readonly #seen: Map<string, string | null> = new Map();
+  /** Keys that wait for their second use, the oldest first, and those that have begun it. */
+  readonly #resting: { readonly key: string; readonly sinceMs: number }[] = [];
+  readonly #reused: Set<string> = new Set();
   readonly #done: Promise<unknown>;
   #processes: number;
   #names = 0;
   #values = 0;
   #isStopping = false;
+  /** Keys whose record was gone when their second use began. */
+  purgedKeys = 0;
 
   constructor(clients: readonly Client[]) {
     this.#clients = clients;
@@ -54,7 +61,10 @@ export class HistoryClients {
     let process = first;
     while (!this.#isStopping) {
       const key = this.#pickKey();
-      const outcome = await this.#do(client, process, key, this.#pick(key));
+      const count = this.#counts.get(key);
+      if (count === 1 && this.#reused.has(key)) await this.#countIfPurged(client, key);
+      const asked: Asked = count === KEY_OPERATIONS_MAX ? { operation: 'delete', arguments: {} } : this.#pick(key);
+      const outcome = await this.#do(client, process, key, asked);
       // Whoever does not know what became of its operation may still be doing it.
       if (outcome === 'unknown') process = this.#processes++;
       if (outcome !== 'ok') await new Promise((resolve) => setTimeout(resolve, REFUSED_PAUSE_MS));
@@ -65,10 +75,30 @@ export class HistoryClients {
     const at = random.below(KEYS);
     const known = this.#keys[at];
     const count = known === undefined ? KEY_OPERATIONS_MAX : (this.#counts.get(known) ?? 0);
-    const key = known === undefined || count >= KEY_OPERATIONS_MAX ? `key-${this.#names++}` : known;
+    const key = known === undefined || count >= KEY_OPERATIONS_MAX ? this.#nextKey(known) : known;
     this.#keys[at] = key;
     this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
     return key;
+  }
+
+  #nextKey(ended: string | undefined): string {
+    const nowMs = performance.now();
+    if (ended !== undefined && !this.#reused.has(ended)) this.#resting.push({ key: ended, sinceMs: nowMs });
+    const oldest = this.#resting.at(0);
+    if (oldest === undefined || nowMs - oldest.sinceMs < REUSED_AFTER_MS) return `key-${this.#names++}`;
+    this.#resting.shift();
+    this.#reused.add(oldest.key);
+    this.#counts.set(oldest.key, 0);
+    return oldest.key;
+  }
+
+  /** The stamp of a purged key is the purge watermark, which names no node. */
+  async #countIfPurged(client: Client, key: string): Promise<void> {
+    try {
+      if ((await client.getVersion(key, { consistency: 'one' })).stamp.node === 0) this.purgedKeys++;
+    } catch (error) {
+      if (!(error instanceof MemDbError)) throw error;
+    }
   }
 
   #pick(key: string): Asked {

@@ -24,9 +24,13 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const owner = new ProgramTeardown();
   try {
-    const { lines, faults, uncut } = await runHistory(owner, { nodes, clients, milliseconds: minutes * 60_000 });
+    const { lines, faults, purgedKeys, uncut } = await runHistory(owner, {
+      nodes,
+      clients,
+      milliseconds: minutes * 60_000,
+    });
     if (uncut !== undefined) console.log(`no links are cut: ${uncut}`);
-    console.log(`faults: ${JSON.stringify(faults)}`);
+    console.log(`faults: ${JSON.stringify(faults)}; keys that were purged and used again: ${purgedKeys}`);
     writeFileSync(values.out, encodeHistory(lines));
   } finally {
     await owner.end();

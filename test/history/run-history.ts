@@ -23,6 +23,8 @@ export interface HistoryOptions {
 export interface History {
   readonly lines: readonly HistoryLine[];
   readonly faults: Readonly<Record<string, number>>;
+  /** Keys that were seen purged, and then used again. */
+  readonly purgedKeys: number;
   /** Why no links were cut; undefined: they were. */
   readonly uncut: string | undefined;
 }
@@ -47,5 +49,5 @@ export async function runHistory(owner: Teardown, options: HistoryOptions): Prom
   await trouble;
   await sleep(CALM_MS);
   await load.stop();
-  return { lines: load.lines, faults: nemesis.struck, uncut };
+  return { lines: load.lines, faults: nemesis.struck, purgedKeys: load.purgedKeys, uncut };
 }
