@@ -9,7 +9,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   {
     name: 'opening-forgets-its-base',
     why: 'The plain write under an opening is not remembered, so its coordinator applies it again.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: 'dist/src/serial/draft.js',
     find: 'if (head.baseContent > SerialContent.never)',
     replace: 'if (false)',
@@ -50,7 +50,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   {
     name: 'opening-ignored-by-rounds',
     why: 'A round ranks an opening below its base.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: RULES,
     find: 'other.base ?? other) || ballots;',
     replace: 'other.base ?? other) || -ballots;',
@@ -58,7 +58,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   {
     name: 'opening-read-from-a-majority',
     why: 'A serial read answers an opening that only a majority holds.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: 'dist/src/serial/quorum-states.js',
     find: 'state.isVote && isFirmState(state) &&',
     replace: 'state.isVote &&',
@@ -66,7 +66,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   {
     name: 'opening-relayed',
     why: 'Repair and comparison copy an opening as if it were firm.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: RULES,
     find: '|| copy.base !== undefined ||',
     replace: '||',
@@ -83,7 +83,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   {
     name: 'given-up-ballot-continued',
     why: 'A proposer goes on from its own record although no quorum has accepted that.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: PROPOSER,
     find: '&& ballots.isPromised(round.hash, lsn)',
     replace: '',
@@ -91,7 +91,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   {
     name: 'ballot-continued-after-a-restart',
     why: 'A proposer goes on in a ballot of its earlier run.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: PROPOSER,
     find: '&& head.acceptedGeneration === generation',
     replace: '',

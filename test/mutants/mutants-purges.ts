@@ -35,7 +35,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purged-state-adopted',
     why: 'A round starts from a state that one of its acceptors has purged.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: STATES,
     find: 'floors.some((floor) => isStatePurgedBy(floor, state))',
     replace: 'false',
@@ -51,7 +51,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purge-passes-a-pending-write',
     why: 'A serial state is purged while a plain write that it replaced still gathers its quorum.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: SURVEY,
     find: '(isSerial && lsn > bounds.pendingLsn)',
     replace: 'false',
@@ -59,7 +59,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purge-ignores-restarts',
     why: 'Owners purge although one has not heard that another was restarted.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: 'dist/src/replicas/purge/purge-round.js',
     find: 'starts !== own.starts',
     replace: 'false',
@@ -67,7 +67,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purge-passes-a-base',
     why: 'A survey leaves out the plain version under a promise or an opening.',
-    workload: 'short-lived',
+    workload: 'counterexamples',
     file: SURVEY,
     find: 'this.#toggleBase(hash);',
     replace: ';',
@@ -83,7 +83,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'absence-without-a-stamp',
     why: 'A purged key has the same stamp as before its first write, so WATCH misses a set and a delete.',
-    workload: 'short-lived-redis',
+    workload: 'counterexamples',
     file: 'dist/src/serial/proposer.js',
     find: 'isCompact && head.content === SerialContent.never &&',
     replace: 'false &&',

@@ -32,6 +32,7 @@ import { SimWorld } from '../world/sim-world.js';
 import { Activity } from './activity.js';
 import { MUST_RISE, PROFILES, type Profile, profileNameOf } from './profiles.js';
 import { simulateContest } from './simulate-contest.js';
+import { simulateCounterexamples } from './simulate-counterexamples.js';
 import { simulateGossip } from './simulate-gossip.js';
 import { simulateHedges } from './simulate-hedges.js';
 import { simulateMemory } from './simulate-memory.js';
@@ -117,6 +118,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['reconnects', simulateReconnects],
   ['pipelines', simulatePipelines],
   ['memory', simulateMemory],
+  ['counterexamples', simulateCounterexamples],
 ]);
 
 /**
