@@ -1,13 +1,15 @@
 /**
- * The order of the rooms, as rules. `npm run check` runs them through scripts/check-layers.ts, which also fails when a
+ * The order of the layers, as rules. `npm run check` runs them through scripts/check-layers.ts, which also fails when a
  * source was not seen: with TypeScript 7 installed dependency-cruiser finds no modules by its own means and reports
  * success, so the parser is named below.
  *
- * Imports run down this list and never up, so that whoever reads a room needs to know only those below it. Types count
- * like values: a room that only names a type of a higher one still cannot be understood without it.
+ * Imports run down this list and never up, so that whoever reads a layer needs to know only those below it. Types count
+ * like values: a layer that only names a type of a higher one still cannot be understood without it.
  */
-const floors = [
+const layers = [
   'src/cli',
+  'src/daemon',
+  'src/terminal',
   'src/node',
   'src/redis',
   'src/server',
@@ -30,33 +32,39 @@ const floors = [
 ];
 
 /**
- * Rooms inside a folder, in the same way. Files that stand beside them are above them all, except those in `ground`, which
- * every room may import.
+ * Layers inside a folder, in the same way. Files that stand beside them are above them all, except those in `shared`, which
+ * every layer may import.
  */
-const innerRooms = [
-  { name: 'storage', folder: 'src/storage', rooms: ['compaction', 'recovery', 'scrub', 'index', 'log'], ground: [] },
+const innerLayers = [
+  { name: 'storage', folder: 'src/storage', layers: ['compaction', 'recovery', 'scrub', 'index', 'log'], shared: [] },
   {
     name: 'cli',
     folder: 'src/cli',
-    rooms: ['commands', 'shell', 'changes', 'backup', 'exchange', 'service', 'dev', 'cluster', 'context'],
-    ground: [],
+    layers: ['commands', 'shell', 'changes', 'backup', 'exchange', 'dev', 'cluster', 'context'],
+    shared: [],
   },
-  { name: 'redis', folder: 'src/redis', rooms: ['endpoint', 'lua', 'commands'], ground: [] },
+  { name: 'redis', folder: 'src/redis', layers: ['endpoint', 'lua', 'commands'], shared: [] },
+  {
+    name: 'manager',
+    folder: 'clustermanager/src',
+    layers: ['api', 'grpc', 'live', 'data', 'cluster', 'auth', 'requests', 'events', 'platform'],
+    shared: ['context', 'limits', 'options'],
+  },
   {
     name: 'client',
     folder: 'clients/typescript/src',
-    rooms: ['calls', 'cluster', 'dispatch', 'connection', 'request'],
-    ground: ['options', 'ports'],
+    layers: ['calls', 'cluster', 'dispatch', 'connection', 'request'],
+    shared: ['options', 'ports'],
   },
 ];
 
-/** Rooms and packages that only these may import, beside those that stand in them. */
+/** Layers and packages that only these may import, beside those that stand in them. */
 const reserved = {
-  'src/platform': ['src/cli'],
-  'src/config': ['src/cli', 'src/node'],
+  'src/platform': ['src/cli', 'src/daemon', 'src/terminal'],
+  'src/config': ['src/cli', 'src/daemon', 'src/terminal', 'src/node'],
   ring: ['src/cluster/epochs', 'src/cluster/changes'],
-  clients: ['src/cli', 'clustermanager'],
-  clustermanager: ['src/cli'],
+  clients: ['src/cli', 'src/daemon', 'clustermanager'],
+  clustermanager: ['src/daemon'],
 };
 
 /** Packages of ours; each may import those that are named for it. */
@@ -71,13 +79,13 @@ const packageImports = {
 const ours = '^(src|protocol|ring|clients|clustermanager|test|bench|examples|scripts)/';
 
 function mayUse(folder) {
-  const below = floors.includes(folder)
-    ? [...floors.slice(floors.indexOf(folder) + 1), 'protocol', 'ring', 'clients', 'clustermanager']
+  const below = layers.includes(folder)
+    ? [...layers.slice(layers.indexOf(folder) + 1), 'protocol', 'ring', 'clients', 'clustermanager']
     : packageImports[folder];
   return below.filter((name) => reserved[name] === undefined || reserved[name].includes(folder));
 }
 
-function layer(folder) {
+function layerRule(folder) {
   const allowed = mayUse(folder);
   return {
     name: `${folder.replaceAll('/', '-')}-imports`,
@@ -88,19 +96,19 @@ function layer(folder) {
   };
 }
 
-function innerRules({ name, folder, rooms, ground }) {
-  return rooms.map((room, place) => {
-    const allowed = rooms.slice(place);
+function innerRules({ name, folder, layers, shared }) {
+  return layers.map((layer, place) => {
+    const allowed = layers.slice(place);
     return {
-      name: `${name}-${room}-imports`,
-      comment: `${folder}/${room}/ may import ${[...allowed, ...ground].join(', ')} of ${folder}/`,
+      name: `${name}-${layer}-imports`,
+      comment: `${folder}/${layer}/ may import ${[...allowed, ...shared].join(', ')} of ${folder}/`,
       severity: 'error',
-      from: { path: `^${folder}/${room}/` },
+      from: { path: `^${folder}/${layer}/` },
       to: {
         path: `^${folder}/`,
         pathNot: [
           ...allowed.map((other) => `^${folder}/${other}/`),
-          ...ground.map((file) => `^${folder}/${file}\\.ts$`),
+          ...shared.map((file) => `^${folder}/${file}\\.ts$`),
         ],
       },
     };
@@ -120,11 +128,11 @@ function packages(folder, allowed) {
 
 module.exports = {
   forbidden: [
-    ...[...floors, ...Object.keys(packageImports)].map(layer),
-    ...innerRooms.flatMap(innerRules),
+    ...[...layers, ...Object.keys(packageImports)].map(layerRule),
+    ...innerLayers.flatMap(innerRules),
     {
       name: 'only-processes-start-here',
-      comment: 'what stands in src/ itself is started, not imported; every other source stands in a room',
+      comment: 'what stands in src/ itself is started, not imported; every other source stands in a layer',
       severity: 'error',
       from: { path: '^(src|protocol|ring|clients|clustermanager)/' },
       to: { path: '^src/[^/]+\\.ts$' },
@@ -138,10 +146,17 @@ module.exports = {
     },
     {
       name: 'published-interfaces',
-      comment: 'examples and benchmarks see what users see',
+      comment: 'examples and benchmarks see what users see; only microbenchmarks measure the inside',
       severity: 'error',
-      from: { path: '^(examples|bench)/' },
+      from: { path: '^(examples|bench)/', pathNot: '^bench/micro/' },
       to: { path: '^(src|test|scripts)/' },
+    },
+    {
+      name: 'internal-protocol',
+      comment: 'only nodes and their tests may import @memdb/protocol/internal',
+      severity: 'error',
+      from: { path: '^(ring|clients|clustermanager|examples)/' },
+      to: { path: '^protocol/(src|dist)/internal' },
     },
     packages('protocol', ['tweetnacl', '@types']),
     packages('ring', []),

@@ -1,5 +1,5 @@
 import { commandsFor } from './cli/command-table.js';
-import { processIo } from './cli/context/process-io.js';
+import { processIo } from './terminal/process-io.js';
 import { runCli } from './cli/program.js';
 import { ownVersion } from './platform/own-version.js';
 

@@ -1,7 +1,7 @@
 import { serverCommand } from './cli/commands/server.js';
-import { processIo } from './cli/context/process-io.js';
+import { processIo } from './terminal/process-io.js';
 import { runCli } from './cli/program.js';
-import { runServer } from './cli/service/run-server.js';
+import { runServer } from './daemon/run-server.js';
 import { ownVersion } from './platform/own-version.js';
 
 /**

@@ -1,5 +1,29 @@
 export * from './admin-messages.js';
-export * from './audit-messages.js';
+export {
+  type WireFloor,
+  type SerialFloor,
+  type PartitionFloor,
+  type AuditRoot,
+  type AuditVersion,
+  type AuditTableReply,
+  type AuditListReply,
+  encodeAuditRoots,
+  decodeAuditRoots,
+  encodeAuditDiffering,
+  decodeAuditDiffering,
+  encodeAuditTableRequest,
+  decodeAuditTableRequest,
+  encodeAuditTable,
+  decodeAuditTable,
+  encodeAuditListRequest,
+  decodeAuditListRequest,
+  encodeAuditList,
+  decodeAuditList,
+  encodeAuditFetch,
+  decodeAuditFetch,
+  writePartitionFloor,
+  readPartitionFloor,
+} from './audit-messages.js';
 export * from './backup.js';
 export * from './batch-reply.js';
 export * from './batch-request.js';
@@ -49,13 +73,34 @@ export {
   Feature,
   Flag,
   featureOf,
-  featuresOfFormat,
-  formatOfFeatures,
   Opcode,
   RequestOption,
   Role,
 } from './opcodes.js';
-export * from './operation-ids.js';
+export {
+  OPERATION_ID_BYTES,
+  type OperationId,
+  operationIdOfStamp,
+  clientOperationId,
+  isClientOperationId,
+  writeOperationId,
+  readOperationId,
+  readSoundOperationId,
+  APPLIED_OPERATION_BYTES,
+  SerialVerdict,
+  type AppliedOperation,
+  type AppliedOperations,
+  NO_OPERATIONS,
+  packOperations,
+  listOperations,
+  countOperations,
+  operationAt,
+  findOperation,
+  writeAppliedOperation,
+  highestAwaited,
+  countBelow,
+  oldestCounter,
+} from './operation-ids.js';
 export {
   type ByteSink,
   flushTo,
@@ -64,7 +109,32 @@ export {
   type WireBytes,
   writeFrame,
 } from './outgoing-buffer.js';
-export * from './peer-messages.js';
+export {
+  STREAM_RUN_HEADER_BYTES,
+  STREAM_ACK_HEADER_BYTES,
+  STREAM_REFUSAL_BYTES,
+  VERSION_HEADER_BYTES,
+  REFUSED_SERIAL,
+  RUN_CATCH_UP,
+  HELD_TOMBSTONE,
+  VERSION_EXPIRES,
+  VersionKind,
+  type StreamRunHeader,
+  writeStreamRunHeader,
+  runStreamId,
+  runSegmentGeneration,
+  runSegmentOffset,
+  runOptions,
+  runLastLsn,
+  writeStreamAckHeader,
+  PRESSURE_BYTES,
+  writePressure,
+  pressureNode,
+  pressureKeys,
+  ackStreamId,
+  ackRefusals,
+  ackLsn,
+} from './peer-messages.js';
 export {
   decodeQuorumGetReply,
   type QuorumGetReply,
@@ -76,15 +146,66 @@ export * from './reply.js';
 export * from './request-expiry.js';
 export * from './scan.js';
 export * from './serial-add.js';
-export * from './serial-head.js';
+export {
+  SERIAL_FIXED_BYTES,
+  SERIAL_OPERATIONS_MAX,
+  SERIAL_OPERATIONS_MIN,
+  SerialContent,
+  isSerialState,
+  serialValueOffset,
+  serialContent,
+  serialOperations,
+  serialExpiresAtMs,
+  serialIsVote,
+} from './serial-head.js';
 export * from './serial-messages.js';
-export * from './serial-request.js';
-export * from './serial-state.js';
+export {
+  type SerialRequest,
+  type AnsweredRange,
+  encodeSerialRequest,
+  decodeSerialRequest,
+  type CasReply,
+  encodeCasReply,
+  decodeCasReply,
+  Resolution,
+  type ResolveReply,
+  encodeResolveReply,
+  decodeResolveReply,
+} from './serial-request.js';
+export {
+  type SerialBase,
+  type SerialState,
+  FRESH_SERIAL_STATE,
+  serialStateBytes,
+  encodeSerialState,
+  writeSerialState,
+  decodeSerialState,
+  ownSerialState,
+  viewSerialState,
+  serialStamp,
+  serialPromised,
+  REGISTER_NUMBER_BYTES,
+  isRegisterShape,
+  isRegisterState,
+} from './serial-state.js';
 export * from './servers.js';
 export { spareBuffers } from './spare-buffers.js';
 export * from './stamp.js';
 export * from './tls-failure.js';
-export * from './topology.js';
+export {
+  type NodeStanding,
+  type WireNode,
+  type WireChange,
+  type WirePending,
+  type WireSetting,
+  type WireRemoved,
+  type WireFormerOwner,
+  type WireTopology,
+  isTakenUp,
+  copiesLost,
+  withCopiesNoted,
+  formatOf,
+} from './topology.js';
 export * from './topology-codec.js';
 export * from './trace-message.js';
 export * from './transfer-messages.js';

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** Of the checkout. */
-export const root: string = fileURLToPath(new URL('../../../', import.meta.url));
+export const root: string = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** What a package.json says that packages take over. */
 export interface Manifest {

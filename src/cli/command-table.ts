@@ -1,6 +1,6 @@
 import type { RegisterCommand } from './context/cli-context.js';
-import type { ExitCode } from './context/cli-error.js';
-import type { RunServerOptions } from './service/run-server.js';
+import type { ExitCode } from '../terminal/cli-error.js';
+import type { RunServerOptions } from '../daemon/run-server.js';
 
 /**
  * The commands, in the order of the help. Each is loaded on demand, so that `memdb get` starts without the code of a
@@ -46,7 +46,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
 
 /** Loads the node late. It is half of the program, and `--help` and `--check-config` start faster without it. */
 async function runServer(options: RunServerOptions): Promise<ExitCode> {
-  return await (await import('./service/run-server.js')).runServer(options);
+  return await (await import('../daemon/run-server.js')).runServer(options);
 }
 
 /**

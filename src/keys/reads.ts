@@ -3,7 +3,6 @@ import {
   copyBytes,
   ErrorCode,
   Flag,
-  HELD_SERIAL,
   HELD_TOMBSTONE,
   Opcode,
   ProtocolError,
@@ -14,6 +13,7 @@ import {
   VersionKind,
   writeStamp,
 } from '@memdb/protocol';
+import { HELD_SERIAL } from '@memdb/protocol/internal';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
 import { HashChains } from '../model/hash-chains.js';

@@ -5,7 +5,6 @@ import {
   FRAME_HEADER_BYTES,
   frameCorrelation,
   frameCounter,
-  HELD_SERIAL,
   HELD_TOMBSTONE,
   isRegisterShape,
   keyHash,
@@ -18,6 +17,7 @@ import {
   VersionKind,
   writeStamp,
 } from '@memdb/protocol';
+import { HELD_SERIAL } from '@memdb/protocol/internal';
 import { recordHash } from '../model/counter-entry.js';
 import { KeyValue } from '../model/key-value.js';
 import {

@@ -1,4 +1,5 @@
-import { briefBytes, type KeyChange, SerialContent, SerialHead, viewOf, type WireStamp } from '@memdb/protocol';
+import { briefBytes, type KeyChange, SerialContent, viewOf, type WireStamp } from '@memdb/protocol';
+import { SerialHead } from '@memdb/protocol/internal';
 import { Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN, type WideAdd } from './change.js';
 import { Span } from './span.js';
 

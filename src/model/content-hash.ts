@@ -38,7 +38,7 @@ export function contentHash(view: DataView, start: number, end: number): number 
 /**
  * Copies `source[from, from + length)` behind the 16 bytes at `view[start]`, pads with zeros to a multiple of 4, and
  * returns the `contentHash` of all of it. One pass takes half the time of copying and then hashing. The ranges must not
- * overlap. Hot: once for each write, `test/micro/storage.ts` watches it.
+ * overlap. Hot: once for each write, `bench/micro/storage.ts` watches it.
  */
 export function copyHashed(view: DataView, start: number, source: DataView, from: number, length: number): number {
   if (length >= TWO_PASSES_BYTES) return copyThenHash(view, start, source, from, length);

@@ -1,15 +1,12 @@
 import {
   APPLIED_OPERATION_BYTES,
   compareStamps,
-  fillSerialHead,
-  highestRemembered,
-  NO_BASE,
   SerialContent,
-  SerialHead,
   type SerialState,
   viewOf,
   type WireFloor,
 } from '@memdb/protocol';
+import { fillSerialHead, highestRemembered, NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import { kindOf, RecordKind, recordCounter, recordKindLength, recordNode } from './record.js';
 import { goneAtMs, LASTING, readHead } from './serial-record.js';
 

@@ -21,7 +21,7 @@ import {
  *     20 u32 counterHigh  low 21 bits; the upper 11 are flags
  *     24 key, u64 deadline if the record expires, value, zero bytes up to a multiple of 4
  *
- * Accessors take a view and the record's offset; they are hot: `test/micro/storage.ts` watches them.
+ * Accessors take a view and the record's offset; they are hot: `bench/micro/storage.ts` watches them.
  */
 export const RECORD_HEADER_BYTES = 24;
 /** A record's length has 28 bits. */

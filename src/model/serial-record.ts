@@ -1,11 +1,5 @@
-import {
-  NO_BASE,
-  SERIAL_FIXED_BYTES,
-  SerialContent,
-  SerialHead,
-  serialContent,
-  serialExpiresAtMs,
-} from '@memdb/protocol';
+import { SERIAL_FIXED_BYTES, SerialContent, serialContent, serialExpiresAtMs } from '@memdb/protocol';
+import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import {
   isConsensus,
   kindOf,

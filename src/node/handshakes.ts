@@ -4,15 +4,8 @@ import type {
   ServerHandshakeOptions,
   ServerHandshakeResult,
 } from '@memdb/protocol';
-import {
-  FEATURES_KNOWN,
-  Feature,
-  featuresOfFormat,
-  formatOfFeatures,
-  parseUuid,
-  Role,
-  roleName,
-} from '@memdb/protocol';
+import { FEATURES_KNOWN, Feature, parseUuid, Role, roleName } from '@memdb/protocol';
+import { featuresOfFormat, formatOfFeatures } from '@memdb/protocol/internal';
 import { formatRefusal } from '../cluster/epochs/formats.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { isSameSecret } from '../model/same-secret.js';

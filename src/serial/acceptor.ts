@@ -5,7 +5,6 @@ import {
   decodeSerialRead,
   encodeSerialAnswer,
   FRAME_HEADER_BYTES,
-  fillSerialHead,
   frameCorrelation,
   frameCounter,
   frameOpcode,
@@ -18,10 +17,10 @@ import {
   REGISTER_NUMBER_BYTES,
   type SerialAnswer,
   SerialContent,
-  SerialHead,
   type SerialState,
   viewOf,
 } from '@memdb/protocol';
+import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
 import { accept, acceptAgain, hasAccepted, promise, toldAt } from '../model/acceptor-rules.js';
 import { nameHash, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';

@@ -1,4 +1,5 @@
-import { Opcode, Resolution, SerialContent, SerialHead, SerialVerdict } from '@memdb/protocol';
+import { Opcode, Resolution, SerialContent, SerialVerdict } from '@memdb/protocol';
+import { SerialHead } from '@memdb/protocol/internal';
 import { applyChangeTo } from '../model/apply-change.js';
 import { NUMBER_MAX, NUMBER_MIN, Tells } from '../model/change.js';
 import type { LamportClock } from '../model/lamport-clock.js';

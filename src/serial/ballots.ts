@@ -1,4 +1,5 @@
-import { partitionOfHash, SerialContent, type SerialHead } from '@memdb/protocol';
+import { partitionOfHash, SerialContent } from '@memdb/protocol';
+import { type SerialHead } from '@memdb/protocol/internal';
 import { SERIAL_CONTENDED_MS } from '../model/limits.js';
 
 /** A power of two. */

@@ -1,15 +1,5 @@
-import {
-  briefCopy,
-  fillSerialHead,
-  Namespace,
-  NO_BASE,
-  REGISTER_NUMBER_BYTES,
-  SerialContent,
-  SerialHead,
-  type SerialState,
-  serialStateOf,
-  viewOf,
-} from '@memdb/protocol';
+import { briefCopy, Namespace, REGISTER_NUMBER_BYTES, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
+import { fillSerialHead, NO_BASE, SerialHead, serialStateOf } from '@memdb/protocol/internal';
 import { RecordKind } from '../model/record.js';
 import { readHead } from '../model/serial-record.js';
 import { Span } from '../model/span.js';

@@ -1,5 +1,4 @@
 import {
-  ANSWERED_BYTES,
   Consistency,
   decodeSerialRequest,
   encodeCounterGet,
@@ -16,6 +15,7 @@ import {
   TTL_BYTES,
   writeCounter,
 } from '@memdb/protocol';
+import { ANSWERED_BYTES } from '@memdb/protocol/internal';
 import { Condition, Effect, Expiry, isCounter, Tells } from '../model/change.js';
 import type { Request } from '../replies/request.js';
 import type { SerialOperation } from './operation.js';

@@ -1,4 +1,5 @@
-import { type Ballot, Namespace, NO_BASE, SerialContent, type SerialState } from '@memdb/protocol';
+import { type Ballot, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
+import { NO_BASE } from '@memdb/protocol/internal';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';

@@ -4,11 +4,11 @@ import {
   readCounter,
   SERIAL_OPERATIONS_MAX,
   SERIAL_OPERATIONS_MIN,
-  type SerialHead,
   SerialVerdict,
   viewOf,
   writeCounter,
 } from '@memdb/protocol';
+import { type SerialHead } from '@memdb/protocol/internal';
 import { SERIAL_BATCH_IDS_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { SerialOperation } from './operation.js';

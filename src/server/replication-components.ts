@@ -184,7 +184,7 @@ export class ReplicationComponents {
    * An epoch is in force; links to its members exist already. Every quorum operation under way starts again under it,
    * and keeps its stamp (docs/design/owners.md#epochs). A node that the epoch does not name stops coordinating: no
    * owner compares with it any more, so a deletion that is newer than its writes may be purged already
-   * (test/regression/a-removed-node-coordinates-nothing-more.test.ts).
+   * (test/node/departure.sim.test.ts).
    */
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;

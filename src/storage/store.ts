@@ -1,4 +1,5 @@
-import { copyBytes, Namespace, type SerialHead, type SerialState, viewOf } from '@memdb/protocol';
+import { copyBytes, Namespace, type SerialState, viewOf } from '@memdb/protocol';
+import { type SerialHead } from '@memdb/protocol/internal';
 import { contentHash, copyHashed } from '../model/content-hash.js';
 import { EVICTION_CEILING_START_PART, entriesSlack } from '../model/limits.js';
 import {

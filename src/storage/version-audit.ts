@@ -1,4 +1,5 @@
-import { keyHash, Namespace, NO_BASE, SerialContent } from '@memdb/protocol';
+import { keyHash, Namespace, SerialContent } from '@memdb/protocol';
+import { NO_BASE } from '@memdb/protocol/internal';
 import { kindOfContent } from '../model/acceptor-rules.js';
 import { isRecordPurgedBy } from '../model/purge-rules.js';
 import {

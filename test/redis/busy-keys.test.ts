@@ -1,6 +1,6 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { startNode } from './node-client.js';
+import { startNode } from './support/node-client.js';
 
 /** Each is sent at once. The first command reads its key and then changes it; the last reply has to know of that. */
 const TALKS: readonly (readonly [lines: string, last: unknown])[] = [

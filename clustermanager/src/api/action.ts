@@ -1,10 +1,11 @@
+import { failureAnswer } from '../requests/idempotency.js';
 import { createHash } from 'node:crypto';
 import type { Context } from 'hono';
 import type { LogFields } from '../options.js';
-import type { ApiContext } from './context.js';
+import type { ApiContext } from '../context.js';
 import type { ApiEnvironment } from './environment.js';
-import type { Answer, IdempotentAnswers } from './idempotency.js';
-import { problemOf } from './problem.js';
+import type { Answer, IdempotentAnswers } from '../requests/idempotency.js';
+import { problemOf } from '../requests/problem.js';
 
 /** An administrator's request that changes something. It is audited, and runs only once per `Idempotency-Key`. */
 export interface Action {
@@ -40,17 +41,6 @@ export async function runAction(
     }
   };
   return answerOnce(context, idempotent, run);
-}
-
-/** Turns a failure into an answer. It is stored for repeats, unless nothing was applied and a retry may succeed. */
-export function failureAnswer({ problem, headers }: ReturnType<typeof problemOf>): Answer {
-  return {
-    status: problem.status,
-    contentType: 'application/problem+json',
-    headers,
-    body: JSON.stringify(problem),
-    mayRetry: problem.retryable && problem.outcome === 'not-applied',
-  };
 }
 
 /** Responds with the result of `run`, or with the stored result if the `Idempotency-Key` was seen before. */

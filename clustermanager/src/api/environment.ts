@@ -1,14 +1,7 @@
+import type { Context } from 'hono';
+import type { Exchange } from '../platform/exchange.js';
 import type { OpenAPIHono } from '@hono/zod-openapi';
-import type { Actor } from '../audit-log.js';
-
-/** The parts of Node.js's response object that are used here, common to HTTP/1.1 and HTTP/2. */
-export interface Exchange {
-  /** Set in HTTP/1.1. HTTP/2 has `stream.destroyed` instead. */
-  readonly destroyed?: boolean;
-  readonly stream?: { readonly destroyed: boolean };
-  once(event: 'close', callback: () => void): unknown;
-  destroy(): unknown;
-}
+import type { Actor } from '../events/audit-log.js';
 
 /** What hono carries along with a request. */
 export interface ApiEnvironment {
@@ -24,3 +17,5 @@ export interface ApiEnvironment {
 }
 
 export type Api = OpenAPIHono<ApiEnvironment>;
+
+export type DataRequest = Context<ApiEnvironment>;

@@ -1,6 +1,6 @@
 import type { z } from '@hono/zod-openapi';
-import { badRequest } from './problem.js';
-import type { keyParameter, keyQuery } from './schemas.js';
+import { badRequest } from '../requests/problem.js';
+import type { keyParameter, keyQuery } from '../requests/schemas.js';
 
 /** The key that a path names. Throws ApiError. */
 export function keyOf(

@@ -1,7 +1,8 @@
+import { exact } from '../requests/exact-schema.js';
 import { createRoute, OpenAPIHono, type RouteConfig, z } from '@hono/zod-openapi';
 import type { MiddlewareHandler } from 'hono';
 import type { Api, ApiEnvironment } from './environment.js';
-import { type ApiError, badRequest, problemSchema } from './problem.js';
+import { type ApiError, badRequest, problemSchema } from '../requests/problem.js';
 
 /** A router that validates each request against the schemas of its route. */
 export function newApi(): Api {
@@ -37,17 +38,6 @@ export function route<Path extends string, Config extends Omit<RouteConfig, 'pat
 /** A required body in JSON. */
 export function jsonBody<Schema extends z.ZodType>(schema: Schema) {
   return { content: { 'application/json': { schema } }, required: true } as const;
-}
-
-/** An object schema that refuses unknown fields. If typos were ignored, `gracefull=true` would kill a node at once. */
-export function exact<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
-  const known = Object.keys(shape);
-  const error = (issue: z.core.$ZodRawIssue): string | undefined => {
-    if (issue.code !== 'unrecognized_keys') return undefined;
-    const unknown = issue.keys.map((name) => JSON.stringify(name)).join(', ');
-    return `it takes ${known.length === 0 ? 'nothing' : known.join(', ')}; there is no ${unknown}`;
-  };
-  return z.strictObject(shape, { error });
 }
 
 /** For routes that take no options. */

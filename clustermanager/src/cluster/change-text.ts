@@ -1,6 +1,6 @@
 import type { ClusterTopology } from '@memdb/client';
 import { isTakenUp } from '@memdb/protocol';
-import type { Severity } from '../live/event-log.js';
+import type { Severity } from '../events/event-log.js';
 
 type Change = NonNullable<ClusterTopology['pending']>['changes'][number];
 

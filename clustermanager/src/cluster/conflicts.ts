@@ -1,6 +1,6 @@
 import { type Client, type Conflict, type ConflictVersion, MemDbError } from '@memdb/client';
 import type { z } from 'zod';
-import type { conflictsSchema } from '../api/schemas.js';
+import type { conflictsSchema } from '../requests/schemas.js';
 import { isServing } from './health.js';
 import type { NodeView } from './node-view.js';
 import { showKey, showValue } from './shown-value.js';

@@ -1,7 +1,7 @@
 import type { ClusterTopology } from '@memdb/client';
 import { formatOf, formatUuid, tightestLimit } from '@memdb/protocol';
 import type { z } from 'zod';
-import type { clusterSchema, nodeSchema, ringSchema } from '../api/schemas.js';
+import type { clusterSchema, nodeSchema, ringSchema } from '../requests/schemas.js';
 import { changeText } from './change-text.js';
 import { healthOf, isServing, limitsOf } from './health.js';
 import type { NodeStatus } from './node-report.js';

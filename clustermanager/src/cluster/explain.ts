@@ -1,6 +1,6 @@
 import type { Client, OwnerVersion } from '@memdb/client';
 import type { z } from 'zod';
-import type { explanationSchema } from '../api/schemas.js';
+import type { explanationSchema } from '../requests/schemas.js';
 import type { NodeView } from './node-view.js';
 import { showKey, showValue } from './shown-value.js';
 

@@ -1,6 +1,6 @@
 import type { ClusterTopology } from '@memdb/client';
 import { clusterHealth, type LimitReport, type NodeHealth } from '@memdb/protocol';
-import type { Severity } from '../live/event-log.js';
+import type { Severity } from '../events/event-log.js';
 import { type NodeView, sentenceOf } from './node-view.js';
 
 const SEVERITIES = { ok: 'good', near: 'warning', reached: 'critical' } as const;

@@ -1,6 +1,6 @@
 import { type Client, MemDbError, type NodeEvent } from '@memdb/client';
 import type { z } from 'zod';
-import type { killedSchema } from '../api/schemas.js';
+import type { killedSchema } from '../requests/schemas.js';
 import { NOTICE_MS, NOTICE_POLL_MS } from '../limits.js';
 import type { World } from '../platform/world.js';
 import { statusSchema } from './node-report.js';

@@ -1,6 +1,6 @@
 import { type Client, type ClusterTopology, MemDbError, type NodeEvent } from '@memdb/client';
 import { POLL_MS, STATUS_TIMEOUT_MS } from '../limits.js';
-import type { EventLog, Severity } from '../live/event-log.js';
+import type { EventLog, Severity } from '../events/event-log.js';
 import type { World } from '../platform/world.js';
 import { describeChange } from './change-text.js';
 import type { ClusterLink } from './cluster-link.js';

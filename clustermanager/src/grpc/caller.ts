@@ -1,5 +1,5 @@
 import { type ContextKey, createContextKey } from '@connectrpc/connect';
-import type { Exchange } from '../api/environment.js';
+import type { Exchange } from '../platform/exchange.js';
 
 /** The sender of a call. */
 export interface Caller {

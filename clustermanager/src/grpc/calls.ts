@@ -1,3 +1,4 @@
+import type { Call } from '../platform/exchange.js';
 import {
   ConnectError,
   type ConnectRouterOptions,
@@ -5,12 +6,11 @@ import {
   createContextValues,
   type Interceptor,
 } from '@connectrpc/connect';
-import type { UniversalHandler, UniversalServerRequest, UniversalServerResponse } from '@connectrpc/connect/protocol';
-import { checkLength } from '../api/data/bodies.js';
-import type { DataContext } from '../api/data/data-context.js';
-import type { Exchange } from '../api/environment.js';
-import { checkRunning, principalOf } from '../api/guards.js';
-import { problemOf } from '../api/problem.js';
+import type { UniversalHandler } from '@connectrpc/connect/protocol';
+import { checkLength } from '../data/admission.js';
+import type { DataContext } from '../data/data-context.js';
+import { checkRunning, principalOf } from '../data/admission.js';
+import { problemOf } from '../requests/problem.js';
 import { bearerToken } from '../auth/tokens.js';
 import { BODY_BYTES_MAX, GRPC_OPEN_STREAMS_MAX, LONG_BYTES_MIN } from '../limits.js';
 import { type Caller, callerKey } from './caller.js';
@@ -23,12 +23,6 @@ import { healthService } from './health.js';
 import { keyValueService } from './key-value.js';
 import { checkBatchBody, jsonDecoder } from './messages.js';
 import { reflectionService } from './reflection.js';
-
-/** Answers a call. Memory for long values is reserved in the name of `exchange`. */
-export type Call = (
-  request: UniversalServerRequest,
-  exchange: Exchange | undefined,
-) => Promise<UniversalServerResponse>;
 
 /** All calls by path, in the protocols that `options` enables. */
 export function createCalls(

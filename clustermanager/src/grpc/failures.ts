@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
-import { dataProblemOf, type Problem } from '../api/problem.js';
+import { dataProblemOf, type Problem } from '../requests/problem.js';
 import { type Failure, FailureSchema, Outcome } from './generated/memdb_pb.js';
 
 /** The gRPC code for each HTTP status. Many clients retry `Unavailable`, so it must mean that nothing was applied. */

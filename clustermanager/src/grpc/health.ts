@@ -1,5 +1,5 @@
 import { Code, ConnectError, type ServiceImpl } from '@connectrpc/connect';
-import type { ApiContext } from '../api/context.js';
+import type { ApiContext } from '../context.js';
 import { POLL_MS } from '../limits.js';
 import { type Health, HealthCheckResponse_ServingStatus as Status } from './generated/grpc/health/v1/health_pb.js';
 import { KeyValue } from './generated/memdb_pb.js';

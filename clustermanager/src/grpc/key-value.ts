@@ -4,12 +4,12 @@ import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
 import type { Change, ConsistencyLevel, OperationOptions, Stamp } from '@memdb/client';
 import { lifetimeFor } from '@memdb/protocol';
-import { answerAdd } from '../api/data/add.js';
-import { type DataContext, openData } from '../api/data/data-context.js';
-import { listKeys } from '../api/data/key-list.js';
-import { checkedStamp } from '../api/data/versions.js';
-import { changeExpiryOf, lifetimeOf } from '../api/expiry.js';
-import { badRequest, dataProblemOf, type Problem } from '../api/problem.js';
+import { answerAdd } from '../data/add.js';
+import { type DataContext, openData } from '../data/data-context.js';
+import { listKeys } from '../data/list-keys.js';
+import { checkedStamp } from '../requests/stamp.js';
+import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
+import { badRequest, dataProblemOf } from '../requests/problem.js';
 import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import { callerKey } from './caller.js';
 import { errorOf, failureOf } from './failures.js';
@@ -106,8 +106,8 @@ async function add(
   const run = () => answerAdd(context, key, amount, isExact ? { timeoutMs: ADD_TIMEOUT_MS } : limitOf(call));
   const request = createHash('sha256').update(`Add ${amount} `).update(key).digest('base64');
   const { name } = call.values.get(callerKey);
-  const { status, body } = await (isExact ? context.idempotent.answer(name, idempotencyKey, request, run) : run());
-  if (status !== 200) throw errorOf(JSON.parse(body) as Problem);
+  const { problem, body } = await (isExact ? context.idempotent.answer(name, idempotencyKey, request, run) : run());
+  if (problem !== undefined) throw errorOf(problem);
   return { sum: BigInt(body) };
 }
 

@@ -1,7 +1,7 @@
 import type { DescMessage } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
-import { JSON_FORMS, readJson } from '../api/json-text.js';
-import { badRequest } from '../api/problem.js';
+import { JSON_FORMS, readJson } from '../requests/json-text.js';
+import { badRequest } from '../requests/problem.js';
 import { BATCH_OPERATIONS_MAX } from '../limits.js';
 import { callError } from './failures.js';
 import { timeInJson } from './times.js';

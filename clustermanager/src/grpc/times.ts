@@ -1,6 +1,6 @@
 import type { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
 import { DEADLINE_MS_MAX, parseDeadlineMs, parseDurationMs } from '@memdb/protocol';
-import { badRequest } from '../api/problem.js';
+import { badRequest } from '../requests/problem.js';
 
 /** Times in requests. A fraction of a millisecond is rounded up, so that no value expires early. All throw ApiError. */
 

@@ -1,5 +1,5 @@
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { ApiContext } from '../api/context.js';
+import type { ApiContext } from '../context.js';
 import { bearerToken, protocolTokens, type TokenRole } from '../auth/tokens.js';
 import { describeCluster, describeNodes } from '../cluster/describe.js';
 import { VIEWER_BYTES_MAX, VIEWER_SILENCE_MS, VIEWERS_MAX } from '../limits.js';

@@ -11,7 +11,7 @@ import {
 import type { Socket } from 'node:net';
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import type { Address } from '@memdb/client';
-import type { Call } from '../grpc/calls.js';
+import type { Call } from './exchange.js';
 import {
   GRPC_CALLS_MAX,
   GRPC_CONNECTIONS_MAX,

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { Disk } from '../../ports/disk.js';
 import { IDENTITY_FILE } from '../../storage/recovery/identity-file.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
-import { shellWord } from '../context/text-table.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { shellWord } from '../../terminal/text-table.js';
 
 /** One segment file of a backup (docs/backup-format.md). */
 export interface BackupSegment {

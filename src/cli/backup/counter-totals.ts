@@ -1,7 +1,7 @@
 import { compareStamps, keyHash, viewOf } from '@memdb/protocol';
 import { ENTRY_ID_BYTES } from '../../model/record.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
-import { latin1 } from '../context/value-text.js';
+import { latin1 } from '../../terminal/value-text.js';
 import { HASHES_END } from './newest-index.js';
 
 /** The newest state of an entry, or of a register. */

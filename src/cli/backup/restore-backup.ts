@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import type { Disk } from '../../ports/disk.js';
 import { type DescribedRecord, describeRecordAt, dumpSegment } from '../../storage/recovery/log-inspect.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { BulkWriter } from '../exchange/bulk-writer.js';
 import type { BackupManifest, BackupSegment } from './backup-manifest.js';
 import { versionOf } from './backup-version.js';

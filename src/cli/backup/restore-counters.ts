@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { bringCounter, counterValue } from '../exchange/bring-counter.js';
 import type { CounterTotals } from './counter-totals.js';
 

@@ -21,7 +21,7 @@ import { StorageError } from '../../storage/log/storage-error.js';
 import { bridgeDamage } from '../../storage/recovery/bridge-damage.js';
 import { readIdentity } from '../../storage/recovery/identity-file.js';
 import { dumpSegment, verifySegment } from '../../storage/recovery/log-inspect.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import {
   type BackupManifest,
   type BackupNode,

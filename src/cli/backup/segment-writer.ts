@@ -1,8 +1,8 @@
 import type { NodeSnapshot, SnapshotSegment } from '@memdb/client';
 import type { Disk, DiskFile } from '../../ports/disk.js';
 import { verifySegment } from '../../storage/recovery/log-inspect.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
-import { shellWord } from '../context/text-table.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { shellWord } from '../../terminal/text-table.js';
 import { type BackupSegment, segmentChecksum, segmentFile } from './backup-manifest.js';
 
 /** Chunks of 256 KiB in flight: 1 MiB for each node, enough to keep a fast link busy. */

@@ -1,7 +1,7 @@
 import type { Client, NodeSnapshot, SnapshotSegment, TopologyDescription } from '@memdb/client';
 import { MemDbError } from '@memdb/protocol';
 import type { Disk } from '../../ports/disk.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import {
   type BackupManifest,
   type BackupNode,

@@ -5,8 +5,8 @@ import { hindranceText } from '../../model/away-text.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { askNodes, awayNodes, type Reports, serverWith, totalTransfer } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
-import { roundBytes } from '../context/text-table.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { roundBytes } from '../../terminal/text-table.js';
 import { overrule, waitingChanges } from './waiting-changes.js';
 
 export interface ChangeOptions extends DataOptions {

@@ -2,7 +2,7 @@ import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
 import { MemDbError } from '@memdb/protocol';
 import { askNodes, type Reports } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 /** Time between polls, and their number. A request that one node forwarded to another expires after five seconds. */
 const LOOK_MS = 500;

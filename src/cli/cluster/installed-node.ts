@@ -4,10 +4,10 @@ import type { MemDbConfig } from '../../config/config.js';
 import { type KeyRing, parseKeys } from '../../config/key-ring.js';
 import { loadConfig } from '../../config/load-config.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
-import type { CliIo } from '../context/cli-io.js';
-import { configSources, type NamedFlag } from '../context/config-sources.js';
-import { asText } from '../context/value-text.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { CliIo } from '../../terminal/cli-io.js';
+import { configSources, type NamedFlag } from '../../terminal/config-sources.js';
+import { asText } from '../../terminal/value-text.js';
 
 /** The node of this machine, as `memdb server` would find it. */
 export interface InstalledNode {

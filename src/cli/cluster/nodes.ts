@@ -1,6 +1,6 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
 import { type LimitReport, type NodeFormats, type PurgeBlock, siblingsOf } from '@memdb/protocol';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 /** A node that does not answer within this time is shown as unreachable. */
 const STATUS_TIMEOUT_MS = 1500;

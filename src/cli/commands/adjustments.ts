@@ -3,7 +3,7 @@ import { placeRefusal } from '../../model/place-name.js';
 import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
 import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 /** `memdb weigh NODE WEIGHT`: how much of the data a node takes. */
 export function registerWeigh(program: Command, context: CliContext): void {

@@ -3,7 +3,7 @@ import { type BackupResult, takeBackup } from '../backup/take-backup.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, progressNotes } from '../context/cli-context.js';
 import type { JsonValue } from '../context/report.js';
-import { showBytes } from '../context/text-table.js';
+import { showBytes } from '../../terminal/text-table.js';
 
 interface BackupOptions extends DataOptions {
   readonly to: string;

@@ -7,9 +7,9 @@ import { forgetWaiting } from '../changes/waiting-changes.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../context/report.js';
-import { roundBytes, textTable } from '../context/text-table.js';
+import { roundBytes, textTable } from '../../terminal/text-table.js';
 
 interface PreviewOptions extends DataOptions {
   readonly weight: number;

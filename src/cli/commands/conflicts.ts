@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { JsonValue } from '../context/report.js';
-import { bytesField, showValue } from '../context/value-text.js';
+import { bytesField, showValue } from '../../terminal/value-text.js';
 
 /** `memdb conflicts`: writes that were overwritten by a concurrent write. */
 export function registerConflicts(program: Command, context: CliContext): void {

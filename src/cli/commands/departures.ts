@@ -4,7 +4,7 @@ import { lostMajorityText } from '../../model/away-text.js';
 import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
 import { askNodes, findNode, NODE_HELP, serverWith } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 /** `memdb leave NODE`: the node hands over its data, then its process exits with 0. */
 export function registerLeave(program: Command, context: CliContext): void {

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 /** A killed node is asked this often whether it still runs, with this pause and this timeout. */
 const CHECKS = 20;

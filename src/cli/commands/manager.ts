@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { type LoadedConfig, loadConfig } from '../../config/load-config.js';
 import type { CliContext } from '../context/cli-context.js';
-import { collect, configSources, defaultConfigFile } from '../context/config-sources.js';
+import { collect, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
 
 interface ManagerOptions {
   readonly config?: string;
@@ -27,7 +27,7 @@ export function registerManager(program: Command, context: CliContext): void {
         { option: 'seeds', key: 'cluster.seeds', value: seeds },
       ];
       const load = (): LoadedConfig => loadConfig(configSources(config, set, named, context.io));
-      const { runManager } = await import('../service/run-manager.js');
+      const { runManager } = await import('../../daemon/run-manager.js');
       context.exitCode = await runManager({ load, withParent: parentChannel === true, context });
     });
 }

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { askNodes, type NodeReport, type Reports } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { roundBytes, textTable } from '../context/text-table.js';
+import { roundBytes, textTable } from '../../terminal/text-table.js';
 
 /** `memdb nodes`: the nodes of the cluster and how they are. */
 export function registerNodes(program: Command, context: CliContext): void {

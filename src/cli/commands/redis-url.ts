@@ -7,10 +7,10 @@ import { runningCluster } from '../cluster/connection.js';
 import { readInstalledNode } from '../cluster/installed-node.js';
 import { redisUrl } from '../cluster/redis-url.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
-import type { CliIo } from '../context/cli-io.js';
-import { defaultConfigFile } from '../context/config-sources.js';
-import { asText } from '../context/value-text.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { CliIo } from '../../terminal/cli-io.js';
+import { defaultConfigFile } from '../../terminal/config-sources.js';
+import { asText } from '../../terminal/value-text.js';
 
 const devKeysFile = join(defaultDataDirectory, keysFileName);
 

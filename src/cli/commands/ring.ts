@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { preferenceLists } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { textTable } from '../context/text-table.js';
+import { textTable } from '../../terminal/text-table.js';
 
 /** `memdb ring`: the owners of each partition. */
 export function registerRing(program: Command, context: CliContext): void {

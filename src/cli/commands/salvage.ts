@@ -5,9 +5,9 @@ import { DiskError } from '../../ports/disk.js';
 import { type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
 import { missingText } from '../backup/salvaged-text.js';
 import { type CliContext, progressNotes } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../context/report.js';
-import { shellWord, showBytes } from '../context/text-table.js';
+import { shellWord, showBytes } from '../../terminal/text-table.js';
 
 interface SalvageCommandOptions {
   readonly from: readonly string[];

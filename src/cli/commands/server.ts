@@ -3,13 +3,13 @@ import { type ConfigSources, type LoadedConfig, loadConfig } from '../../config/
 import { printConfig } from '../../config/print-config.js';
 import { containerMemory } from '../../platform/process/container-memory.js';
 import type { CliContext, RegisterCommand } from '../context/cli-context.js';
-import type { ExitCode } from '../context/cli-error.js';
-import type { CliIo } from '../context/cli-io.js';
-import { collect, configSources, defaultConfigFile } from '../context/config-sources.js';
+import type { ExitCode } from '../../terminal/cli-error.js';
+import type { CliIo } from '../../terminal/cli-io.js';
+import { collect, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
 import type { JsonValue } from '../context/report.js';
-import { loadKeys } from '../service/load-keys.js';
-import { loadNodeTls } from '../service/node-tls.js';
-import type { RunServerOptions } from '../service/run-server.js';
+import { loadKeys } from '../../daemon/load-keys.js';
+import { loadNodeTls } from '../../daemon/node-tls.js';
+import type { RunServerOptions } from '../../daemon/run-server.js';
 
 interface ServerOptions {
   readonly config?: string;

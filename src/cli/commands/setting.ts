@@ -4,8 +4,8 @@ import { clusterSettingNames, clusterSettingRefusal, clusterSettingText } from '
 import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
 import { withAdmin } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
-import { textTable } from '../context/text-table.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { textTable } from '../../terminal/text-table.js';
 
 interface SettingOptions extends ChangeOptions {
   readonly unset?: boolean;

@@ -1,12 +1,13 @@
 import type { ClusterTopology } from '@memdb/client';
-import { type ClusterHealth, clusterHealth, FORMAT_SETTING, formatOf, type NodeHealth } from '@memdb/protocol';
+import { type ClusterHealth, clusterHealth, formatOf, type NodeHealth } from '@memdb/protocol';
+import { FORMAT_SETTING } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
 import { changeName, waitingChanges } from '../changes/waiting-changes.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { askNodes, type Reports, totalTransfer } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { roundBytes, textTable } from '../context/text-table.js';
+import { roundBytes, textTable } from '../../terminal/text-table.js';
 
 const HEALTH = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } as const;
 /** A node that has just started has connected to all others within this time. */

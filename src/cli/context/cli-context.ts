@@ -1,15 +1,11 @@
 import type { connect } from '@memdb/client';
 import type { Command } from 'commander';
-import { CliError, ExitCode } from './cli-error.js';
-import type { CliIo } from './cli-io.js';
-import type { CommandState } from './failure.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { CliIo, ProcessContext } from '../../terminal/cli-io.js';
 import { type Report, visibleText } from './report.js';
 
 /** What commands share during one run of the command line. */
-export interface CliContext extends CommandState {
-  readonly io: CliIo;
-  /** The version of memdb. */
-  readonly version: string;
+export interface CliContext extends ProcessContext {
   readonly report: Report;
   /** The client's `connect`; tests pass their own. */
   readonly connect: typeof connect;

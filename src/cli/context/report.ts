@@ -1,5 +1,5 @@
-import type { CliIo } from './cli-io.js';
-import type { Failure } from './failure.js';
+import type { CliIo } from '../../terminal/cli-io.js';
+import type { Failure } from '../../terminal/failure.js';
 
 export type JsonValue = string | number | boolean | null | readonly JsonValue[] | JsonObject;
 /** Members that are undefined are left out of the output. */

@@ -13,7 +13,7 @@ import {
   keysFileName,
   parseClusterFile,
 } from '../cluster/cluster-file.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import {
   type DevManagerPlan,
   type DevNodePlan,

@@ -1,5 +1,5 @@
 import type { NodeReport } from '../../platform/process/parent-channel.js';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { DevProcess, type DevProcessOptions } from './dev-process.js';
 
 /** Ample, because the manager listens before it contacts any node. */

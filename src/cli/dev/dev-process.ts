@@ -2,8 +2,8 @@ import { type ChildNode, startChildNode } from '../../platform/child-node.js';
 import type { NodeReport } from '../../platform/process/parent-channel.js';
 import { SystemTimers } from '../../platform/process/system-time.js';
 import type { Timer } from '../../ports/timers.js';
-import type { CliError } from '../context/cli-error.js';
-import type { CliIo } from '../context/cli-io.js';
+import type { CliError } from '../../terminal/cli-error.js';
+import type { CliIo } from '../../terminal/cli-io.js';
 import { nodeEnvironment } from './dev-plan.js';
 
 export interface DevProcessOptions {

@@ -1,6 +1,6 @@
 import type { Client, MemDbError } from '@memdb/client';
 import { lifetimeUntil } from '@memdb/protocol';
-import { latin1 } from '../context/value-text.js';
+import { latin1 } from '../../terminal/value-text.js';
 import { ATTEMPTS } from './attempt.js';
 
 interface Item {

@@ -1,5 +1,5 @@
 import { MemDbError } from '@memdb/client';
-import { latin1 } from '../context/value-text.js';
+import { latin1 } from '../../terminal/value-text.js';
 import { bringCounter } from './bring-counter.js';
 import type { BulkWriterOptions } from './bulk-writer.js';
 

@@ -1,6 +1,6 @@
 import { pipeline } from 'node:stream';
 import { CsvError, type Options, parse } from 'csv-parse';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { entryOf, FIELDS_ADVICE, fieldName, type Imported, isFieldName } from './entry.js';
 import { peek } from './read-text.js';
 

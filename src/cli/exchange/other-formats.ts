@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
-import { CliError, ExitCode } from '../context/cli-error.js';
-import { latin1 } from '../context/value-text.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { latin1 } from '../../terminal/value-text.js';
 
 /** Enough to recognize each format. */
 const START_BYTES = 32;

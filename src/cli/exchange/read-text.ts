@@ -1,5 +1,5 @@
 import { TextDecoder } from 'node:util';
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 const MARK_BYTES_MAX = 3;
 

@@ -1,6 +1,6 @@
 import { formatDurationMs } from '@memdb/protocol';
 import { Redis } from 'ioredis';
-import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
+import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import { visibleText } from '../context/report.js';
 
 /** How one server is reached. */

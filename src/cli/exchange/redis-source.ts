@@ -1,7 +1,7 @@
 import { TTL_MS_MAX } from '@memdb/protocol';
 import type { Redis } from 'ioredis';
 import { prefixOfDatabase } from '../../redis/commands/database-prefix.js';
-import { CliError, ExitCode, messageOf } from '../context/cli-error.js';
+import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { Imported } from './entry.js';
 import { isUnavailable, parseRedisUrl, type RedisAddress, withRedis } from './redis-connection.js';
 

@@ -1,4 +1,4 @@
-import { CliError, ExitCode } from '../context/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 const JSON_BARE = `JSON goes into single quotes, as in: set KEY '{"a":1}'`;
 

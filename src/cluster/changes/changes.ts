@@ -4,7 +4,6 @@ import {
   Flag,
   FRAME_HEADER_BYTES,
   formatOf,
-  formatOfFeatures,
   frameEpoch,
   frameFlags,
   frameOpcode,
@@ -16,6 +15,7 @@ import {
   type WireRequest,
   type WireTopology,
 } from '@memdb/protocol';
+import { formatOfFeatures } from '@memdb/protocol/internal';
 import { hindranceText } from '../../model/away-text.js';
 import { placeRefusal } from '../../model/place-name.js';
 import type { Random } from '../../ports/random.js';

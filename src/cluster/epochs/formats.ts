@@ -1,4 +1,5 @@
-import { FORMAT_SETTING, formatOf, formatOfFeatures, type WireTopology } from '@memdb/protocol';
+import { formatOf, type WireTopology } from '@memdb/protocol';
+import { FORMAT_SETTING, formatOfFeatures } from '@memdb/protocol/internal';
 import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import type { PeerLink } from '../links/peer-link.js';
 

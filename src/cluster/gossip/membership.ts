@@ -169,7 +169,7 @@ export class Membership {
   /**
    * Dials new members, calls `onReached`, and then closes the links to former members. `onReached` moves running
    * operations to the new members first, because they would fail when a link that they wait on is closed
-   * (test/regression/reads-under-way-when-joiners-go.test.ts).
+   * (test/replicas/quorum-reads.sim.test.ts).
    */
   setMembers(places: readonly Place[], onReached: () => void = () => {}): void {
     this.#members.setPlaces(places);

@@ -7,7 +7,7 @@
 export const STEPS_AT_ONCE = 400_000;
 export const STEPS_UNLIMITED: number = Number.MAX_SAFE_INTEGER;
 
-/** The steps for what JavaScript does on behalf of a script. `test/micro/script-stalls.ts` shows whether they suffice. */
+/** The steps for what JavaScript does on behalf of a script. `bench/micro/script-stalls.ts` shows whether they suffice. */
 export const STEPS = {
   /** A call between Lua and JavaScript. */
   crossing: 15,

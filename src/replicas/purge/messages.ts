@@ -1,11 +1,5 @@
-import {
-  BodyReader,
-  BodyWriter,
-  readPartitionFloor,
-  readWireFloor,
-  writePartitionFloor,
-  writeWireFloor,
-} from '@memdb/protocol';
+import { BodyReader, BodyWriter, readPartitionFloor, writePartitionFloor } from '@memdb/protocol';
+import { readWireFloor, writeWireFloor } from '@memdb/protocol/internal';
 import type { Floor } from '../../storage/index/floors.js';
 import { AUDIT_TABLE_WORDS } from '../../storage/index/partition-digests.js';
 import type { Survey, SurveyRequest } from '../../storage/index/purge.js';

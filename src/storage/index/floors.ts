@@ -1,13 +1,5 @@
-import {
-  BodyReader,
-  BodyWriter,
-  compareStamps,
-  readWireFloor,
-  type SerialFloor,
-  viewOf,
-  type WireFloor,
-  writeWireFloor,
-} from '@memdb/protocol';
+import { BodyReader, BodyWriter, compareStamps, type SerialFloor, viewOf, type WireFloor } from '@memdb/protocol';
+import { readWireFloor, writeWireFloor } from '@memdb/protocol/internal';
 
 /**
  * The purge watermark of a partition (docs/design/copies.md#purging-deletions). `model/purge-rules.ts` says which

@@ -1,4 +1,5 @@
-import { APPLIED_OPERATION_BYTES, SerialContent, SerialHead } from '@memdb/protocol';
+import { APPLIED_OPERATION_BYTES, SerialContent } from '@memdb/protocol';
+import { SerialHead } from '@memdb/protocol/internal';
 import {
   expiryBytes,
   isConsensus,

@@ -15,7 +15,7 @@ import { verifyRecord } from '../log/verify-record.js';
 import type { Floor } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
 
-/** Index slots looked at in one slice: a cache miss or two each, 0.03 to 0.08 ms (`test/micro/storage.ts`). */
+/** Index slots looked at in one slice: a cache miss or two each, 0.03 to 0.08 ms (`bench/micro/storage.ts`). */
 const SCAN_SLICE_SLOTS = 256;
 /**
  * Keys held for one slice. Only thousands of keys with the same 32-bit hash can exceed it. Then the lowest half is

@@ -14,7 +14,7 @@ const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
  * Adding and removing a version are the same operation, in any order. Flags, such as expiry, are not included.
  *
  * Hot: `toggle` runs once for each version admitted and once for each it replaces, about 10 ns with its memory;
- * `test/micro/version-table.ts` watches it.
+ * `bench/micro/version-table.ts` watches it.
  */
 export class VersionTable {
   /** By partition × bucket × word. */

@@ -1,4 +1,5 @@
-import { NO_BASE, SerialContent, SerialHead } from '@memdb/protocol';
+import { SerialContent } from '@memdb/protocol';
+import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import { kindOfContent } from '../../model/acceptor-rules.js';
 import { isRecordPurgedBy, retryBoundOf } from '../../model/purge-rules.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordCounter, writeRecordHeader } from '../../model/record.js';

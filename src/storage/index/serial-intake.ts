@@ -1,13 +1,5 @@
-import {
-  compareStamps,
-  FRESH_SERIAL_STATE,
-  Namespace,
-  NO_BASE,
-  SerialContent,
-  SerialHead,
-  type SerialState,
-  viewOf,
-} from '@memdb/protocol';
+import { compareStamps, FRESH_SERIAL_STATE, Namespace, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
+import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import {
   accept,
   acceptAgain,

@@ -1,11 +1,11 @@
 import {
   FRESH_SERIAL_STATE,
-  NO_BASE,
   type OutgoingBuffer,
   serialPromised,
   serialStateBytes,
   writeSerialState,
 } from '@memdb/protocol';
+import { NO_BASE } from '@memdb/protocol/internal';
 import { contentHash } from '../../model/content-hash.js';
 import {
   isConsensus,

@@ -30,7 +30,7 @@ const PIECE_BYTES: number = 64 * 1024;
 
 /**
  * Reads segments in log order at start-up, verifies each record and admits it to the directory. Nothing is allocated
- * per record; `test/micro/storage.ts` watches it.
+ * per record; `bench/micro/storage.ts` watches it.
  *
  * Each index lookup costs a cache miss or two. So verified records are collected, their lookups are prefetched
  * together, and then they are admitted in order.

@@ -2,13 +2,13 @@ import { isUtf8 } from 'node:buffer';
 import type { z } from '@hono/zod-openapi';
 import type { ReadOptions } from '@memdb/client';
 import type { Api } from '../environment.js';
-import { lifetimeOf } from '../expiry.js';
-import { dataProblemOf } from '../problem.js';
+import { lifetimeOf } from '../../requests/expiry.js';
+import { dataProblemOf } from '../../requests/problem.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { type DataContext, openData } from './data-context.js';
+import { type DataContext, openData } from '../../data/data-context.js';
 import { askedExpiry, type BatchOperation, batchResultsSchema, batchSchema } from './data-schemas.js';
-import { ReplyRoom } from './reply-room.js';
+import { ReplyRoom } from './reply-budget.js';
 import { deleteKey, noSuchKey } from './values.js';
 import { etagOf } from './versions.js';
 

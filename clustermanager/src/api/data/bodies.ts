@@ -1,9 +1,11 @@
+import { checkLength } from '../../data/admission.js';
 import type { MiddlewareHandler } from 'hono';
 import { BODY_BYTES_MAX, LONG_BYTES_MIN } from '../../limits.js';
 import type { ApiEnvironment } from '../environment.js';
-import { JSON_FORMS, type JsonForm, readJson } from '../json-text.js';
-import { ApiError, badRequest } from '../problem.js';
-import type { DataContext, DataRequest } from './data-context.js';
+import { JSON_FORMS, type JsonForm, readJson } from '../../requests/json-text.js';
+import { badRequest } from '../../requests/problem.js';
+import type { DataContext } from '../../data/data-context.js';
+import type { DataRequest } from '../environment.js';
 
 /** Limits the body of routes that take a raw value. */
 export function limitValue({ room, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
@@ -80,11 +82,6 @@ async function gather({ req, env }: DataRequest, room: DataContext['room'], byte
   req.raw = new Request(url, { method, headers, body: bytes === 0 ? null : buffer.subarray(0, bytes) });
   req.raw.headers.delete('Transfer-Encoding');
   req.raw.headers.set('Content-Length', `${bytes}`);
-}
-
-export function checkLength(bytes: number, bytesMax: number): void {
-  if (bytes <= bytesMax) return;
-  throw new ApiError(413, 'body-too-large', `This request has at most ${bytesMax} bytes (limits.max_value).`);
 }
 
 /** Throws the error for a body that could not be read to its end. */

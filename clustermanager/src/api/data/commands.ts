@@ -5,12 +5,13 @@ import { describeCluster } from '../../cluster/describe.js';
 import { BATCH_OPERATIONS_MAX, WORD_BYTES, WORDS_FREE } from '../../limits.js';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords } from '../../options.js';
 import type { Api } from '../environment.js';
-import { checkedText, JSON_FORMS } from '../json-text.js';
-import { ApiError, badRequest, dataProblemOf } from '../problem.js';
+import { checkedText, JSON_FORMS } from '../../requests/json-text.js';
+import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { type DataContext, type DataRequest, openData } from './data-context.js';
-import { ReplyRoom } from './reply-room.js';
+import { type DataContext, openData } from '../../data/data-context.js';
+import { type DataRequest } from '../environment.js';
+import { ReplyRoom } from './reply-budget.js';
 
 const commandSchema = z
   .array(z.unknown())

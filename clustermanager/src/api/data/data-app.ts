@@ -7,7 +7,7 @@ import { newApi } from '../route-parts.js';
 import { registerAdd } from './add.js';
 import { registerBatch } from './batch.js';
 import { registerCommands } from './commands.js';
-import type { DataContext } from './data-context.js';
+import type { DataContext } from '../../data/data-context.js';
 import { registerKeyList } from './key-list.js';
 import { registerKv } from './kv.js';
 import { registerPlain } from './plain.js';

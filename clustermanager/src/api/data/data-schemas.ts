@@ -1,10 +1,10 @@
 import { z } from '@hono/zod-openapi';
 import { parseDeadlineMs, parseDurationMs } from '@memdb/protocol';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
-import type { AskedExpiry } from '../expiry.js';
-import { badRequest } from '../problem.js';
-import { exact } from '../route-parts.js';
-import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../schemas.js';
+import type { AskedExpiry } from '../../requests/expiry.js';
+import { badRequest } from '../../requests/problem.js';
+import { exact } from '../../requests/exact-schema.js';
+import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../../requests/schemas.js';
 
 /** The schemas of the data routes. */
 

@@ -1,10 +1,8 @@
+import { listKeys } from '../../data/list-keys.js';
 import { isUtf8 } from 'node:buffer';
-import type { ScanPlace } from '@memdb/protocol';
-import { LIST_KEYS_MIN, LIST_MS_MAX } from '../../limits.js';
 import type { Api } from '../environment.js';
-import { badRequest } from '../problem.js';
 import { responses, route } from '../route-parts.js';
-import { type DataContext, openData } from './data-context.js';
+import { type DataContext } from '../../data/data-context.js';
 import { listQuery, listSchema } from './data-schemas.js';
 import { PRIVATE } from './values.js';
 
@@ -29,40 +27,4 @@ export function registerKeyList(api: Api, context: DataContext): void {
     }
     return request.json({ keys, keysBase64url, cursor: page.cursor ?? null }, 200, PRIVATE);
   });
-}
-
-/** A page of keys. An empty cursor asks for the first page; the last page has no cursor. */
-export async function listKeys(
-  context: DataContext,
-  prefix: Uint8Array | string,
-  cursor: string,
-): Promise<{ readonly keys: readonly Uint8Array[]; readonly cursor: string | undefined }> {
-  const { world } = context;
-  let place = cursor === '' ? undefined : placeOf(cursor);
-  const keys: Uint8Array[] = [];
-  // Several pages of the cluster are merged, since one may have few matching keys, or none.
-  const endMs = world.monotonicMs() + LIST_MS_MAX;
-  do {
-    const page = await (await openData(context)).keysPage(place, { prefix });
-    keys.push(...page.keys);
-    place = page.next;
-  } while (place !== undefined && keys.length < LIST_KEYS_MIN && world.monotonicMs() < endMs);
-  return { keys, cursor: place && cursorOf(place) };
-}
-
-/** The last part is a key. It is limited to 16 KiB, so that the request fits the smallest frame limit of a node. */
-const CURSOR = /^(\d{1,10})\.(\d{1,10})\.([\w-]{0,21846})$/;
-
-function cursorOf({ partition, position, after }: ScanPlace): string {
-  return `${partition}.${position}.${Buffer.from(after).toString('base64url')}`;
-}
-
-function placeOf(cursor: string): ScanPlace {
-  const [, partition, position, after = ''] = CURSOR.exec(cursor) ?? [];
-  if (partition === undefined) throw badRequest('Invalid cursor; use the one that came with the previous page.');
-  return {
-    partition: Number(partition),
-    position: Number(position),
-    after: new Uint8Array(Buffer.from(after, 'base64url')),
-  };
 }

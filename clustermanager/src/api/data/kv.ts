@@ -1,12 +1,13 @@
 import type { z } from '@hono/zod-openapi';
 import type { Api } from '../environment.js';
-import { changeExpiryOf, lifetimeOf } from '../expiry.js';
+import { changeExpiryOf, lifetimeOf } from '../../requests/expiry.js';
 import { keyOf } from '../key-parameter.js';
-import { badRequest } from '../problem.js';
+import { badRequest } from '../../requests/problem.js';
 import { checked, emptyResponse, failures, rawBody, rawResponse, route } from '../route-parts.js';
-import { keyParameter } from '../schemas.js';
+import { keyParameter } from '../../requests/schemas.js';
 import { endedEarly, limitValue } from './bodies.js';
-import { type DataContext, type DataRequest, openData } from './data-context.js';
+import { type DataContext, openData } from '../../data/data-context.js';
+import { type DataRequest } from '../environment.js';
 import { askedExpiry, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
 import { answerValue, deleteKey, done } from './values.js';
 import { conditionFailed, conditionOf, etagOf } from './versions.js';

@@ -1,6 +1,7 @@
 import type { ReadOptions, Version } from '@memdb/client';
-import { ApiError } from '../problem.js';
-import { type DataContext, type DataRequest, openData } from './data-context.js';
+import { ApiError } from '../../requests/problem.js';
+import { type DataContext, openData } from '../../data/data-context.js';
+import { type DataRequest } from '../environment.js';
 import { conditionFailed, etagOf, hasVersion } from './versions.js';
 
 /** Headers for all data: no cache may store it, and no browser may guess its type. */

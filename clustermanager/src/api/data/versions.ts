@@ -1,5 +1,6 @@
+import { checkedStamp } from '../../requests/stamp.js';
 import type { Change, Stamp } from '@memdb/client';
-import { ApiError, badRequest } from '../problem.js';
+import { ApiError, badRequest } from '../../requests/problem.js';
 
 /** The ETag of a version is its stamp, which is unique for the key. */
 export function etagOf({ counter, node }: Stamp): string {
@@ -23,12 +24,6 @@ export function conditionOf(ifMatch: string | undefined, ifNoneMatch: string | u
   const [, counter, node] = ETAG.exec(ifMatch) ?? [];
   if (counter !== undefined) return { stamp: checkedStamp(Number(counter), Number(node)) };
   throw badRequest('If-Match is *, or one ETag that GET has answered with.');
-}
-
-/** Throws ApiError for numbers that a stamp cannot hold. Cut to size, they would name another version. */
-export function checkedStamp(counter: number, node: number): Stamp {
-  if (Number.isSafeInteger(counter) && node <= 0xffff) return { counter, node };
-  throw badRequest('No version has this stamp; give one that a read has answered with.');
 }
 
 export function conditionFailed(): ApiError {

@@ -4,14 +4,17 @@ import { bearerToken } from '../../auth/tokens.js';
 import { WATCH_BEGIN_MS } from '../../limits.js';
 import { waitFor } from '../../platform/world.js';
 import type { Api } from '../environment.js';
-import { checkFaithful, principalOf } from '../guards.js';
+import { checkFaithful } from '../guards.js';
+import { principalOf } from '../../data/admission.js';
 import { keyOf } from '../key-parameter.js';
-import { ApiError, badRequest, dataProblemOf } from '../problem.js';
-import { checked, exact, failures, route } from '../route-parts.js';
-import { keyQuery } from '../schemas.js';
-import { type DataContext, type DataRequest, openData } from './data-context.js';
+import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
+import { checked, failures, route } from '../route-parts.js';
+import { exact } from '../../requests/exact-schema.js';
+import { keyQuery } from '../../requests/schemas.js';
+import { type DataContext, openData } from '../../data/data-context.js';
+import { type DataRequest } from '../environment.js';
 import { PRIVATE } from './values.js';
-import { feedOf } from './watch-feed.js';
+import { feedOf } from '../../data/watch-feed.js';
 
 const query = exact({
   prefix: z.string().max(16_384).optional().describe('only keys that begin so'),

@@ -3,9 +3,9 @@ import type { Client, ClusterChange } from '@memdb/client';
 import { listConflicts } from '../../cluster/conflicts.js';
 import type { NodeView } from '../../cluster/node-view.js';
 import { type Action, runAction } from '../action.js';
-import type { ApiContext } from '../context.js';
+import type { ApiContext } from '../../context.js';
 import type { Api } from '../environment.js';
-import { ApiError, badRequest } from '../problem.js';
+import { ApiError, badRequest } from '../../requests/problem.js';
 import { noBody, noQuery, responses, route } from '../route-parts.js';
 import {
   askedSchema,
@@ -14,7 +14,7 @@ import {
   nodeParameter,
   previewQuery,
   previewSchema,
-} from '../schemas.js';
+} from '../../requests/schemas.js';
 import { nodeNamed } from './nodes.js';
 
 type NodeAction = 'leave' | 'remove' | 'replace';

@@ -1,10 +1,10 @@
 import { describeCluster, describeRing } from '../../cluster/describe.js';
 import { POLL_MS } from '../../limits.js';
-import type { ApiContext } from '../context.js';
+import type { ApiContext } from '../../context.js';
 import type { Api } from '../environment.js';
-import { ApiError } from '../problem.js';
+import { ApiError } from '../../requests/problem.js';
 import { responses, route } from '../route-parts.js';
-import { clusterSchema, eventsSchema, ringSchema, summarySchema } from '../schemas.js';
+import { clusterSchema, eventsSchema, ringSchema, summarySchema } from '../../requests/schemas.js';
 
 const cluster = route({
   method: 'get',

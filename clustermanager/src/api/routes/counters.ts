@@ -1,5 +1,5 @@
 import { auditKey, runAction } from '../action.js';
-import { type ApiContext, dataLink } from '../context.js';
+import { type ApiContext, dataLink } from '../../context.js';
 import type { Api } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import {
@@ -9,7 +9,7 @@ import {
   counterQuery,
   counterSchema,
   idempotencyHeader,
-} from '../schemas.js';
+} from '../../requests/schemas.js';
 
 const get = route({
   method: 'get',

@@ -4,11 +4,11 @@ import { explainKey } from '../../cluster/explain.js';
 import { showKey, showValue } from '../../cluster/shown-value.js';
 import { VALUE_BYTES_MAX } from '../../limits.js';
 import { auditKey, runAction } from '../action.js';
-import { type ApiContext, dataLink } from '../context.js';
+import { type ApiContext, dataLink } from '../../context.js';
 import type { Api } from '../environment.js';
-import { lifetimeOf } from '../expiry.js';
+import { lifetimeOf } from '../../requests/expiry.js';
 import { keyOf } from '../key-parameter.js';
-import { ApiError } from '../problem.js';
+import { ApiError } from '../../requests/problem.js';
 import { jsonBody, noBody, responses, route } from '../route-parts.js';
 import {
   casSchema,
@@ -20,7 +20,7 @@ import {
   keyQuery,
   putSchema,
   storedSchema,
-} from '../schemas.js';
+} from '../../requests/schemas.js';
 
 const request = { params: keyParameter, query: keyQuery };
 

@@ -7,11 +7,11 @@ import {
   LOGIN_REFILL_ALL_MS,
   LOGIN_REFILL_MS,
 } from '../../limits.js';
-import type { ApiContext } from '../context.js';
+import type { ApiContext } from '../../context.js';
 import type { Api } from '../environment.js';
-import { ApiError } from '../problem.js';
+import { ApiError } from '../../requests/problem.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
-import { loginSchema, tokenSchema } from '../schemas.js';
+import { loginSchema, tokenSchema } from '../../requests/schemas.js';
 
 const login = route({
   method: 'post',

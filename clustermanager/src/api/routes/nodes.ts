@@ -3,11 +3,18 @@ import { isServing } from '../../cluster/health.js';
 import { killNode } from '../../cluster/kill-node.js';
 import type { NodeView } from '../../cluster/node-view.js';
 import { runAction } from '../action.js';
-import type { ApiContext } from '../context.js';
+import type { ApiContext } from '../../context.js';
 import type { Api } from '../environment.js';
-import { ApiError } from '../problem.js';
+import { ApiError } from '../../requests/problem.js';
 import { noBody, noQuery, responses, route } from '../route-parts.js';
-import { idempotencyHeader, killedSchema, killQuery, nodeParameter, nodeSchema, nodesSchema } from '../schemas.js';
+import {
+  idempotencyHeader,
+  killedSchema,
+  killQuery,
+  nodeParameter,
+  nodeSchema,
+  nodesSchema,
+} from '../../requests/schemas.js';
 
 const list = route({
   method: 'get',

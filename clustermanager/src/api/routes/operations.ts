@@ -1,8 +1,8 @@
 import { runAction } from '../action.js';
-import type { ApiContext } from '../context.js';
+import type { ApiContext } from '../../context.js';
 import type { Api } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
-import { idempotencyHeader, resolveSchema, settlementSchema } from '../schemas.js';
+import { idempotencyHeader, resolveSchema, settlementSchema } from '../../requests/schemas.js';
 
 const resolve = route({
   method: 'post',

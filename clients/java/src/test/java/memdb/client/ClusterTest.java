@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /**
- * test/java/java.long.test.ts starts three real nodes, and passes their URL and the process to be killed as properties.
+ * test/system/java/java.long.test.ts starts three real nodes, and passes their URL and the process to be killed as properties.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ClusterTest {
@@ -49,7 +49,7 @@ class ClusterTest {
 
   @BeforeAll
   static void connect() {
-    assumeTrue(URL != null, "test/java/java.long.test.ts starts the cluster of these tests");
+    assumeTrue(URL != null, "test/system/java/java.long.test.ts starts the cluster of these tests");
     db = MemDb.builder(URL).connectTimeout(Checks.PATIENCE).connect();
   }
 

@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Calls the operations of test/conformance/cases.txt for test/java/java-caller.ts. A line that it reads has a number,
+ * Calls the operations of test/system/conformance/cases.txt for test/system/java/java-caller.ts. A line that it reads has a number,
  * and either an operation with its key, URL, count of nodes and time limit, or the word "close".
  */
 final class ConformanceCaller {

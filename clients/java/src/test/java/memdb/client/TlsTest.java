@@ -24,14 +24,14 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** test/java/java.long.test.ts starts the servers, and passes their URLs and two authorities as properties. */
+/** test/system/java/java.long.test.ts starts the servers, and passes their URLs and two authorities as properties. */
 class TlsTest {
   @TempDir
   Path directory;
 
   @BeforeAll
   static void hasServers() {
-    assumeTrue(System.getProperty("tls.good") != null, "test/java/java.long.test.ts starts the servers of these tests");
+    assumeTrue(System.getProperty("tls.good") != null, "test/system/java/java.long.test.ts starts the servers of these tests");
   }
 
   @Test

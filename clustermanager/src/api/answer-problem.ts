@@ -1,0 +1,15 @@
+import type { Context } from 'hono';
+import { dataProblemOf, problemOf } from '../requests/problem.js';
+import type { ApiEnvironment } from './environment.js';
+
+/** The response to a failed request, in the format of its route's `kind`. */
+export function answerProblem(context: Context<ApiEnvironment>, error: unknown): Response {
+  const kind = context.get('kind');
+  const { problem, headers } = kind === undefined ? problemOf(error) : dataProblemOf(error);
+  // Clients of Upstash look for the field `error`.
+  const body = kind === 'commands' ? { error: problem.detail, ...problem } : problem;
+  return context.body(JSON.stringify(body), problem.status as 400, {
+    'Content-Type': 'application/problem+json',
+    ...headers,
+  });
+}

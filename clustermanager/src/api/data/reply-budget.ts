@@ -1,0 +1,59 @@
+import { MemDbError } from '@memdb/client';
+import { LONG_BYTES_MIN, REPLIES_BYTES_MAX } from '../../limits.js';
+import type { ReplyBound } from '../../options.js';
+import type { Exchange } from '../../platform/exchange.js';
+import type { Room } from '../../data/memory-budget.js';
+import { PRIVATE } from './values.js';
+
+const TOO_LONG = `The replies to this request have ${REPLIES_BYTES_MAX / 2 ** 20} MiB already`;
+
+/** Reserves memory for the replies of a batch as they arrive. Lack of it fails single operations, never the batch. */
+export class ReplyRoom implements ReplyBound {
+  readonly #room: Room;
+  readonly #exchange: Exchange | undefined;
+  #bytes = 0;
+  #heldBytes = 0;
+
+  /** Throws ApiError `overloaded` while replies to earlier writes have overdrawn the room. */
+  constructor(room: Room, exchange: Exchange | undefined) {
+    room.makeWay(exchange, 0);
+    this.#room = room;
+    this.#exchange = exchange;
+  }
+
+  admitRead(bytes: number): void {
+    if (bytes === 0) return;
+    if (this.#bytes >= REPLIES_BYTES_MAX) {
+      throw new MemDbError('batch-too-large', `${TOO_LONG}; ask for less at once.`);
+    }
+    try {
+      if (this.#bytes + bytes >= LONG_BYTES_MIN) this.#room.makeWay(this.#exchange, bytes);
+    } catch (error) {
+      throw new MemDbError('overloaded', (error as Error).message);
+    }
+    this.#count(bytes);
+  }
+
+  admitWrite(bytes: number): void {
+    if (bytes >= LONG_BYTES_MIN && this.#bytes >= REPLIES_BYTES_MAX) {
+      const message = `${TOO_LONG}. This command was run, and its reply is left out.`;
+      throw new MemDbError('batch-too-large', message, { outcome: 'unknown' });
+    }
+    this.#count(bytes);
+  }
+
+  /** Builds the response, and extends the reservation to the size of its JSON. */
+  answer(body: object): Response {
+    const bytes = Buffer.from(JSON.stringify(body));
+    this.#count(Math.max(0, bytes.length - this.#bytes));
+    return new Response(bytes, { headers: { ...PRIVATE, 'Content-Type': 'application/json' } });
+  }
+
+  /** Reserves by the total, since many short replies may be long together. */
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#bytes < LONG_BYTES_MIN) return;
+    this.#room.owe(this.#exchange, this.#bytes - this.#heldBytes);
+    this.#heldBytes = this.#bytes;
+  }
+}

@@ -1,0 +1,23 @@
+import { MemDbError, type OperationOptions } from '@memdb/client';
+import { type Answer, failureAnswer } from '../requests/idempotency.js';
+import { dataProblemOf } from '../requests/problem.js';
+import { type DataContext, openData } from './data-context.js';
+
+/**
+ * Adds to a value. The client retries under one operation id until it gets an answer or times out. The body of the
+ * answer is the sum, or a problem document.
+ */
+export async function answerAdd(
+  context: DataContext,
+  key: Uint8Array,
+  amount: bigint,
+  options: OperationOptions,
+): Promise<Answer> {
+  try {
+    const { sum } = await (await openData(context)).change(key, { then: { add: amount } }, options);
+    if (sum === undefined) throw new MemDbError('counter-overflow', 'The sum would leave the range of 64 bits.');
+    return { status: 200, contentType: 'application/octet-stream', body: `${sum}`, mayRetry: false };
+  } catch (error) {
+    return failureAnswer(dataProblemOf(error));
+  }
+}

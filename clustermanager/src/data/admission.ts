@@ -1,0 +1,33 @@
+import { bearerToken, type Principal, type TokenRole } from '../auth/tokens.js';
+import type { ApiContext } from '../context.js';
+import { ApiError } from '../requests/problem.js';
+
+/**
+ * The sender of a request. Throws unless it has a bearer token of one of these roles. Cookies are never accepted,
+ * since a browser would add them to the requests of other web pages too.
+ */
+export function principalOf(
+  authorization: string | undefined,
+  { tokens, world }: Pick<ApiContext, 'tokens' | 'world'>,
+  roles: readonly TokenRole[],
+): Principal {
+  const principal = tokens.verify(bearerToken(authorization), world.wallMs());
+  if (principal === undefined) {
+    throw new ApiError(401, 'not-authenticated', 'Send Authorization: Bearer TOKEN; POST /api/v1/login gives one.');
+  }
+  if (!roles.includes(principal.role)) {
+    const advice = 'This token is only for data. POST /api/v1/login with an admin key gives an admin token.';
+    throw new ApiError(403, 'not-permitted', advice);
+  }
+  return principal;
+}
+
+/** Refuses new work while the manager stops, since its answer might be cut off. */
+export function checkRunning({ stopping }: Pick<ApiContext, 'stopping'>): void {
+  if (stopping.aborted) throw new ApiError(503, 'shutting-down', 'This manager is stopping; try again.');
+}
+
+export function checkLength(bytes: number, bytesMax: number): void {
+  if (bytes <= bytesMax) return;
+  throw new ApiError(413, 'body-too-large', `This request has at most ${bytesMax} bytes (limits.max_value).`);
+}

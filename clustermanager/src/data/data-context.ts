@@ -1,0 +1,46 @@
+import type { Client } from '@memdb/client';
+import { ADD_ANSWERS_MAX } from '../limits.js';
+import type { ApiContext } from '../context.js';
+import { IdempotentAnswers } from '../requests/idempotency.js';
+import { ApiError } from '../requests/problem.js';
+import { Room } from './memory-budget.js';
+
+/** The dependencies of the data routes, over HTTP and gRPC. */
+export interface DataContext
+  extends Pick<
+    ApiContext,
+    'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'readiness' | 'stopping' | 'idempotent'
+  > {
+  readonly room: Room;
+  /** One function for each open watch, which ends it if its token has ended or the manager stops. */
+  readonly watchChecks: Set<() => void>;
+  /** Each call of `next` resolves in a separate turn of the event loop. */
+  readonly turns: { next(): Promise<void> };
+}
+
+export function dataContextOf(context: ApiContext): DataContext {
+  const { world } = context;
+  let last = Promise.resolve();
+  const next = (): Promise<void> => {
+    last = last.then(() => new Promise((resolve) => world.after(0, resolve)));
+    return last;
+  };
+  return {
+    ...context,
+    turns: { next },
+    watchChecks: new Set(),
+    room: new Room(() => world.monotonicMs()),
+    // A separate store, so that the answers to programs cannot evict the answers to administrators.
+    idempotent: new IdempotentAnswers(() => world.monotonicMs(), ADD_ANSWERS_MAX),
+  };
+}
+
+/** The client for data requests. Rejects with an ApiError if the manager has no client key. */
+export async function openData({ data }: DataContext): Promise<Client> {
+  if (data.hasKey) return data.client ?? (await data.opened());
+  throw new ApiError(
+    501,
+    'no-client-key',
+    'The keys file of this manager has no key of role client, which it needs to serve data. Copy the keys file of a node, or add one to all: memdb keygen --role client.',
+  );
+}

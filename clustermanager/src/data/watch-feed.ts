@@ -1,0 +1,77 @@
+import type { KeyWatch, WatchEvent } from '@memdb/client';
+import type { Exchange } from '../platform/exchange.js';
+import { ApiError } from '../requests/problem.js';
+import type { DataContext } from './data-context.js';
+
+/** Memory overhead of an event. Its key and value exist three times: as bytes, as text, and in the output. */
+const EVENT_BYTES = 500;
+const COPIES = 3;
+/** A longer batch waits for a separate turn of the event loop, so that many watches cannot starve other requests. */
+const EVENTS_AT_ONCE = 100;
+
+/** The HTTP or gRPC client that reads a watch. */
+export interface Follower {
+  readonly exchange: Exchange | undefined;
+  /** Its bearer token. */
+  readonly token: string | undefined;
+}
+
+/**
+ * The events of a watch, in batches, until the bearer token ends or the manager stops. Each batch holds `Room` until
+ * the next is asked for, which bounds the memory of slow followers. Throws ApiError and MemDbError.
+ */
+export async function* feedOf(
+  context: DataContext,
+  watch: KeyWatch,
+  { exchange, token }: Follower,
+): AsyncGenerator<readonly WatchEvent[], void, undefined> {
+  const { room, turns, watchChecks } = context;
+  let ending: ApiError | undefined;
+  const check = (): void => {
+    ending ??= endingOf(context, token);
+    if (ending !== undefined) void watch.return();
+  };
+  let release = (): void => {};
+  const holder = (): Exchange => ({
+    once: (_event, callback) => {
+      release = callback;
+    },
+    destroy: () => exchange?.destroy(),
+  });
+  const leave = (): void => {
+    release();
+    watchChecks.delete(check);
+    void watch.return();
+  };
+  exchange?.once('close', leave);
+  watchChecks.add(check);
+  check();
+  try {
+    for await (const events of watch.batches()) {
+      check();
+      if (ending !== undefined) break;
+      const bytes = events.reduce(
+        (sum, { keyBytes, bytes }) => sum + (keyBytes?.length ?? 0) + (bytes?.length ?? 0),
+        0,
+      );
+      room.take(holder(), events.length * EVENT_BYTES + COPIES * bytes);
+      if (events.length > EVENTS_AT_ONCE) await turns.next();
+      yield events;
+      release();
+    }
+  } finally {
+    leave();
+  }
+  if (ending !== undefined) throw ending;
+}
+
+/** Why a watch cannot go on; undefined while it can. */
+function endingOf({ stopping, tokens, world }: DataContext, token: string | undefined): ApiError | undefined {
+  if (stopping.aborted) return watchStopped();
+  if (tokens.verify(token, world.wallMs()) !== undefined) return undefined;
+  return new ApiError(401, 'not-authenticated', 'The bearer token has expired or was revoked; go on with a new one.');
+}
+
+export function watchStopped(): ApiError {
+  return new ApiError(503, 'shutting-down', 'This manager is stopping; go on from the last token.');
+}

@@ -1,0 +1,16 @@
+import type { UniversalServerRequest, UniversalServerResponse } from '@connectrpc/connect/protocol';
+
+/** The parts of Node.js's response object that are used here, common to HTTP/1.1 and HTTP/2. */
+export interface Exchange {
+  /** Set in HTTP/1.1. HTTP/2 has `stream.destroyed` instead. */
+  readonly destroyed?: boolean;
+  readonly stream?: { readonly destroyed: boolean };
+  once(event: 'close', callback: () => void): unknown;
+  destroy(): unknown;
+}
+
+/** Answers a call. Memory for long values is reserved in the name of `exchange`. */
+export type Call = (
+  request: UniversalServerRequest,
+  exchange: Exchange | undefined,
+) => Promise<UniversalServerResponse>;

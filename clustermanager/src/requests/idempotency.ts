@@ -1,0 +1,116 @@
+import { createHash } from 'node:crypto';
+import {
+  IDEMPOTENCY_KEY_CHARACTERS_MAX,
+  IDEMPOTENT_ANSWER_MS,
+  IDEMPOTENT_ANSWERS_MAX,
+  IDEMPOTENT_BYTES_MAX,
+} from '../limits.js';
+import { ApiError, badRequest, type Problem, type problemOf } from './problem.js';
+
+interface Kept {
+  readonly request: string;
+  readonly answer: Promise<Answer>;
+  readonly untilMs: number;
+  /** 0 while the action is under way. */
+  bytes: number;
+}
+
+/** A response that can be stored and sent again. */
+export interface Answer {
+  readonly status: number;
+  readonly contentType: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body: string;
+  /** Set if the request failed. */
+  readonly problem?: Problem;
+  /** Nothing was applied and a retry may succeed, so the answer is not stored. */
+  readonly mayRetry: boolean;
+}
+
+/**
+ * Stores answers by their `Idempotency-Key`. A repeated request does not run again: it gets the answer of the first,
+ * and waits for it if the first is still under way.
+ */
+export class IdempotentAnswers {
+  readonly #nowMs: () => number;
+  readonly #answersMax: number;
+  /** The oldest first. */
+  readonly #kept: Map<string, Kept> = new Map();
+  #bytes = 0;
+
+  /** `nowMs` is monotonic. */
+  constructor(nowMs: () => number, answersMax: number = IDEMPOTENT_ANSWERS_MAX) {
+    this.#nowMs = nowMs;
+    this.#answersMax = answersMax;
+  }
+
+  /**
+   * `act` may only reject if it applied nothing; no answer is stored then.
+   *
+   * @throws ApiError `idempotency-key-reused` if the key was used for a different request.
+   */
+  answer(who: string, key: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
+    if (key.length === 0 || key.length > IDEMPOTENCY_KEY_CHARACTERS_MAX) {
+      throw badRequest(`An idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS_MAX} characters.`);
+    }
+    this.#forgetOld();
+    const name = createHash('sha256').update(`${who}\n${key}`).digest('base64');
+    const kept = this.#kept.get(name);
+    if (kept === undefined) return this.#first(name, request, act);
+    if (kept.request === request) return kept.answer;
+    throw new ApiError(
+      422,
+      'idempotency-key-reused',
+      'This idempotency key came with another request before; use a new one.',
+    );
+  }
+
+  #first(name: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
+    const answer = act();
+    const kept: Kept = { request, answer, untilMs: this.#nowMs() + IDEMPOTENT_ANSWER_MS, bytes: 0 };
+    this.#kept.set(name, kept);
+    const isKept = (): boolean => this.#kept.get(name) === kept;
+    answer.then(
+      ({ body, mayRetry }) => {
+        if (!isKept()) return;
+        if (mayRetry) {
+          this.#forget(name, kept);
+          return;
+        }
+        // Text beyond Latin-1 takes two bytes per character in memory.
+        kept.bytes = 2 * body.length;
+        this.#bytes += kept.bytes;
+        this.#forgetOld();
+      },
+      () => isKept() && this.#forget(name, kept),
+    );
+    return answer;
+  }
+
+  #forgetOld(): void {
+    const nowMs = this.#nowMs();
+    for (const [name, kept] of this.#kept) {
+      const hasRoom = this.#kept.size <= this.#answersMax && this.#bytes <= IDEMPOTENT_BYTES_MAX;
+      if (kept.untilMs > nowMs && hasRoom) break;
+      // Never evict an action that is under way, or a repeat would run it again.
+      if (kept.bytes > 0) this.#forget(name, kept);
+    }
+  }
+
+  #forget(name: string, { bytes }: Kept): void {
+    this.#kept.delete(name);
+    this.#bytes -= bytes;
+  }
+}
+
+/** Turns a failure into an answer. It is stored for repeats, unless nothing was applied and a retry may succeed. */
+export function failureAnswer({ problem, headers }: ReturnType<typeof problemOf>): Answer {
+  return {
+    status: problem.status,
+    contentType: 'application/problem+json',
+    headers,
+    body: JSON.stringify(problem),
+    problem,
+    mayRetry: problem.retryable && problem.outcome === 'not-applied',
+  };
+}

@@ -1,0 +1,119 @@
+import { MemDbError } from '@memdb/client';
+import type { ErrorCodeName } from '@memdb/protocol';
+import { HTTPException } from 'hono/http-exception';
+import { z } from 'zod';
+
+/** Errors in the format of RFC 9457, with the codes of the protocol and a few of the manager's own. */
+export const problemSchema = z
+  .object({
+    type: z.string().describe('urn:memdb:error:CODE'),
+    title: z.string().describe('the code'),
+    status: z.number().int(),
+    detail: z.string().describe('a sentence that says what to do'),
+    code: z.string().describe('stable; those of PROTOCOL.md, or one of the manager'),
+    outcome: z.enum(['not-applied', 'unknown']).describe('what became of the request'),
+    retryable: z.boolean(),
+    node: z.union([z.number(), z.string()]).optional(),
+    operationId: z
+      .string()
+      .optional()
+      .describe('of a serial operation: POST /operations/resolve tells what became of it'),
+  })
+  .meta({ id: 'Problem' });
+
+export type Problem = z.infer<typeof problemSchema>;
+
+/** A failure of a request to the manager itself. */
+export class ApiError extends Error {
+  readonly status: number;
+  readonly code: string;
+  readonly headers: Readonly<Record<string, string>>;
+
+  constructor(status: number, code: string, message: string, headers: Readonly<Record<string, string>> = {}) {
+    super(message);
+    this.name = 'ApiError';
+    this.status = status;
+    this.code = code;
+    this.headers = headers;
+  }
+}
+
+export function badRequest(message: string): ApiError {
+  return new ApiError(400, 'bad-request', message);
+}
+
+/** The HTTP status for each error code of a node or the client. None is 500, which means a bug in the manager. */
+const statuses: Readonly<Record<ErrorCodeName, number>> = {
+  'bad-request': 400,
+  'authentication-failed': 502,
+  'not-permitted': 403,
+  'unsupported-version': 502,
+  'frame-too-large': 413,
+  'tls-failed': 502,
+  'key-empty': 400,
+  'key-too-large': 413,
+  'value-too-large': 413,
+  'batch-too-large': 413,
+  unavailable: 503,
+  overloaded: 503,
+  timeout: 504,
+  'connection-lost': 502,
+  'wrong-epoch': 503,
+  'not-founded': 503,
+  'shutting-down': 503,
+  'storage-full': 507,
+  'memory-full': 507,
+  'clock-ahead': 503,
+  'not-replica': 503,
+  'storage-failed': 502,
+  'no-number': 409,
+  'counter-overflow': 409,
+  'serial-key': 409,
+  'not-supported': 501,
+  'operation-forgotten': 409,
+  'wrong-cluster': 502,
+  'duplicate-node': 502,
+  'same-node': 502,
+  'client-closed': 503,
+  aborted: 503,
+  'queue-full': 503,
+};
+
+/** The problem document and headers for an error. */
+export function problemOf(error: unknown): { readonly problem: Problem; readonly headers: Record<string, string> } {
+  if (error instanceof ApiError) {
+    const { status, code, message } = error;
+    // HTTP wants every 401 to say how to authenticate.
+    const headers = status === 401 ? { 'WWW-Authenticate': 'Bearer', ...error.headers } : error.headers;
+    return { problem: make(status, code, message, 'not-applied', status === 429 || status === 503), headers };
+  }
+  if (error instanceof HTTPException && error.status < 500) {
+    // Thrown by the framework before validation, for malformed JSON or an unreadable body.
+    const { status, message } = error;
+    return { problem: make(status, 'bad-request', `${message}.`, 'not-applied', false), headers: {} };
+  }
+  if (error instanceof MemDbError) {
+    const { code, message, outcome, retryable, node, operationId } = error;
+    const problem = { ...make(statuses[code], code, message, outcome, retryable), node, operationId };
+    return { problem, headers: {} };
+  }
+  return { problem: make(500, 'internal', 'The manager failed; its log says why.', 'unknown', false), headers: {} };
+}
+
+/**
+ * Like `problemOf`, for the data routes. There the status alone tells a program what to do: 504 if the request may
+ * have been applied, 503 if it was not and can be retried.
+ */
+export function dataProblemOf(error: unknown): ReturnType<typeof problemOf> {
+  const { problem, headers } = problemOf(error);
+  const isOfCluster = error instanceof MemDbError && (problem.status >= 500 || problem.outcome === 'unknown');
+  const status = !isOfCluster || problem.status === 501 ? problem.status : problem.outcome === 'unknown' ? 504 : 503;
+  return {
+    problem: { ...problem, status },
+    headers: { ...(status === 503 ? { 'Retry-After': '1' } : {}), 'X-Content-Type-Options': 'nosniff', ...headers },
+  };
+}
+
+function make(status: number, code: string, detail: string, outcome: Problem['outcome'], retryable: boolean): Problem {
+  return { type: `urn:memdb:error:${code}`, title: code, status, detail, code, outcome, retryable };
+}

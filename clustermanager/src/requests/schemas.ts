@@ -1,0 +1,447 @@
+import { z } from '@hono/zod-openapi';
+import { bytesOfBase64 } from '@memdb/protocol';
+import { exact } from './exact-schema.js';
+
+/** The schemas of the admin API, for both validation and the OpenAPI document. Bodies and queries are `exact`. */
+const time = z.number().int().describe('Unix milliseconds');
+
+const typedKey = z.string().min(1).max(1024).optional();
+
+export const loginSchema = exact({
+  adminKey: typedKey.describe(
+    'SECRET, ID:SECRET, or the memdb:// URL, of a key of role admin as `memdb keygen` made it',
+  ),
+  clientKey: typedKey.describe('the same of a key of role client: the token opens data alone'),
+}).refine(({ adminKey, clientKey }) => (adminKey === undefined) !== (clientKey === undefined), {
+  message: 'give adminKey or clientKey, one of them',
+});
+
+export const tokenSchema = z
+  .object({
+    token: z.string().describe('to be sent as Authorization: Bearer TOKEN'),
+    expiresAtMs: time,
+    name: z.string().describe('id of the key'),
+  })
+  .openapi('Token');
+
+export const pendingSchema = z
+  .object({
+    begunInEpoch: z.number().int(),
+    isPaused: z.boolean(),
+    changes: z.array(z.string()).describe('in words'),
+    partitionsMoving: z.number().int().describe('partitions that get another owner'),
+    copies: z.number().int().describe('copies that these partitions have in the end; 0: no node has told it yet'),
+    copiesDone: z.number().int().describe('those that are complete; when all are, the new owners take over'),
+    bytesTaken: z.number().describe('by the new owners so far'),
+  })
+  .openapi('PendingChange');
+
+export const limitSchema = z
+  .object({
+    name: z.string().describe('max_memory, max_entries, log, disk, max_connections or container'),
+    unit: z.enum(['bytes', 'keys', 'connections']),
+    used: z.number(),
+    max: z.number(),
+    state: z.enum(['ok', 'near', 'reached']).describe('reached: the node refuses writes, or connections'),
+    evicts: z.boolean().describe('keys are evicted to stay within it'),
+    message: z.string().describe('the limit and the remedy; empty when it is ok'),
+  })
+  .openapi('Limit');
+
+export const clusterSchema = z
+  .object({
+    name: z.string(),
+    id: z.string().optional(),
+    epoch: z.number().int().describe('0: no node has told it yet'),
+    format: z.number().int().optional().describe('of the messages and logs of the nodes; it rises after an upgrade'),
+    health: z.enum(['ok', 'degraded', 'critical', 'unknown']),
+    reasons: z.array(z.string()).describe('why it is not ok, worst first'),
+    warnings: z
+      .array(z.string())
+      .describe('limits that are near, and an unfinished upgrade; they do not change the health'),
+    partitions: z.number().int(),
+    replicas: z.number().int().describe('owners that each partition has'),
+    replicationFactor: z.number().int(),
+    underReplicated: z.number().int().describe('partitions of which an owner does not answer'),
+    unavailable: z.number().int().describe('partitions of which no majority answers: no quorum'),
+    nodes: z.object({ total: z.number().int(), up: z.number().int() }),
+    keys: z.number().describe('about: copies divided by replicas'),
+    liveBytes: z.number().describe('of all copies'),
+    residentBytes: z.number(),
+    diskBytes: z.number(),
+    operationsPerSecond: z.number(),
+    failuresPerSecond: z.record(z.string(), z.number()).describe('by error code, over the last 10 seconds'),
+    tightestLimit: z
+      .object({ ...limitSchema.shape, node: z.number().int() })
+      .optional()
+      .describe('of all nodes: the one in the worst state, and among those the fullest'),
+    conflicts: z.number().describe('since each node started'),
+    repairs: z
+      .object({
+        byReads: z.number().describe('reads that gave stale replicas what they lacked'),
+        byAudit: z.number().describe('versions that a comparison of replicas found missing and fetched'),
+        ofDamage: z.number().describe('damaged records that were put right'),
+      })
+      .describe('since each node started'),
+    pending: pendingSchema.nullable(),
+    atMs: time,
+  })
+  .openapi('Cluster');
+
+export const peerLagSchema = z.object({
+  number: z.number().int(),
+  reachable: z.boolean(),
+  state: z.string().optional(),
+  stream: z.string().optional().describe('how its records reach that peer'),
+  lagRecords: z.number().optional().describe('records that the peer has not acknowledged'),
+});
+
+export const nodeSchema = z
+  .object({
+    number: z.number().int(),
+    id: z.string(),
+    address: z.string(),
+    http: z.string(),
+    zone: z.string(),
+    host: z.string(),
+    weight: z.number(),
+    standing: z.enum(['member', 'joining', 'departing']),
+    state: z.enum(['up', 'starting', 'draining', 'unreachable', 'suspect', 'dead']),
+    sinceMs: time.describe('Unix milliseconds: since when it is in that state'),
+    isSinceKnown: z.boolean().describe('false: at least since then; no node that answers knows more'),
+    reason: z.string().optional().describe('why it is not up'),
+    unheardBy: z.array(z.number().int()).describe('nodes that do not hear it'),
+    heardAtMs: time.optional().describe('Unix milliseconds of its last answer; what follows is from then'),
+    version: z.string().optional(),
+    generation: z.number().int().optional().describe('how often its directory was started'),
+    pid: z.number().int().optional(),
+    uptimeMs: z.number().optional(),
+    epoch: z.number().int().optional(),
+    share: z.number().describe('of all replicas that it owns, 0 to 1'),
+    load: z
+      .object({
+        operationsPerSecond: z.number(),
+        connections: z.number().int(),
+        pending: z.number().int().describe('requests that are not answered yet'),
+        cpuSeconds: z.number().optional(),
+        eventLoopDelaySeconds: z.number().optional(),
+        residentBytes: z.number().optional(),
+      })
+      .optional(),
+    storage: z
+      .object({
+        keys: z.number(),
+        tombstones: z.number(),
+        liveBytes: z.number(),
+        deadBytes: z.number(),
+        accountedBytes: z.number(),
+        diskBytes: z.number(),
+        segments: z.number(),
+        unsyncedRecords: z.number().describe('appended and not durable yet'),
+      })
+      .optional(),
+    limits: z.array(limitSchema).describe('empty while it does not answer, and for a version that reports none'),
+    tightestLimit: limitSchema.optional(),
+    lag: z.array(peerLagSchema).describe('towards each other node'),
+  })
+  .openapi('Node');
+
+export const nodesSchema = z.object({ nodes: z.array(nodeSchema) });
+
+export const nodeParameter = z.object({
+  id: z.string().max(64).describe('number or UUID of the node'),
+});
+
+export const killQuery = exact({
+  graceful: z.enum(['true', 'false']).optional().describe('true: it finishes what it accepted and exits with 0'),
+});
+
+export const killedSchema = z
+  .object({
+    node: z.number().int(),
+    id: z.string(),
+    graceful: z.boolean(),
+    requestedAtMs: time,
+    endedAfterMs: z.number().nullable().describe('until it answered no more; null: it still does'),
+    noticedAfterMs: z.number().nullable().describe('until the first of the other nodes missed it; null: none does yet'),
+    noticedBy: z.array(z.number().int()).describe('nodes that miss it; the answer waits a while for all of them'),
+  })
+  .openapi('Killed');
+
+export const ringSchema = z
+  .object({
+    epoch: z.number().int(),
+    partitions: z.number().int().describe('partition p covers the p-th of as many equal arcs of the 2^32 key hashes'),
+    replicas: z.number().int(),
+    owners: z.array(z.array(z.number().int())).describe('by partition: its preference list'),
+    nextOwners: z.array(z.array(z.number().int())).nullable().describe('as they will be after the pending change'),
+    nodes: z.array(
+      z.object({ number: z.number().int(), zone: z.string(), host: z.string(), state: z.string(), share: z.number() }),
+    ),
+  })
+  .openapi('Ring');
+
+export const previewSchema = z
+  .object({
+    epoch: z.number().int().describe('that it was computed from'),
+    waits: z.boolean().describe('another change is pending, and this one begins when that is over'),
+    copies: z.number().int().describe('copies of partitions that would move'),
+    bytes: z.number().describe('of those, about'),
+    nodes: z.array(
+      z.object({
+        node: z.number().int(),
+        address: z.string(),
+        partitionsBefore: z.number().int(),
+        partitionsAfter: z.number().int(),
+        taken: z.number().int().describe('partitions that it would take'),
+        bytesTaken: z.number(),
+      }),
+    ),
+    replicas: z.number().int().describe('owners that each partition would have'),
+    replicationFactor: z.number().int().describe('owners that each is to have, once there are enough nodes'),
+    withoutQuorum: z
+      .object({ count: z.number().int(), partitions: z.array(z.number().int()).describe('some of them') })
+      .describe('partitions with too few live owners, now or after the change'),
+  })
+  .openapi('Preview');
+
+export const valueSchema = z.object({
+  value: z.string().optional().describe('where it is UTF-8'),
+  valueBase64: z.string().optional().describe('where it is not'),
+  bytes: z.number().int().optional(),
+  cut: z.boolean().optional().describe('only its beginning is shown'),
+});
+
+export const stampSchema = z.object({ counter: z.number(), node: z.number().int() });
+
+export const ballotSchema = z
+  .object({ counter: z.number(), node: z.number().int(), generation: z.number().int().describe('start of that node') })
+  .openapi('Ballot');
+
+const shownKeyShape = {
+  key: z.string(),
+  keyBase64: z.string().optional().describe('where it is not UTF-8'),
+};
+
+export const explanationSchema = z
+  .object({
+    ...shownKeyShape,
+    hash: z.number().int(),
+    partition: z.number().int(),
+    epoch: z.number().int(),
+    found: z.boolean(),
+    ...valueSchema.shape,
+    expiresAt: z.iso.datetime().nullable().optional().describe('of a value; null: it stays'),
+    stamp: stampSchema,
+    agreed: z.boolean().describe('whether every replica that answered holds this version'),
+    isSerial: z.boolean().describe('whether rounds of consensus decide what it is; a promise is enough'),
+    why: z.string(),
+    replicas: z.array(
+      z.object({
+        node: z.number().int(),
+        state: z.string(),
+        place: z.number().int().describe('in the preference list, from 1'),
+        holds: z.enum(['newest', 'older', 'nothing', 'no-answer']),
+        found: z.boolean().optional(),
+        ...valueSchema.shape,
+        stamp: stampSchema.optional(),
+        writtenBy: z.number().int().optional().describe('node that coordinated the write'),
+        consensus: z
+          .object({
+            promised: ballotSchema.describe('it answers no lower one any more'),
+            accepted: ballotSchema
+              .nullable()
+              .describe('in which it accepted what it holds; null: only promised so far'),
+            isVote: z.boolean().describe('false: it was given this while it was joining, and counts for no majority'),
+          })
+          .optional()
+          .describe('of a serial key'),
+        error: z.string().optional(),
+      }),
+    ),
+  })
+  .openapi('Explanation');
+
+export const keyParameter = z.object({
+  key: z.string().min(1).max(16_384).describe('percent-encoded UTF-8, or as encoding says'),
+});
+
+export const keyQuery = exact({
+  encoding: z
+    .enum(['utf8', 'base64url'])
+    .optional()
+    .describe('of the key in the path; utf8 when absent. base64url for keys that are no text, and for "." and ".."'),
+});
+
+/** Bytes in base64 or base64url, with or without padding. */
+export const base64Schema = z
+  .string()
+  .refine((text) => bytesOfBase64(text) !== undefined, 'it is not base64')
+  .openapi({ format: 'base64' });
+
+/** A value in a request. Exactly one of the two fields is given. */
+const givenShape = { value: z.string().optional(), valueBase64: base64Schema.optional() };
+
+export const ONE_VALUE = { message: 'give value or valueBase64, one of them' };
+
+export function hasOneValue(given: { value?: string | undefined; valueBase64?: string | undefined }): boolean {
+  return (given.value === undefined) !== (given.valueBase64 === undefined);
+}
+
+/** When a value that is stored expires. */
+const expiryShape = {
+  ttlMs: z.number().int().min(1).optional().describe('milliseconds after which it expires; never when absent'),
+  keepExpiry: z.boolean().optional().describe('true: it expires when the value that it replaces would have'),
+};
+
+const ONE_EXPIRY = { message: 'give ttlMs or keepExpiry, not both' };
+
+function hasOneExpiry({ ttlMs, keepExpiry }: GivenExpiry): boolean {
+  return ttlMs === undefined || keepExpiry !== true;
+}
+
+export interface GivenExpiry {
+  readonly ttlMs?: number | undefined;
+  readonly keepExpiry?: boolean | undefined;
+}
+
+export const putSchema = exact({ ...givenShape, ...expiryShape })
+  .refine(hasOneValue, ONE_VALUE)
+  .refine(hasOneExpiry, ONE_EXPIRY);
+
+const givenSchema = exact(givenShape).refine(hasOneValue, ONE_VALUE);
+
+export const casSchema = exact({
+  expected: givenSchema.nullable().describe('null: the key must have no value'),
+  next: givenSchema.nullable().describe('null: the key is deleted'),
+  ...expiryShape,
+}).refine(hasOneExpiry, ONE_EXPIRY);
+
+export const comparisonSchema = z
+  .object({
+    ...shownKeyShape,
+    applied: z.boolean().describe('false: the comparison failed, which is no error'),
+    actual: valueSchema.nullable().describe('what the key held instead; null: no value, or it was applied'),
+    stamp: stampSchema.describe('of the version that the key has now'),
+  })
+  .openapi('Comparison');
+
+export const counterParameter = z.object({
+  name: z.string().min(1).max(16_384).describe('percent-encoded'),
+});
+
+export const amountSchema = exact({
+  amount: z
+    .string()
+    .regex(/^-?\d{1,19}$/)
+    .describe('a 64-bit number in decimal, as text: JSON numbers end at 2^53. Negative ones subtract'),
+  consistency: z
+    .enum(['one', 'quorum', 'all', 'serial'])
+    .optional()
+    .describe(
+      'replicas that hold the add before it is answered; quorum when absent. serial: exactly once, however often it had to be sent, and with the new value',
+    ),
+});
+
+export const counterQuery = exact({
+  consistency: z.enum(['one', 'quorum', 'all', 'serial']).optional().describe('quorum when absent'),
+});
+
+export const counterSchema = z
+  .object({ name: z.string(), value: z.string().describe('in decimal') })
+  .openapi('Counter');
+
+export const addedSchema = z.object({
+  name: z.string(),
+  added: z.string(),
+  value: z
+    .string()
+    .optional()
+    .describe('of a serial add: what the register held right after it. Plain adds beside it are not in there'),
+});
+
+export const resolveSchema = exact({
+  operationId: z.string().min(1).max(8192).describe('of the problem that the operation was answered with'),
+});
+
+export const settlementSchema = z
+  .object({
+    operationId: z.string(),
+    settlement: z.enum(['applied', 'not-applied', 'unknown']).describe('unknown: so much followed that nobody knows'),
+  })
+  .openapi('Settlement');
+
+export const sampleSchema = z
+  .object({
+    atMs: time,
+    operations: z.record(z.string(), z.number()).describe('a second, by kind'),
+    failures: z.record(z.string(), z.number()).describe('failed operations a second, by error code'),
+    latency: z
+      .record(z.string(), z.object({ p50: z.number(), p99: z.number() }))
+      .describe('seconds, by kind, of the last 10 seconds; measured on a sample of the operations'),
+    nodes: z.record(z.string(), z.object({ operations: z.number() })),
+  })
+  .openapi('Sample');
+
+export const summarySchema = z.object({ intervalMs: z.number(), samples: z.array(sampleSchema) });
+
+export const eventSchema = z
+  .object({
+    cursor: z.string(),
+    atMs: time,
+    kind: z.string(),
+    severity: z.enum(['info', 'good', 'warning', 'critical']),
+    message: z.string(),
+    node: z.number().int().optional(),
+  })
+  .openapi('Event');
+
+export const eventsSchema = z.object({ cursor: z.string(), events: z.array(eventSchema) });
+
+export const storedSchema = z.object({ ...shownKeyShape, stored: z.boolean() });
+
+export const idempotencyHeader = z.object({
+  'idempotency-key': z
+    .string()
+    .min(1)
+    .max(128)
+    .optional()
+    .describe('a repeat with the same key gets the answer of the first and does nothing'),
+});
+
+export const askedSchema = z
+  .object({
+    asked: z.string(),
+    epoch: z.number().int().describe('when it was asked; a later one shows what became of it'),
+  })
+  .openapi('Asked');
+
+export const previewQuery = exact({
+  kind: z.enum(['leave', 'remove', 'replace', 'weigh', 'replicate']),
+  node: z.string().optional().describe('number or UUID'),
+  weight: z.coerce.number().min(0).max(655).optional(),
+  replicas: z.coerce.number().int().min(1).max(7).optional(),
+});
+
+const conflictVersionSchema = z.object({ ...valueSchema.shape, found: z.boolean(), stamp: stampSchema });
+
+export const conflictsSchema = z
+  .object({
+    total: z.number().describe('counted since each node started; the list is of the latest'),
+    sinceMs: time
+      .nullable()
+      .describe(
+        'Unix milliseconds: since then none of the nodes in toldBy has forgotten any; null: none of them tells',
+      ),
+    toldBy: z.array(z.number().int()).describe('nodes that were asked and answered; others may remember more'),
+    conflicts: z.array(
+      z.object({
+        atMs: time,
+        ...shownKeyShape,
+        seenBy: z.number().int().describe('node that coordinated the winner'),
+        winner: conflictVersionSchema,
+        loser: conflictVersionSchema,
+      }),
+    ),
+  })
+  .openapi('Conflicts');

@@ -1,0 +1,70 @@
+import type { Client } from '@memdb/client';
+import { type ChangeReply, type KeyChange, lifetimeUntil, type ScanPlace, type ScanReply } from '@memdb/protocol';
+import type { KeyContent } from '../model/apply-change.js';
+import { SystemTimers } from '../platform/process/system-time.js';
+import { ClusterDatabase } from '../redis/commands/cluster-database.js';
+import { prefixOfDatabase } from '../redis/commands/database-prefix.js';
+import { KeySteps } from '../redis/commands/key-steps.js';
+import type { KeyStep } from '../redis/commands/key-view.js';
+
+export interface ClientDatabaseOptions {
+  /** Unix milliseconds. */
+  readonly nowMs: () => number;
+  /** Whether scans list the keys of all Redis databases, or only those of database 0. */
+  readonly hasAll: boolean;
+}
+
+/** Gives Redis commands access to the keys of a cluster through a client. */
+export class ClientDatabase extends ClusterDatabase {
+  readonly #client: Client;
+  readonly #options: ClientDatabaseOptions;
+  readonly #steps: KeySteps = new KeySteps(this);
+
+  constructor(client: Client, options: ClientDatabaseOptions) {
+    super();
+    this.#client = client;
+    this.#options = options;
+  }
+
+  async get(key: Uint8Array): Promise<KeyContent> {
+    const { bytes, stamp, expiresAt } = await this.#client.getVersion(key);
+    return { value: bytes, stamp, expiresAtMs: expiresAt?.getTime() ?? 0 };
+  }
+
+  has(key: Uint8Array): Promise<boolean> {
+    return this.#client.contains(key);
+  }
+
+  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isAbsolute = false): Promise<void> {
+    const lifetime = expiresAtMs === 0 ? {} : lifetimeUntil(expiresAtMs, isAbsolute, this.#options.nowMs());
+    return this.#client.set(key, value, lifetime);
+  }
+
+  delete(key: Uint8Array): Promise<void> {
+    return this.#client.delete(key);
+  }
+
+  change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
+    const { expiry } = change;
+    const lifetime =
+      expiry.kind === 'at' && lifetimeUntil(expiry.ms, expiry.isAbsolute === true, this.#options.nowMs());
+    // The change carries a deadline itself, also to a node of an older release.
+    return this.#client.relayChange(key, change, lifetime && 'ttlMs' in lifetime ? lifetime : {});
+  }
+
+  step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
+    return this.#steps.run(key, undefined, step);
+  }
+
+  pause(): Promise<void> {
+    return new Promise((resolve) => new SystemTimers().endOfTurn(resolve));
+  }
+
+  protected get prefix(): Uint8Array | undefined {
+    return this.#options.hasAll ? undefined : prefixOfDatabase(0n);
+  }
+
+  protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
+    return this.#client.keysPage(place, { prefix });
+  }
+}

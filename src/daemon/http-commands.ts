@@ -1,0 +1,198 @@
+import type { Client } from '@memdb/client';
+import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
+import { byteText, MemDbError } from '@memdb/protocol';
+import { estimateOf, type Keyspace } from '../node/keyspace.js';
+import type { Arguments } from '../redis/commands/arguments.js';
+import {
+  type Command,
+  checkArity,
+  type KeyEstimate,
+  type ServerContext,
+  unknownCommand,
+} from '../redis/commands/command.js';
+import { execute } from '../redis/commands/execute.js';
+import { KeyWindow } from '../redis/commands/key-window.js';
+import { Fraction, NO_LIST, RedisError, type Reply, Report, Resp3Reply, Status } from '../redis/commands/reply.js';
+import { bytesIn } from '../redis/commands/reply-size.js';
+import type { Scripts } from '../redis/commands/scripts.js';
+import { COMMANDS, isRead } from '../redis/commands/table.js';
+import { SERVER_FACTS } from '../redis/endpoint/connection-state.js';
+import { errorText } from '../redis/endpoint/error-text.js';
+import { TransactionQueue } from '../redis/endpoint/transaction-queue.js';
+import { ClientDatabase } from './client-database.js';
+
+export interface HttpCommandsOptions {
+  /** Unix milliseconds. */
+  readonly nowMs: () => number;
+  readonly scripts: Scripts;
+  /** The approximate number of keys in all databases, for when the node asked is of an older release or owns none. */
+  readonly keyCount: () => number;
+}
+
+/** Runs the Redis commands that the manager receives over HTTP, with the same code that the nodes use. */
+export class HttpCommands implements CommandRunner {
+  readonly #client: Client;
+  readonly #options: HttpCommandsOptions;
+  readonly #database: ClientDatabase;
+  readonly #allDatabases: () => ClientDatabase;
+
+  constructor(client: Client, options: HttpCommandsOptions) {
+    const { nowMs } = options;
+    this.#client = client;
+    this.#options = options;
+    this.#database = new ClientDatabase(client, { nowMs, hasAll: false });
+    this.#allDatabases = () => new ClientDatabase(client, { nowMs, hasAll: true });
+  }
+
+  run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
+    const pipeline = { context: this.#context(log), bound, order: new KeyOrder(), window: new KeyWindow() };
+    return Promise.all(
+      commands.map(async (words) => plainReply(await settled(() => run(words, pipeline), isRead(words[0])))),
+    );
+  }
+
+  async transact(
+    commands: readonly CommandWords[],
+    bound: ReplyBound,
+    log: CallerLog,
+  ): Promise<readonly CommandReply[] | Error> {
+    const queue = new TransactionQueue(this.#database, () => 0);
+    queue.open();
+    const reply = await settled(async () => {
+      const queued = commands.map(commandOf);
+      for (const [command, given] of queued) queue.add(command, given);
+      const steps = queue.steps(this.#context(log));
+      const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => byteText(key))));
+      const writesSeveral = keys.size > 1 && queued.some(([command]) => mayWrite(command));
+      const replies = (await inParts(queue.run(steps), writesSeveral)) as readonly Reply[];
+      return Promise.all(queued.map(([command], at) => settled(() => admitted(replies[at], command, bound))));
+    });
+    return reply instanceof Error ? reply : (reply as readonly Reply[]).map(plainReply);
+  }
+
+  #context(log: CallerLog): ServerContext {
+    return {
+      nowMs: this.#options.nowMs(),
+      scripts: this.#options.scripts,
+      database: this.#database,
+      allDatabases: this.#allDatabases,
+      onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) }),
+      estimateKeys: () => this.#estimateKeys(),
+      // Memory, limits and connections belong to a node, and a request over HTTP is at none.
+      facts: () => ({ Server: () => SERVER_FACTS }),
+      settings: () => ({}),
+    };
+  }
+
+  async #estimateKeys(): Promise<KeyEstimate> {
+    const { keyspace } = (await this.#client.admin.status()) as { readonly keyspace?: Keyspace };
+    if (keyspace !== undefined) return estimateOf(keyspace, 0);
+    const keys = this.#options.keyCount();
+    return { keys, versions: keys };
+  }
+}
+
+/** Runs commands on the same key one after another. A command on all keys runs alone. */
+class KeyOrder {
+  readonly #last: Map<string, Promise<unknown>> = new Map();
+  #lastOnAll: Promise<unknown> | undefined;
+
+  after(keys: readonly string[], run: () => Promise<Reply>): Promise<Reply> {
+    const earlier = new Set([this.#lastOnAll, ...keys.map((key) => this.#last.get(key))]);
+    earlier.delete(undefined);
+    const reply = earlier.size === 0 ? run() : Promise.allSettled(earlier).then(run);
+    for (const key of keys) this.#last.set(key, reply);
+    return reply;
+  }
+
+  afterAll(run: () => Reply | Promise<Reply>): Promise<Reply> {
+    const reply = Promise.allSettled(new Set([this.#lastOnAll, ...this.#last.values()])).then(run);
+    this.#last.clear();
+    this.#lastOnAll = reply;
+    return reply;
+  }
+}
+
+/** Throws RedisError. */
+function commandOf([name, ...given]: CommandWords): [Command, Arguments] {
+  const command = COMMANDS.get(byteText(name).toLowerCase());
+  if (command === undefined) throw unknownCommand(name, given);
+  checkArity(command, given);
+  return [command, given];
+}
+
+/** What the commands of one request share. */
+interface Pipeline {
+  readonly context: ServerContext;
+  readonly bound: ReplyBound;
+  readonly order: KeyOrder;
+  readonly window: KeyWindow;
+}
+
+function run(words: CommandWords, { context, bound, order, window }: Pipeline): Promise<Reply> {
+  const [command, given] = commandOf(words);
+  const admit = (reply: Reply): Reply => admitted(reply, command, bound);
+  switch (command.kind) {
+    case 'keys':
+    case 'script': {
+      const { plans, join } = command.step(given, context);
+      const keys = plans.map(({ key }) => byteText(key));
+      return order.after(keys, async () => {
+        const { database } = context;
+        if (plans.length <= 1) return admit(await join(await Promise.all(plans.map((one) => execute(database, one)))));
+        // Each value counts against the size limit of the reply as soon as it arrives.
+        const parts = window.map(plans, (plan) => execute(database, plan).then(admit));
+        return join(await inParts(parts, mayWrite(command)));
+      });
+    }
+    case 'server': {
+      const answer = async (): Promise<Reply> => admit(await inParts(command.run(given, context), mayWrite(command)));
+      return command.isAboutAllKeys ? order.afterAll(answer) : answer();
+    }
+    case 'session':
+      throw new RedisError(`ERR '${command.name}' is about a connection, and requests over HTTP have none`);
+  }
+}
+
+function mayWrite({ kind, flags }: Command): boolean {
+  return kind === 'script' || flags.includes('write');
+}
+
+/** If a write of several keys fails, some may have been written, so its outcome becomes unknown. */
+async function inParts<Result>(work: Result | Promise<Result>, writesSeveral: boolean): Promise<Result> {
+  try {
+    return await work;
+  } catch (error) {
+    if (!writesSeveral || !(error instanceof MemDbError)) throw error;
+    const message = `Some of the keys may have been written. One failed: ${error.message}`;
+    throw new MemDbError(error.code, message, { outcome: 'unknown', retryable: error.retryable, cause: error });
+  }
+}
+
+/** Counts a reply against the size limit. Throws MemDbError if it exceeds the limit. */
+function admitted(reply: Reply, command: Command, bound: ReplyBound): Reply {
+  if (mayWrite(command)) bound.admitWrite(bytesIn(reply));
+  else bound.admitRead(bytesIn(reply));
+  return reply;
+}
+
+/** The reply of a command, with Redis and MemDB errors turned into error replies. */
+async function settled(answer: () => Reply | Promise<Reply>, onlyReads = false): Promise<Reply> {
+  try {
+    return await answer();
+  } catch (error) {
+    if (error instanceof RedisError) return error;
+    if (error instanceof MemDbError) return new RedisError(errorText(error, !onlyReads), { cause: error });
+    throw error;
+  }
+}
+
+/** Converts a reply to the types of RESP2. */
+function plainReply(reply: Reply): CommandReply {
+  if (reply === NO_LIST) return null;
+  if (reply instanceof Status) return { status: reply.text };
+  if (reply instanceof Report || reply instanceof Fraction) return reply.text;
+  if (reply instanceof Resp3Reply) return plainReply(reply.value.plain);
+  if (reply instanceof Map) return [...reply].flatMap(([name, value]) => [name, plainReply(value)]);
+  return Array.isArray(reply) ? reply.map(plainReply) : (reply as CommandReply);
+}

@@ -1,0 +1,69 @@
+import { dirname } from 'node:path';
+import { ConfigError } from '../config/config-error.js';
+import { type KeyRing, type KeyRole, parseKeys } from '../config/key-ring.js';
+import { systemErrorCode } from '../platform/disk/disk-error.js';
+import { isReadableByOthers } from '../platform/disk/file-watch.js';
+import { CliError } from '../terminal/cli-error.js';
+import type { CliIo } from '../terminal/cli-io.js';
+import { shellWord } from '../terminal/text-table.js';
+import { asText } from '../terminal/value-text.js';
+
+export interface LoadedKeys {
+  readonly ring: KeyRing;
+  readonly warnings: readonly string[];
+}
+
+const uses = {
+  node: 'which nodes need among themselves',
+  admin: 'which the manager shows to the nodes',
+  client: 'which programs connect with',
+} as const;
+
+/** Reads the keys file, which must hold a key of role `needed`. Throws `ConfigError` with advice. */
+export function loadKeys(path: string, io: CliIo, needed: KeyRole = 'node'): LoadedKeys {
+  const keys = readKeys(path, io);
+  if (keys.ring.preferred(needed) === undefined) throw problem(path, lackOf(needed));
+  return keys;
+}
+
+/** What is wrong with a keys file without a key of this role, as the rest of a sentence about it. */
+export function lackOf(role: KeyRole): string {
+  return `holds no key of role "${role}", ${uses[role]}; append the output of: memdb keygen --role ${role}`;
+}
+
+/** Like `loadKeys`, but the file may lack any role. */
+export function readKeys(path: string, io: CliIo): LoadedKeys {
+  const ring = parseKeys(path, readText(path, io));
+  const warnings = isReadableByOthers(path)
+    ? [`${path} can be read by other users of this machine; run: chmod 600 ${shellWord(path)}`]
+    : [];
+  return { ring, warnings };
+}
+
+function readText(path: string, io: CliIo): string {
+  let bytes: Uint8Array;
+  try {
+    bytes = io.readFile(path);
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    throw problem(path, `${error.message}; ${keysAdvice(path, systemErrorCode(error.cause))}`);
+  }
+  const text = asText(bytes);
+  if (text === undefined) throw problem(path, 'is not UTF-8 text');
+  return text;
+}
+
+/** Suggests creating the file only if it is missing. No advice here may overwrite keys. */
+function keysAdvice(path: string, code: string): string {
+  const file = shellWord(path);
+  if (code === 'EACCES') return `it must belong to the user that runs the node: chown USER ${file}`;
+  if (code !== 'ENOENT') return 'auth.keys_file names the file with the keys of the cluster';
+  return (
+    'auth.keys_file names it. All nodes of a cluster have the same keys: copy the file of another node. For a new cluster make ' +
+    `one: (mkdir -p ${shellWord(dirname(path))}; umask 077; for r in node client admin; do memdb keygen --role $r; done >> ${file})`
+  );
+}
+
+function problem(source: string, message: string): ConfigError {
+  return new ConfigError([{ source, key: 'auth.keys_file', message }]);
+}

@@ -1,0 +1,106 @@
+import type { ManagerAccess } from '@memdb/clustermanager';
+import type { MemDbConfig } from '../config/config.js';
+import type { KeyRing } from '../config/key-ring.js';
+import type { LoadedConfig } from '../config/load-config.js';
+import { watchForChange } from '../platform/disk/file-watch.js';
+import { onSignals } from '../platform/process/own-process.js';
+import type { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
+import { CliError, ExitCode } from '../terminal/cli-error.js';
+import type { CliIo } from '../terminal/cli-io.js';
+import { asText } from '../terminal/value-text.js';
+import { lackOf, loadKeys, readKeys } from './load-keys.js';
+import { planManagerReload, tryReload } from './reload.js';
+
+/** Long enough that a token cannot be guessed. */
+const TOKEN_CHARACTERS_MIN = 32;
+
+export interface AccessFilesOptions {
+  readonly config: MemDbConfig;
+  /** Reads the configuration again. Throws `ConfigError`. */
+  readonly load: () => LoadedConfig;
+  readonly io: CliIo;
+  readonly telemetry: JsonTelemetry;
+}
+
+/** The keys and configured tokens of a manager. They are read again when one of their files changes, and on SIGHUP. */
+export class AccessFiles {
+  readonly #options: AccessFilesOptions;
+  #config: MemDbConfig;
+  #access: ManagerAccess;
+  #onChange: (access: ManagerAccess) => void = () => {};
+  #unwatch: readonly (() => void)[] = [];
+
+  /** Throws if a file is unusable. */
+  constructor(options: AccessFilesOptions) {
+    const { config, io } = options;
+    this.#options = options;
+    this.#config = config;
+    onSignals(['SIGHUP'], () => this.#reload('SIGHUP'));
+    this.#watch(config);
+    const { ring, warnings } = loadKeys(config.auth.keysFile, io, 'admin');
+    this.#access = accessOf(config, ring, io);
+    this.#warn(warnings);
+  }
+
+  get access(): ManagerAccess {
+    return this.#access;
+  }
+
+  /** Calls `onChange` now, since the files may have changed while the manager started, and after each reload. */
+  follow(onChange: (access: ManagerAccess) => void): void {
+    this.#onChange = onChange;
+    onChange(this.#access);
+  }
+
+  #reload(cause: string): void {
+    const { load, io, telemetry } = this.#options;
+    tryReload(telemetry, cause, () => {
+      const plan = planManagerReload(this.#config, load().config);
+      const { config, applied } = plan;
+      // A file without an admin key is applied too, or the last one could not be revoked.
+      const { ring, warnings } = readKeys(config.auth.keysFile, io);
+      this.#access = accessOf(config, ring, io);
+      this.#config = config;
+      this.#onChange(this.#access);
+      telemetry.setLevel(config.log.level);
+      if (applied.length > 0) this.#watch(config);
+      this.#warn(warnings);
+      if (ring.preferred('admin') === undefined) this.#warn([`${config.auth.keysFile} ${lackOf('admin')}`]);
+      telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: ring.describe() });
+      return plan;
+    });
+  }
+
+  #watch({ auth, manager }: MemDbConfig): void {
+    for (const unwatch of this.#unwatch) unwatch();
+    const tokenFiles = [manager.tokenFile, manager.dataTokenFile].filter((path) => path !== undefined);
+    this.#unwatch = [
+      watchForChange(auth.keysFile, () => this.#reload('keys-file')),
+      ...tokenFiles.map((path) => watchForChange(path, () => this.#reload('token-file'))),
+    ];
+  }
+
+  #warn(warnings: readonly string[]): void {
+    for (const message of warnings) this.#options.telemetry.log('warn', 'config-warning', { message });
+  }
+}
+
+function accessOf({ manager }: MemDbConfig, ring: KeyRing, io: CliIo): ManagerAccess {
+  return {
+    adminKeys: ring.all('admin'),
+    clientKeys: ring.all('client'),
+    token: readToken('token_file', manager.tokenFile, io),
+    dataToken: readToken('data_token_file', manager.dataTokenFile, io),
+  };
+}
+
+function readToken(setting: string, path: string | undefined, io: CliIo): string | undefined {
+  if (path === undefined) return undefined;
+  const token = (asText(io.readFile(path)) ?? '').trim();
+  if (token.length >= TOKEN_CHARACTERS_MIN) return token;
+  throw new CliError(
+    'config-invalid',
+    ExitCode.failed,
+    `${path} (manager.${setting}) must hold a token of at least ${TOKEN_CHARACTERS_MIN} characters, such as: openssl rand -hex 32`,
+  );
+}

@@ -1,0 +1,46 @@
+import { tlsWantedFrame } from '@memdb/protocol';
+import { formatAddress } from '../config/address.js';
+import type { ListenTcp } from '../platform/network/tcp-listener.js';
+import { TcpTransport } from '../platform/network/tcp-transport.js';
+import { TlsTransport } from '../platform/network/tls-transport.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import type { Transport } from '../ports/transport.js';
+import { type NodeTls, registerTlsMetrics } from './node-tls.js';
+
+const REDIS_TLS_WANTED = '-ERR this node speaks TLS: connect with rediss:// in place of redis://\r\n';
+
+/** How a node is reached, and reaches others. */
+export interface NodeTransports {
+  readonly nodes: Transport;
+  /** Like `nodes`, but refuses connections without TLS in the Redis protocol. */
+  readonly redis: Transport;
+}
+
+/** Both transports use TLS if the node has a certificate. `listenRedis` replaces listening on the Redis port. */
+export function makeTransports(
+  tls: NodeTls | undefined,
+  telemetry: Telemetry,
+  nowMs: () => number,
+  listenRedis?: ListenTcp,
+): NodeTransports {
+  const acceptFailed = (error: Error): void => telemetry.log('warn', 'accept-failed', { message: error.message });
+  if (tls === undefined)
+    return {
+      nodes: new TcpTransport({ acceptFailed }),
+      redis: new TcpTransport({ acceptFailed, listen: listenRedis }),
+    };
+  const { credentials, acceptsPlain } = tls;
+  const { failures } = registerTlsMetrics(telemetry, credentials, nowMs);
+  const make = (plainAnswer: Uint8Array, listen?: ListenTcp): Transport =>
+    new TlsTransport({
+      credentials,
+      plainAnswer: acceptsPlain ? undefined : plainAnswer,
+      acceptFailed,
+      listen,
+      handshakeFailed: (remote, reason) => {
+        failures.value++;
+        telemetry.log('warn', 'tls-failed', { remote: formatAddress(remote), reason });
+      },
+    });
+  return { nodes: make(tlsWantedFrame()), redis: make(Buffer.from(REDIS_TLS_WANTED), listenRedis) };
+}

@@ -1,0 +1,66 @@
+import type { ServerPart } from '@memdb/protocol';
+import { formatAddress } from '../../config/address.js';
+import type { MemDbConfig } from '../../config/config.js';
+import { addressOfProcess } from '../../config/processes.js';
+import type { NodeReport } from '../../platform/process/parent-channel.js';
+import type { HandedSocket } from '../../platform/process/remote-calls.js';
+
+/** The messages between a supervisor and its processes. Only the supervisor reads the configuration. */
+
+/** The configuration and role that the supervisor gives to one process. */
+export interface Assignment {
+  readonly config: MemDbConfig;
+  readonly part: ServerPart;
+  /** Warnings about the configuration. */
+  readonly warnings: readonly string[];
+}
+
+export interface ProcessHealth {
+  /** Why the process does not serve; undefined while it does. */
+  readonly reason: string | undefined;
+  /** The process is no member of the cluster yet: it owns nothing, and the others serve without it. */
+  readonly isJoining: boolean;
+}
+
+/** The calls that a process makes to its supervisor. */
+export interface SupervisorCalls {
+  assignment(nothing: undefined): Assignment;
+  report(report: NodeReport): void;
+  /** An administrator asked this node to drain, which drains the whole server. */
+  drain(nothing: undefined): void;
+  /** Resolves when the other processes know the script. */
+  shareScript(source: Uint8Array): Promise<void>;
+}
+
+/** The calls that a supervisor makes to a process. */
+export interface ProcessCalls {
+  reload(assignment: Assignment): void;
+  health(nothing: undefined): ProcessHealth;
+  metrics(nothing: undefined): Promise<string>;
+  addScript(source: Uint8Array): void;
+  /** Resolves when the process has answered and closed all its Redis connections. */
+  finishRedis(nothing: undefined): Promise<void>;
+  /** Hands over the connection of a Redis client. */
+  accept(nothing: undefined, socket: HandedSocket): void;
+}
+
+/**
+ * The configuration of process number `process`, from 1. Later processes also get the first as a seed. `known` lists
+ * the processes that have data. If the first has lost its data, they become its seeds, so that it does not found a
+ * second cluster.
+ */
+export function configOfProcess(config: MemDbConfig, process: number, known: readonly number[]): MemDbConfig {
+  const { node, cluster } = config;
+  const isLost = process === 1 && !known.includes(1);
+  const before = isLost ? known.map((other) => addressOfProcess(node.advertise, other)) : [];
+  const knowsFirst = process === 1 || cluster.seeds.map(formatAddress).includes(formatAddress(node.advertise));
+  return {
+    ...config,
+    node: {
+      ...node,
+      listen: addressOfProcess(node.listen, process),
+      advertise: addressOfProcess(node.advertise, process),
+    },
+    cluster: { ...cluster, seeds: [...before, ...cluster.seeds, ...(knowsFirst ? [] : [node.advertise])] },
+  };
+}

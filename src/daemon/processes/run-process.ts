@@ -1,0 +1,58 @@
+import { HandedConnections } from '../../platform/network/tcp-listener.js';
+import type { ParentChannel } from '../../platform/process/parent-channel.js';
+import { RemoteCalls } from '../../platform/process/remote-calls.js';
+import type { ProcessContext } from '../../terminal/cli-io.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { describeFailure } from '../../terminal/failure.js';
+import { ServerProcess } from '../server-process.js';
+import type { Assignment, ProcessCalls, SupervisorCalls } from './assignment.js';
+
+/** Runs one node for the supervisor that started this process, until the supervisor stops it or dies. */
+export async function runProcess(context: ProcessContext): Promise<ExitCode> {
+  let server: ServerProcess | undefined;
+  let assignment: Assignment;
+  const redis = new HandedConnections();
+  const calls: ProcessCalls = {
+    reload: (next) => {
+      assignment = next;
+      server?.reload('SIGHUP');
+    },
+    health: () => server?.health ?? { reason: 'the node is starting', isJoining: false },
+    metrics: async () => (await server?.metricsText()) ?? '',
+    addScript: (source) => server?.addScript(source),
+    finishRedis: async () => await server?.finishRedis(),
+    accept: (_, socket) => redis.hand(socket),
+  };
+  const supervisor = new RemoteCalls<SupervisorCalls>(process, calls);
+  const first = await supervisor.call('assignment', undefined);
+  if (first === undefined) throw new CliError('usage', ExitCode.usage, 'only `memdb server` starts its processes');
+  assignment = first;
+  const parent: ParentChannel = {
+    send: (report) => void supervisor.call('report', report),
+    onGone: (callback) => void process.once('disconnect', callback),
+    close: () => {},
+  };
+  try {
+    server = new ServerProcess({
+      loaded: first,
+      load: () => assignment,
+      io: context.io,
+      parent,
+      version: context.version,
+      supervised: {
+        part: first.part,
+        listenRedis: redis.listen,
+        shareScript: async (source) => await supervisor.call('shareScript', source),
+        drain: () => void supervisor.call('drain', undefined),
+      },
+    });
+    await server.start();
+  } catch (error) {
+    // The supervisor prints the failure.
+    const { code, message, exitCode } = describeFailure(error, context);
+    await supervisor.call('report', { kind: 'failed', code, message });
+    return exitCode;
+  }
+  parent.send({ kind: 'started' });
+  return await server.ended;
+}

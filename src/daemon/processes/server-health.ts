@@ -1,0 +1,66 @@
+import type { HealthCallbacks } from '../../platform/network/http-health.js';
+import { SystemTimers } from '../../platform/process/system-time.js';
+import { joinMetrics } from '../../platform/telemetry/join-metrics.js';
+import type { SupervisedProcess } from './supervised-process.js';
+
+/** A process that has not answered by then is stuck, or is reading its log. */
+const ANSWER_MS = 2000;
+const NOT_RUNNING: Partial<Record<SupervisedProcess['phase'], string>> = {
+  starting: 'it reads its log',
+  ended: 'it has ended, and is started again',
+};
+
+export interface WatchedServer {
+  /** The current run of each process that is a member of the cluster or is joining. */
+  readonly processes: () => readonly SupervisedProcess[];
+  /** Why the server as a whole does not serve, whatever its processes say. */
+  readonly reason: () => string | undefined;
+  /** The server began without data. It is ready only once all processes serve, or the first would get all clients. */
+  readonly isFresh: boolean;
+}
+
+/** One answer to `/livez`, `/readyz` and `/metrics` for all processes of a server. */
+export function serverHealth({ processes, reason, isFresh }: WatchedServer): HealthCallbacks {
+  const firstReason = async (ask: (each: SupervisedProcess) => Promise<string | undefined>) => {
+    const asked = processes();
+    const reasons = await Promise.all(asked.map(ask));
+    const at = reasons.findIndex((said) => said !== undefined);
+    return at === -1 ? undefined : `process ${asked[at].number}: ${reasons[at]}`;
+  };
+  const healthOf = (each: SupervisedProcess) => inTime(each.calls.call('health', undefined));
+  return {
+    // A process that is starting or waits for its restart counts as live.
+    live: () =>
+      firstReason(async (each) => {
+        const runs = (): boolean => each.phase === 'started' || each.phase === 'serving';
+        return runs() && (await healthOf(each)) === undefined && runs() ? 'it does not answer' : undefined;
+      }),
+    ready: async () =>
+      reason() ??
+      (await firstReason(async ({ phase }) => NOT_RUNNING[phase])) ??
+      (await firstReason(async (each) => {
+        const health = await healthOf(each);
+        if (health === undefined) return 'it does not answer';
+        return health.isJoining && each.number !== 1 && !isFresh ? undefined : health.reason;
+      })),
+    metrics: async () => {
+      const texts = processes().map(async ({ number, phase, calls }) => {
+        const text = phase === 'starting' ? undefined : await inTime(calls.call('metrics', undefined));
+        return { process: number, text };
+      });
+      return joinMetrics(await Promise.all(texts));
+    },
+  };
+}
+
+/** Resolves with undefined if the answer takes longer than `ANSWER_MS`. */
+export function inTime<Result>(answer: Promise<Result>): Promise<Result | undefined> {
+  const timers = new SystemTimers();
+  return new Promise((resolve) => {
+    const timer = timers.start(ANSWER_MS, () => resolve(undefined));
+    void answer.then((result) => {
+      timers.stop(timer);
+      resolve(result);
+    });
+  });
+}

@@ -1,0 +1,61 @@
+import { startChildServer } from '../../platform/child-node.js';
+import type { NodeReport } from '../../platform/process/parent-channel.js';
+import { RemoteCalls } from '../../platform/process/remote-calls.js';
+import type { ProcessCalls, SupervisorCalls } from './assignment.js';
+
+export interface SupervisedProcessOptions extends Omit<SupervisorCalls, 'report'> {
+  /** From 1. */
+  readonly number: number;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Gets each line of the process's log output, without the newline. */
+  readonly onLine: (line: string) => void;
+  readonly onServing: () => void;
+}
+
+/** One run of one process of a server, as its supervisor sees it. */
+export class SupervisedProcess {
+  readonly number: number;
+  readonly calls: RemoteCalls<ProcessCalls>;
+  readonly signal: (name: 'SIGTERM' | 'SIGKILL') => void;
+  /** Resolves when it accepts connections, or has ended. */
+  readonly started: Promise<void>;
+  /** Resolves with "exit code N" or the signal, once the process has exited and all its output is read. */
+  readonly ended: Promise<string>;
+  phase: 'starting' | 'started' | 'serving' | 'ended' = 'starting';
+  /** Why it could not start. */
+  failure: { readonly code: string; readonly message: string } | undefined;
+  /** Set when the node is no longer part of the cluster. */
+  departure: (NodeReport & { readonly kind: 'departed' }) | undefined;
+  /** The process exited with 0, or SIGTERM ended it while it was still starting. */
+  hasEndedWell = false;
+
+  constructor(options: SupervisedProcessOptions) {
+    this.number = options.number;
+    const child = startChildServer(options.environment, options.onLine);
+    this.signal = child.signal;
+    let onStarted = (): void => {};
+    this.started = new Promise((resolve) => {
+      onStarted = resolve;
+    });
+    this.ended = child.ended.then((how) => {
+      this.hasEndedWell = how === 'exit code 0' || (how === 'SIGTERM' && this.phase === 'starting');
+      if (this.phase === 'starting' && this.departure === undefined) {
+        this.failure ??= { code: 'node-failed', message: `it ended before it had started (${how})` };
+      }
+      this.phase = 'ended';
+      onStarted();
+      return how;
+    });
+    const report = (said: NodeReport): void => {
+      if (said.kind === 'failed') this.failure = { code: said.code ?? 'node-failed', message: said.message };
+      else if (said.kind === 'departed') this.departure = said;
+      else if (said.kind === 'started' || said.kind === 'serving') {
+        if (this.phase !== 'serving') this.phase = said.kind;
+        onStarted();
+        if (said.kind === 'serving') options.onServing();
+      }
+    };
+    const { assignment, drain, shareScript } = options;
+    this.calls = new RemoteCalls(child.line, { assignment, report, drain, shareScript } satisfies SupervisorCalls);
+  }
+}

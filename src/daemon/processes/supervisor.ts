@@ -1,0 +1,307 @@
+import { newNodeUuid, UUID_BYTES } from '@memdb/protocol';
+import type { Address } from '../../config/address.js';
+import type { MemDbConfig } from '../../config/config.js';
+import type { LoadedConfig } from '../../config/load-config.js';
+import { furtherParts, partOf, removePart } from '../../platform/disk/data-parts.js';
+import { TcpListener } from '../../platform/network/tcp-listener.js';
+import { onSignals } from '../../platform/process/own-process.js';
+import type { HandedSocket } from '../../platform/process/remote-calls.js';
+import { SystemRandom } from '../../platform/process/system-random.js';
+import { tellReady } from '../../platform/service-manager.js';
+import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
+import { readIdentity } from '../../storage/recovery/identity-file.js';
+import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
+import type { CliIo } from '../../terminal/cli-io.js';
+import { RestartPause } from '../../terminal/restart-pause.js';
+import type { StopRequest } from '../../terminal/stop-request.js';
+import { loadNodeTls } from '../node-tls.js';
+import { planReload, tryReload } from '../reload.js';
+import { onStopSignals, serveHealth } from '../server-controls.js';
+import { listenError } from '../start-error.js';
+import { followTls } from '../tls-files.js';
+import { type Assignment, configOfProcess } from './assignment.js';
+import { inTime, serverHealth } from './server-health.js';
+import { SupervisedProcess } from './supervised-process.js';
+
+/** True if several processes are configured, or if further ones from an earlier run have data to hand over. */
+export function needsSupervisor({ node, storage }: MemDbConfig): boolean {
+  return node.processes > 1 || (storage.durability !== 'none' && furtherParts(node.dataDir).length > 0);
+}
+
+/**
+ * Runs the processes of one server (docs/design/owners.md#servers). It starts them, restarts those that die, and owns
+ * the ports that they share. It holds no data, and no request passes through it.
+ */
+export class Supervisor {
+  readonly #load: () => LoadedConfig;
+  readonly #io: CliIo;
+  readonly #telemetry: JsonTelemetry;
+  readonly #stop: StopRequest;
+  readonly #warnings: readonly string[];
+  /** The numbers of the processes whose data directory had a node identity before this start. */
+  readonly #known: readonly number[];
+  /** The UUID of one of those nodes, or a new one. New nodes copy the part of it that identifies the server. */
+  readonly #sibling: string;
+  /** The current run of each process, by its number. */
+  readonly #processes: Map<number, SupervisedProcess> = new Map();
+  /** One promise for each group of processes; it resolves when the group has ended for good. */
+  readonly #kept: Promise<void>[] = [];
+  #config: MemDbConfig;
+  #phase: 'starting' | 'running' | 'stopping' = 'starting';
+  #redis: TcpListener | undefined;
+  #connections = 0;
+  #hasServed = false;
+
+  constructor(loaded: LoadedConfig, load: () => LoadedConfig, io: CliIo) {
+    const { node, storage, log } = loaded.config;
+    this.#load = load;
+    this.#io = io;
+    this.#config = loaded.config;
+    this.#warnings = loaded.warnings;
+    this.#telemetry = new JsonTelemetry({ level: log.level, format: log.format });
+    const parts = storage.durability === 'none' ? [] : [1, ...furtherParts(node.dataDir)];
+    const uuids = parts.map((number) => this.#uuidOf(number));
+    this.#known = parts.filter((_, at) => uuids[at] !== undefined);
+    this.#sibling = uuids.find((uuid) => uuid !== undefined) ?? freshUuid();
+    onSignals(['SIGHUP'], () => this.#reload());
+    this.#stop = onStopSignals(
+      (cause) => this.#stopAll(cause),
+      () => this.#signalAll('SIGKILL'),
+    );
+  }
+
+  /** Resolves when all processes have ended for good. Throws if one of them cannot start. */
+  async run(): Promise<ExitCode> {
+    try {
+      await this.#start();
+    } catch (error) {
+      this.#stop.request();
+      throw error;
+    } finally {
+      await Promise.all(this.#kept);
+      this.#telemetry.flush();
+    }
+    const ends = [...this.#processes.values()];
+    // Processes that departed before a stop were logged then, and do not affect the exit code.
+    const counted = this.#phase === 'stopping' ? ends.filter(({ departure }) => departure === undefined) : ends;
+    const isWell = counted.every(({ hasEndedWell }) => hasEndedWell);
+    this.#telemetry.log(isWell ? 'info' : 'error', 'stopped', { message: 'all processes have ended' });
+    this.#telemetry.flush();
+    return isWell ? ExitCode.done : ExitCode.failed;
+  }
+
+  async #start(): Promise<void> {
+    const { node, storage, redis } = this.#config;
+    await this.#listenHttp();
+    const configured = Array.from({ length: node.processes }, (_, index) => index + 1);
+    // Without a log, a process restarts as a new node. The others could not refill it, nor admit it without the first
+    // process, so all restart together.
+    if (storage.durability === 'none') await this.#keep([configured]);
+    else {
+      // New nodes are created only after the existing ones have shown that the directory is not locked and that the
+      // server is still part of the cluster.
+      await this.#keep([...new Set([1, ...this.#known])].map((number) => [number]));
+      const added = configured.filter((number) => !this.#processes.has(number));
+      if (this.#processes.get(1)?.departure === undefined) await this.#keep(added.map((number) => [number]));
+    }
+    if (this.#phase !== 'starting') return;
+    if (redis.listen !== undefined) await this.#listenRedis(redis.listen);
+    if (this.#isStopping()) return;
+    this.#phase = 'running';
+    tellReady();
+    this.#announceServing();
+  }
+
+  /** Starts groups of processes that die together, and keeps them running. Resolves when all have started. */
+  async #keep(groups: readonly (readonly number[])[]): Promise<void> {
+    if (this.#isStopping()) return;
+    const first = groups.map((group) => group.map((number) => this.#launch(number)));
+    this.#kept.push(...first.map((group) => this.#keepRunning(group)));
+    const starts = first.flat().map(async (each) => {
+      await each.started;
+      const { failure, number } = each;
+      if (failure === undefined || this.#isStopping()) return;
+      // The process has not asked to join. If its folder stayed, it would be started even with fewer configured.
+      if (failure.code === 'cannot-listen' && !this.#known.includes(number)) this.#removePart(number);
+      const where = failure.code === 'log-damaged' ? ` (${partOf(this.#config.node.dataDir, number)})` : '';
+      throw new CliError(failure.code, ExitCode.failed, `process ${number}${where}: ${failure.message}`);
+    });
+    await Promise.all(starts);
+  }
+
+  async #keepRunning(first: readonly SupervisedProcess[]): Promise<void> {
+    const pause = new RestartPause();
+    for (let group = first; ; ) {
+      const dead = await this.#endOf(group);
+      if (dead === undefined || this.#isStopping() || (group === first && dead.failure !== undefined)) return;
+      const why = dead.failure?.message ?? dead.departure?.message ?? `it ended (${await dead.ended})`;
+      const paused = pause.wait((pauseMs) => {
+        const message = `${why}; ${group.length > 1 ? 'all processes are' : 'it is'} started again in ${pauseMs / 1000} s`;
+        this.#telemetry.log('error', 'process-died', { process: dead.number, pauseMs, message });
+      });
+      await Promise.race([paused, this.#stop.requested]);
+      if (this.#isStopping()) return;
+      const again = group.filter((each) => each === dead || each.departure === undefined);
+      group = again.map(({ number }) => this.#launch(number));
+    }
+  }
+
+  /** Waits until a whole group has ended. If a process dies, stops the others and returns that process. */
+  async #endOf(group: readonly SupervisedProcess[]): Promise<SupervisedProcess | undefined> {
+    let dead: SupervisedProcess | undefined;
+    const ends = group.map(async (each) => {
+      await each.ended;
+      if (each.departure !== undefined && !this.#makesWay(each)) this.#announceServing();
+      else if (dead === undefined && !this.#isStopping()) {
+        dead = each;
+        for (const other of group) other.signal('SIGTERM');
+      }
+    });
+    await Promise.all(ends);
+    return dead;
+  }
+
+  #launch(number: number): SupervisedProcess {
+    const launched = new SupervisedProcess({
+      number,
+      environment: this.#io.environment,
+      assignment: () => this.#assignment(number),
+      drain: () => {
+        this.#stopAll('an administrator asked');
+        this.#stop.request();
+      },
+      shareScript: async (source) => {
+        const others = this.#running().filter((each) => each !== launched);
+        await Promise.all(others.map(({ calls }) => inTime(calls.call('addScript', source))));
+      },
+      onLine: (line) => this.#telemetry.pass(line),
+      onServing: () => this.#announceServing(),
+    });
+    this.#processes.set(number, launched);
+    return launched;
+  }
+
+  #assignment(process: number): Assignment {
+    const config = this.#config;
+    const part = { sibling: this.#sibling, process, processes: config.node.processes };
+    return { config: configOfProcess(config, process, this.#known), part, warnings: this.#warnings };
+  }
+
+  /**
+   * Removes the folder of a process that has left the cluster. Returns true if a new process must replace it, which
+   * happens when `node.processes` was raised again while it was leaving.
+   */
+  #makesWay({ number, departure }: SupervisedProcess): boolean {
+    if (departure?.isEmpty !== true || !this.#removePart(number)) return false;
+    return departure.isOrderly && departure.serverStays && number <= this.#config.node.processes;
+  }
+
+  /** Returns false if the folder stays. That of process 1 always stays, so that a server that left cannot rejoin. */
+  #removePart(process: number): boolean {
+    const { node, storage } = this.#config;
+    if (process === 1 || storage.durability === 'none') return false;
+    const directory = partOf(node.dataDir, process);
+    try {
+      removePart(node.dataDir, process);
+      this.#telemetry.log('info', 'part-removed', { process, directory });
+      return true;
+    } catch (error) {
+      const message = `${directory} holds no data any more; remove it by hand (${String(error)})`;
+      this.#telemetry.log('warn', 'part-kept', { process, message });
+      return false;
+    }
+  }
+
+  #announceServing(): void {
+    const members = this.#members();
+    const isServing = members.length > 0 && members.every(({ phase }) => phase === 'serving');
+    if (this.#hasServed || this.#phase !== 'running' || !isServing) return;
+    this.#hasServed = true;
+    this.#telemetry.log('info', 'serving', { processes: members.length });
+  }
+
+  #reload(): void {
+    tryReload(this.#telemetry, 'SIGHUP', () => {
+      const plan = planReload(this.#config, this.#load().config);
+      this.#config = plan.config;
+      this.#telemetry.setLevel(plan.config.log.level);
+      for (const { number, calls } of this.#members()) void calls.call('reload', this.#assignment(number));
+      return plan;
+    });
+  }
+
+  #stopAll(cause: string): void {
+    if (this.#isStopping()) return;
+    this.#phase = 'stopping';
+    if (cause !== 'internal') this.#telemetry.log('info', 'stopping', { message: `${cause}: ending all processes` });
+    this.#redis?.close();
+    // Processes forward Redis commands to each other, so none may end while another still waits for an answer.
+    const finished = this.#running().map(({ calls }) => inTime(calls.call('finishRedis', undefined)));
+    void Promise.all(finished).then(() => this.#signalAll('SIGTERM'));
+  }
+
+  #signalAll(name: 'SIGTERM' | 'SIGKILL'): void {
+    for (const each of this.#processes.values()) each.signal(name);
+  }
+
+  async #listenHttp(): Promise<void> {
+    const { http } = this.#config.node;
+    if (http === undefined) return;
+    const health = serverHealth({
+      processes: () => this.#members(),
+      reason: () => (this.#phase === 'running' ? undefined : `the server is ${this.#phase}`),
+      isFresh: this.#known.length === 0,
+    });
+    const tls = loadNodeTls(this.#config, this.#io);
+    if (tls?.acceptsPlain === false) followTls(tls.credentials, tls.files, this.#io, this.#telemetry);
+    await serveHealth(http, health, tls, '--http');
+  }
+
+  #listenRedis(address: Address): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#redis = new TcpListener(address, {
+        accepted: (socket) => this.#handOver(socket),
+        acceptFailed: ({ message }) => this.#telemetry.log('warn', 'accept-failed', { message }),
+        ready: (error) => (error === undefined ? resolve() : reject(listenError(address, 'redis.listen', error))),
+      });
+    });
+  }
+
+  /** Round robin. A process that is not serving yet, or is leaving, gets connections only if no other can. */
+  #handOver(socket: HandedSocket): void {
+    const running = this.#running();
+    const serving = running.filter(({ number, phase }) => phase === 'serving' && number <= this.#config.node.processes);
+    const takers = serving.length > 0 ? serving : running;
+    if (takers.length === 0) socket.destroy();
+    else void takers[this.#connections++ % takers.length].calls.call('accept', undefined, socket);
+  }
+
+  /** The processes that are members of the cluster or are joining. */
+  #members(): SupervisedProcess[] {
+    const members = [...this.#processes.values()].filter(({ departure }) => departure === undefined);
+    return members.sort((a, b) => a.number - b.number);
+  }
+
+  #running(): SupervisedProcess[] {
+    return this.#members().filter(({ phase }) => phase === 'started' || phase === 'serving');
+  }
+
+  #isStopping(): boolean {
+    return this.#phase === 'stopping';
+  }
+
+  #uuidOf(process: number): string | undefined {
+    const directory = partOf(this.#config.node.dataDir, process);
+    try {
+      return readIdentity(this.#io.openDirectory(directory))?.uuid;
+    } catch (error) {
+      throw new CliError('node-failed', ExitCode.failed, `${directory}: ${messageOf(error)}`, error);
+    }
+  }
+}
+
+function freshUuid(): string {
+  const random = new Uint8Array(UUID_BYTES);
+  new SystemRandom().fill(random);
+  return newNodeUuid(random);
+}

@@ -1,0 +1,60 @@
+import type { MemDbConfig } from '../config/config.js';
+import { changedKeys } from '../config/print-config.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import { messageOf } from '../terminal/cli-error.js';
+
+/** What a reload changes: the configuration in force afterwards, and the settings that wait for a restart. */
+export interface ReloadPlan {
+  readonly config: MemDbConfig;
+  readonly applied: readonly string[];
+  readonly needRestart: readonly string[];
+}
+
+const reloadable = /^(limits\..+|log\.level|auth\.keys_file)$/;
+
+/** Splits the difference between the configuration in force and a newly read one. */
+export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPlan {
+  const changed = changedKeys(current, wanted);
+  return {
+    config: {
+      ...current,
+      auth: wanted.auth,
+      limits: wanted.limits,
+      log: { ...current.log, level: wanted.log.level },
+    },
+    applied: changed.filter((name) => reloadable.test(name)),
+    needRestart: changed.filter((name) => !reloadable.test(name)),
+  };
+}
+
+const managerReloadable = /^(log\.level|auth\.keys_file|manager\.(data_)?token_file)$/;
+/** A manager often shares its file with a node, whose other settings do not concern it. */
+const readByManager = /^(manager\..+|log\..+|auth\..+|tls\..+|cluster\.(name|seeds)|limits\.max_value)$/;
+
+/** Like `planReload`, for a manager. */
+export function planManagerReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPlan {
+  const changed = changedKeys(current, wanted).filter((name) => readByManager.test(name));
+  const { tokenFile, dataTokenFile } = wanted.manager;
+  return {
+    config: {
+      ...current,
+      auth: wanted.auth,
+      manager: { ...current.manager, tokenFile, dataTokenFile },
+      log: { ...current.log, level: wanted.log.level },
+    },
+    applied: changed.filter((name) => managerReloadable.test(name)),
+    needRestart: changed.filter((name) => !managerReloadable.test(name)),
+  };
+}
+
+/** Runs `reload` and logs the settings that need a restart. An error is logged, and the server goes on as it was. */
+export function tryReload(telemetry: Telemetry, cause: string, reload: () => ReloadPlan): void {
+  try {
+    const settings = reload().needRestart.join(', ');
+    if (settings === '') return;
+    const message = `changed, but only a restart applies it: ${settings}`;
+    telemetry.log('warn', 'reload-needs-restart', { message, settings });
+  } catch (error) {
+    telemetry.log('error', 'reload-failed', { cause, message: `nothing was changed: ${messageOf(error)}` });
+  }
+}

@@ -1,0 +1,126 @@
+import { type Manager, type ManagerAccess, startManager } from '@memdb/clustermanager';
+import { formatAddress, isLoopback } from '../config/address.js';
+import type { MemDbConfig } from '../config/config.js';
+import type { LoadedConfig } from '../config/load-config.js';
+import type { TlsCredentials } from '../platform/network/tls-credentials.js';
+import { openParentChannel, type ParentChannel } from '../platform/process/parent-channel.js';
+import { SystemRandom } from '../platform/process/system-random.js';
+import { SystemTimers } from '../platform/process/system-time.js';
+import { systemLua } from '../platform/script-thread.js';
+import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
+import { ScriptLibrary } from '../redis/lua/script-library.js';
+import type { ProcessContext } from '../terminal/cli-io.js';
+import { ExitCode } from '../terminal/cli-error.js';
+import { describeFailure } from '../terminal/failure.js';
+import { StopRequest } from '../terminal/stop-request.js';
+import { HttpCommands } from './http-commands.js';
+import { AccessFiles } from './manager-access.js';
+import { isListenFailure, listenError } from './start-error.js';
+import { followTls, loadTls, type TlsFiles } from './tls-files.js';
+
+export interface RunManagerOptions {
+  readonly load: () => LoadedConfig;
+  /** Started by `memdb dev`: report to it, and end when it ends. */
+  readonly withParent: boolean;
+  readonly context: ProcessContext;
+}
+
+/** Runs the manager until it is asked to stop. Throws if it cannot start. */
+export async function runManager({ load, withParent, context }: RunManagerOptions): Promise<ExitCode> {
+  const parent = withParent ? openParentChannel() : undefined;
+  try {
+    const { config, warnings } = load();
+    const telemetry = new JsonTelemetry({ level: config.log.level, format: config.log.format });
+    for (const message of warnings) telemetry.log('warn', 'config-warning', { message });
+    const files: TlsFiles | undefined = config.manager.tls && { section: 'manager', ...config.manager.tls };
+    const credentials = files && loadTls(files, context.io);
+    const accessFiles = new AccessFiles({ config, load, io: context.io, telemetry });
+    const manager = await start(config, accessFiles.access, credentials, telemetry, context, parent);
+    accessFiles.follow((access) => manager.setAccess(access));
+    credentials?.onReplaced((renewed) => manager.setTls(renewed));
+    if (files && credentials) followTls(credentials, files, context.io, telemetry);
+    return await untilStopped(manager, telemetry, parent);
+  } catch (error) {
+    parent?.send({ kind: 'failed', message: describeFailure(error, context).message });
+    parent?.close();
+    throw error;
+  }
+}
+
+async function start(
+  config: MemDbConfig,
+  access: ManagerAccess,
+  credentials: TlsCredentials | undefined,
+  telemetry: JsonTelemetry,
+  { io, version }: ProcessContext,
+  parent: ParentChannel | undefined,
+): Promise<Manager> {
+  const { manager, cluster, node, tls, limits } = config;
+  for (const address of [manager.listen, manager.grpcListen]) {
+    if (address === undefined || credentials !== undefined || isLoopback(address.host)) continue;
+    const secret = address === manager.listen ? 'the admin key' : 'tokens and data';
+    telemetry.log('warn', 'not-encrypted', {
+      message: `${formatAddress(address)} is reachable from other machines and ${secret} would cross the network in clear: set manager.cert_file and manager.key_file`,
+    });
+  }
+  const scripts = new ScriptLibrary({
+    lua: systemLua(),
+    timers: new SystemTimers(),
+    random: new SystemRandom(),
+    telemetry,
+  });
+  try {
+    const started = await startManager({
+      clusterName: cluster.name,
+      version,
+      seeds: cluster.seeds.length > 0 ? cluster.seeds : [node.advertise],
+      ...access,
+      listen: manager.listen,
+      grpcListen: manager.grpcListen,
+      valueBytesMax: limits.valueBytesMax,
+      commands: (db, keyCount) => new HttpCommands(db, { nowMs: () => io.nowMs(), scripts, keyCount }),
+      sessionMs: manager.sessionMs,
+      corsOrigins: manager.corsOrigins,
+      tls: credentials?.server,
+      nodeTls: nodesSpeakTls(config) ? { caFile: tls.caFile } : undefined,
+      telemetry,
+    });
+    const url = `${credentials === undefined ? 'http' : 'https'}://${formatAddress(started.address)}`;
+    const grpc = started.grpcAddress && formatAddress(started.grpcAddress);
+    telemetry.log('info', 'listening', { url, grpc });
+    parent?.send({ kind: 'listening', url });
+    void started.connected.then(() => parent?.send({ kind: 'connected' }));
+    return started;
+  } catch (error) {
+    if (!isListenFailure(error)) throw error;
+    const { grpcListen } = manager;
+    const isGrpc = grpcListen !== undefined && (error as { readonly port?: number }).port === grpcListen.port;
+    const flag = parent !== undefined ? 'memdb dev --manager-port' : isGrpc ? 'manager.grpc_listen' : '--listen';
+    throw listenError(isGrpc ? grpcListen : manager.listen, flag, error);
+  }
+}
+
+/** True if the configuration names a certificate or a CA, and plain connections are refused. */
+function nodesSpeakTls({ tls }: MemDbConfig): boolean {
+  return (tls.certFile !== undefined || tls.caFile !== undefined) && tls.plain === 'refused';
+}
+
+async function untilStopped(
+  manager: Manager,
+  telemetry: JsonTelemetry,
+  parent: ParentChannel | undefined,
+): Promise<ExitCode> {
+  const stop = new StopRequest(['SIGTERM', 'SIGINT']);
+  stop.onAgain(() => {
+    telemetry.log('warn', 'stopped-at-once', { message: 'told again to end: not waiting for the rest' });
+    telemetry.flush();
+    process.exit(ExitCode.failed);
+  });
+  parent?.onGone(() => stop.request());
+  const cause = await stop.requested;
+  telemetry.log('info', 'stopping', { message: cause });
+  await manager.close();
+  stop.close();
+  telemetry.flush();
+  return ExitCode.done;
+}

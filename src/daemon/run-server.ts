@@ -1,0 +1,41 @@
+import type { LoadedConfig } from '../config/load-config.js';
+import { openParentChannel } from '../platform/process/parent-channel.js';
+import type { ProcessContext } from '../terminal/cli-io.js';
+import type { ExitCode } from '../terminal/cli-error.js';
+import { describeFailure } from '../terminal/failure.js';
+import { runProcess } from './processes/run-process.js';
+import { needsSupervisor, Supervisor } from './processes/supervisor.js';
+import { ServerProcess } from './server-process.js';
+
+export interface RunServerOptions {
+  /** Reads the configuration; called again for each reload. */
+  readonly load: () => LoadedConfig;
+  /** Started by `memdb dev`: report to it, and end when it ends. */
+  readonly withParent: boolean;
+  /** Started by the supervisor of a server, which supplies the configuration. */
+  readonly isSupervised: boolean;
+  readonly context: ProcessContext;
+}
+
+/** Runs a server until it is asked to stop. Throws if it cannot start. */
+export async function runServer(options: RunServerOptions): Promise<ExitCode> {
+  if (options.isSupervised) return await runProcess(options.context);
+  const parent = options.withParent ? openParentChannel() : undefined;
+  try {
+    const loaded = options.load();
+    if (needsSupervisor(loaded.config)) return await new Supervisor(loaded, options.load, options.context.io).run();
+    const server = new ServerProcess({
+      loaded,
+      load: options.load,
+      io: options.context.io,
+      parent,
+      version: options.context.version,
+    });
+    await server.start();
+    return await server.ended;
+  } catch (error) {
+    parent?.send({ kind: 'failed', message: describeFailure(error, options.context).message });
+    parent?.close();
+    throw error;
+  }
+}

@@ -1,0 +1,28 @@
+/** How operators reach a `memdb server`, be it one node or a supervisor: by signals and on the http port. */
+import type { Address } from '../config/address.js';
+import { type HealthCallbacks, HttpHealth } from '../platform/network/http-health.js';
+import { type StopCause, StopRequest } from '../terminal/stop-request.js';
+import type { NodeTls } from './node-tls.js';
+import { listenError } from './start-error.js';
+
+/** The first SIGTERM or SIGINT calls `stop`, a later one `stopNow`. SIGHUP is left to the reload. */
+export function onStopSignals(stop: (cause: StopCause) => void, stopNow: () => void): StopRequest {
+  const request = new StopRequest(['SIGTERM', 'SIGINT']);
+  void request.requested.then(stop);
+  request.onAgain(stopNow);
+  return request;
+}
+
+/** Serves `/livez`, `/readyz` and `/metrics`, over HTTPS if TLS is required. `flag` is named if listening fails. */
+export async function serveHealth(
+  address: Address,
+  health: HealthCallbacks,
+  tls: NodeTls | undefined,
+  flag: string,
+): Promise<HttpHealth> {
+  const http = new HttpHealth(health, tls?.acceptsPlain === false ? tls.credentials : undefined);
+  await http.listen(address).catch((error: unknown) => {
+    throw listenError(address, flag, error);
+  });
+  return http;
+}

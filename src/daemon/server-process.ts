@@ -1,0 +1,339 @@
+import { MemDbError, type ServerPart, siblingsOf } from '@memdb/protocol';
+import { formatAddress } from '../config/address.js';
+import type { ConfiguredLogLevel, MemDbConfig } from '../config/config.js';
+import type { KeyRing, SharedKey } from '../config/key-ring.js';
+import type { LoadedConfig } from '../config/load-config.js';
+import type { Departure } from '../node/departure.js';
+import { ListenFailure } from '../node/listen-failure.js';
+import { createNode, type Node } from '../node/node.js';
+import { partOf } from '../platform/disk/data-parts.js';
+import { FileDisk } from '../platform/disk/file-disk.js';
+import { watchForChange } from '../platform/disk/file-watch.js';
+import { clientsPossible, descriptorsMax } from '../platform/network/descriptor-limit.js';
+import type { HttpHealth } from '../platform/network/http-health.js';
+import type { ListenTcp } from '../platform/network/tcp-listener.js';
+import { isFirstProcess, OwnProcess, onSignals } from '../platform/process/own-process.js';
+import type { ParentChannel } from '../platform/process/parent-channel.js';
+import { sourceStack } from '../platform/process/source-stack.js';
+import { SystemKeyAgreement, SystemRandom } from '../platform/process/system-random.js';
+import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
+import { systemLua } from '../platform/script-thread.js';
+import { tellReady } from '../platform/service-manager.js';
+import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
+import type { LogLevel } from '../ports/telemetry.js';
+import { StorageError } from '../storage/log/storage-error.js';
+import { ExitCode } from '../terminal/cli-error.js';
+import type { CliIo } from '../terminal/cli-io.js';
+import { loadKeys } from './load-keys.js';
+import { loadNodeTls, type NodeTls, warningAboutOpen } from './node-tls.js';
+import { makeTransports } from './node-transports.js';
+import type { ProcessHealth } from './processes/assignment.js';
+import { planReload, tryReload } from './reload.js';
+import { onStopSignals, serveHealth } from './server-controls.js';
+import { damageError, listenError } from './start-error.js';
+import { followTls } from './tls-files.js';
+
+/** How often a starting node is asked whether it serves yet. */
+const readyPollMs = 10;
+/** A waiting reason in which only numbers change, such as a count of partitions, is logged at most this often. */
+const waitingLogMs = 2000;
+const reserveDelayMs = 5000;
+/** Time that a drain gets on top of the request timeout, to close connections and sync. */
+const drainGraceMs = 10_000;
+
+export interface ServerProcessOptions {
+  readonly loaded: Pick<LoadedConfig, 'config' | 'warnings'>;
+  /** Reads the configuration again, for a reload. Throws `ConfigError`. */
+  readonly load: () => Pick<LoadedConfig, 'config'>;
+  readonly io: CliIo;
+  readonly parent: ParentChannel | undefined;
+  /** The version of memdb. */
+  readonly version: string;
+  /** Set if this is one of several processes of a server. The supervisor then owns the http and Redis ports. */
+  readonly supervised?: {
+    readonly part: ServerPart;
+    readonly listenRedis: ListenTcp;
+    readonly shareScript: (source: Uint8Array) => Promise<void>;
+    /** Drains the whole server. */
+    readonly drain: () => void;
+  };
+}
+
+/** Runs one node in this process: supplies the real ports, and handles signals, reloads and the exit. */
+export class ServerProcess {
+  /** Resolves with the exit code once the node has ended in order. */
+  readonly ended: Promise<ExitCode>;
+  readonly #options: ServerProcessOptions;
+  readonly #clock: SystemClock = new SystemClock();
+  readonly #timers: SystemTimers = new SystemTimers();
+  readonly #keys: KeyRing;
+  readonly #telemetry: JsonTelemetry;
+  readonly #node: Node;
+  readonly #disk: FileDisk | undefined;
+  readonly #tls: NodeTls | undefined;
+  #config: MemDbConfig;
+  #http: HttpHealth | undefined;
+  #resolveEnded: (code: ExitCode) => void = () => {};
+  #unwatchKeys: () => void = () => {};
+  /** When each waiting reason was last logged, by its text without numbers. */
+  readonly #waitingLoggedMs: Map<string, number> = new Map();
+  #started = false;
+  /** A reload was asked for while the node started. */
+  #reloadWaits = false;
+  #stopping = false;
+  /** The log level of the cluster-wide settings, which overrides the configured one. */
+  #agreedLevel: ConfiguredLogLevel | undefined;
+
+  /** Reads the keys and assembles the node. Throws `ConfigError`. */
+  constructor(options: ServerProcessOptions) {
+    this.#options = options;
+    onSignals(['SIGHUP'], () => this.reload('SIGHUP'));
+    // Until the node has started, the default action of a signal ends it, even while it reads its log. Process 1 of a
+    // container has no default action, so it needs the handlers now.
+    if (isFirstProcess()) this.#listenToStops();
+    this.ended = new Promise((resolve) => {
+      this.#resolveEnded = resolve;
+    });
+    const { loaded, supervised } = options;
+    this.#config = withinDescriptors(loaded.config);
+    const { storage, node, auth, log, redis } = loaded.config;
+    const keys = loadKeys(auth.keysFile, options.io);
+    this.#keys = keys.ring;
+    const tls = loadNodeTls(loaded.config, options.io);
+    this.#tls = tls;
+    const telemetry = new JsonTelemetry({ ...log, ...(supervised && { base: { process: supervised.part.process } }) });
+    this.#telemetry = telemetry;
+    const warnings = [...loaded.warnings, ...keys.warnings, ...(tls?.warnings ?? [])];
+    const { connectionsMax } = loaded.config.limits;
+    if (connectionsMax > this.#config.limits.connectionsMax) {
+      warnings.push(
+        `limits.max_connections is ${connectionsMax}, and ${this.#config.limits.connectionsMax} is in force: this process may open ${descriptorsMax} files and connections; raise that (LimitNOFILE of systemd, ulimit -n)`,
+      );
+    }
+    for (const message of warnings) this.#warn('config-warning', message);
+    this.#disk =
+      storage.durability === 'none' ? undefined : new FileDisk(partOf(node.dataDir, supervised?.part.process ?? 1));
+    const transports = makeTransports(tls, telemetry, () => this.#clock.wallMs(), supervised?.listenRedis);
+    const clientKeys = (): readonly SharedKey[] => this.#keys.all('client');
+    this.#node = createNode({
+      clock: this.#clock,
+      timers: this.#timers,
+      random: new SystemRandom(),
+      keyAgreement: new SystemKeyAgreement(),
+      disk: this.#disk,
+      transport: transports.nodes,
+      telemetry,
+      config: this.#config,
+      keys: this.#keys,
+      onFatal: (error) => this.#fatal(error),
+      onDeparted: (departure) => this.#depart(departure),
+      onAgreed: ({ logLevel }) => {
+        this.#agreedLevel = logLevel;
+        telemetry.setLevel(logLevel ?? this.#config.log.level);
+      },
+      redis: redis.listen && {
+        listen: redis.listen,
+        transport: transports.redis,
+        clientKeys,
+        lua: systemLua(),
+        shareScript: supervised?.shareScript,
+      },
+      part: supervised?.part,
+      process: new OwnProcess(
+        options.version,
+        telemetry,
+        supervised?.drain ?? (() => this.stop('an administrator asked')),
+      ),
+    });
+  }
+
+  get health(): ProcessHealth {
+    const { topology, uuid, membership } = this.#node;
+    const server = siblingsOf(topology?.nodes ?? [], uuid);
+    const standing = server.find((node) => node.uuid === uuid)?.standing ?? 'joining';
+    // A process that lost its data comes back as a new node, and its old node shows as unreachable.
+    const away = server.find((node) => node.standing === 'member' && membership?.reachable(node.number) === false);
+    const missed = away && `node ${away.number} (${away.address}) of this server cannot be reached`;
+    return { reason: this.#node.ready() ?? missed, isJoining: standing === 'joining' };
+  }
+
+  /** Resolves when all Redis connections are answered and closed. */
+  finishRedis(): Promise<void> {
+    const { redis } = this.#node;
+    return new Promise((resolve) => (redis === undefined ? resolve() : redis.finish(resolve)));
+  }
+
+  metricsText(): Promise<string> {
+    return this.#telemetry.metricsText();
+  }
+
+  addScript(source: Uint8Array): void {
+    this.#node.redis?.addScript(source);
+  }
+
+  /** Resolves once connections are accepted; the cluster may form later. Rejects with advice for the operator. */
+  async start(): Promise<void> {
+    process.on('uncaughtException', (error) => this.#fatal(error));
+    this.#options.parent?.onGone(() => this.stop('the parent process ended'));
+    const warning = warningAboutOpen(this.#config, this.#tls);
+    if (warning !== undefined) this.#warn('not-encrypted', warning);
+    await this.#listenHttp();
+    try {
+      await new Promise<void>((resolve, reject) => {
+        this.#node.start((error) => (error === undefined ? resolve() : reject(error)));
+      });
+    } catch (error) {
+      await this.#http?.close();
+      this.#telemetry.flush();
+      if (error instanceof StorageError && error.code === 'corrupt') throw damageError(error, this.#config);
+      if (!(error instanceof ListenFailure)) throw error;
+      const { setting, address } = error;
+      throw listenError(address, this.#flag(setting === 'node.listen' ? '--listen' : setting), error);
+    }
+    this.#started = true;
+    tellReady();
+    if (!isFirstProcess()) this.#listenToStops();
+    this.#watchKeys();
+    if (this.#tls !== undefined) followTls(this.#tls.credentials, this.#tls.files, this.#options.io, this.#telemetry);
+    // Disk space is reserved late, so that the files of the log get theirs first.
+    this.#timers.start(reserveDelayMs, () => this.#disk?.keepReserve());
+    if (this.#reloadWaits) this.reload('SIGHUP');
+    this.#announceServing();
+  }
+
+  /** Drains, syncs, and exits with `code`. */
+  stop(cause: string, code: ExitCode = ExitCode.done): void {
+    if (this.#stopping) return;
+    this.#stopping = true;
+    if (!this.#started) {
+      this.#exit(code, 'info', 'stopped', `${cause}: the node had not started yet`);
+      return;
+    }
+    this.#telemetry.log('info', 'stopping', { message: `${cause}: finishing what was accepted` });
+    this.#unwatchKeys();
+    this.#timers.start(this.#config.limits.requestTimeoutMs + drainGraceMs, () => {
+      this.#exit(
+        ExitCode.failed,
+        'error',
+        'stop-stuck',
+        'the node did not finish in time; what was acknowledged is safe',
+      );
+    });
+    this.#node.drain((error) => {
+      if (error === undefined) this.#exit(code, 'info', 'stopped', 'everything accepted was answered and synced');
+      else this.#exit(ExitCode.failed, 'error', 'stop-failed', error.message);
+    });
+  }
+
+  /** Rereads configuration and keys, and applies what can change at run time. If they are invalid, nothing changes. */
+  reload(cause: string): void {
+    if (!this.#started) {
+      this.#reloadWaits = true;
+      return;
+    }
+    tryReload(this.#telemetry, cause, () => {
+      const plan = planReload(this.#config, withinDescriptors(this.#options.load().config));
+      const { config, applied } = plan;
+      const keys = loadKeys(config.auth.keysFile, this.#options.io);
+      this.#config = config;
+      this.#keys.replaceWith(keys.ring);
+      this.#telemetry.setLevel(this.#agreedLevel ?? config.log.level);
+      this.#node.reload(config);
+      this.#watchKeys();
+      for (const message of keys.warnings) this.#warn('config-warning', message);
+      this.#telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: keys.ring.describe() });
+      return plan;
+    });
+  }
+
+  /** Logs a warning about the configuration. All processes of a server share it, so only the first one logs. */
+  #warn(event: string, message: string): void {
+    if ((this.#options.supervised?.part.process ?? 1) === 1) this.#telemetry.log('warn', event, { message });
+  }
+
+  #listenToStops(): void {
+    onStopSignals(
+      (cause) => this.stop(cause),
+      () => this.#exit(ExitCode.failed, 'warn', 'stopped-at-once', 'told again to end: not waiting for the rest'),
+    );
+  }
+
+  async #listenHttp(): Promise<void> {
+    const { http } = this.#config.node;
+    if (http === undefined || this.#options.supervised !== undefined) return;
+    const health = { live: () => undefined, ready: () => this.#node.ready(), metrics: () => this.metricsText() };
+    this.#http = await serveHealth(http, health, this.#tls, this.#flag('--http'));
+  }
+
+  /** The flag to suggest for choosing another address. Under `memdb dev`, that is its `--port`. */
+  #flag(own: string): string {
+    const { parent, supervised } = this.#options;
+    return parent === undefined || supervised !== undefined ? own : 'memdb dev --port';
+  }
+
+  #watchKeys(): void {
+    this.#unwatchKeys();
+    this.#unwatchKeys = watchForChange(this.#config.auth.keysFile, () => this.reload('keys-file'));
+  }
+
+  /** Polls until the node serves and reports that once. Meanwhile reports what the node waits for. */
+  #announceServing(reasonBefore?: string): void {
+    if (this.#stopping) return;
+    const reason = this.#node.ready();
+    if (reason !== undefined) {
+      if (reason !== reasonBefore) {
+        this.#logWaiting(reason);
+        this.#options.parent?.send({ kind: 'waiting', reason });
+      }
+      this.#timers.start(readyPollMs, () => this.#announceServing(reason));
+      return;
+    }
+    const { uuid, number } = this.#node;
+    this.#telemetry.log('info', this.#options.supervised === undefined ? 'serving' : 'process-serving', {
+      node: uuid,
+      member: number,
+      address: formatAddress(this.#config.node.advertise),
+    });
+    this.#options.parent?.send({ kind: 'serving', id: uuid, number });
+  }
+
+  #logWaiting(message: string): void {
+    const subject = message.replaceAll(/\d+/g, '');
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - (this.#waitingLoggedMs.get(subject) ?? Number.NEGATIVE_INFINITY) < waitingLogMs) return;
+    this.#waitingLoggedMs.set(subject, nowMs);
+    this.#telemetry.log('info', 'waiting', { message });
+  }
+
+  /** A node that left in order exits with 0, and one that was removed with 1. */
+  #depart({ isOrderly, isEmpty, message }: Departure): void {
+    const { topology, uuid } = this.#node;
+    const serverStays = siblingsOf(topology?.nodes ?? [], uuid).some(({ standing }) => standing === 'member');
+    this.#options.parent?.send({ kind: 'departed', message, isOrderly, isEmpty, serverStays });
+    this.stop(message, isOrderly ? ExitCode.done : ExitCode.failed);
+  }
+
+  /** Exits at once, without a drain, because nothing more may be acknowledged. */
+  #fatal(error: Error): void {
+    // A MemDbError is no bug: the other nodes refused this one, and the message says what to do.
+    if (error instanceof MemDbError) this.#exit(ExitCode.failed, 'error', 'refused', error.message);
+    this.#telemetry.log('error', 'fatal', { message: error.message, stack: sourceStack(error.stack ?? '') });
+    this.#telemetry.flush();
+    process.exit(ExitCode.fatal);
+  }
+
+  #exit(code: ExitCode, level: LogLevel, event: string, message: string): void {
+    this.#telemetry.log(level, event, { message });
+    this.#telemetry.flush();
+    // Worker threads and open connections must not keep a finished node alive.
+    if (code !== ExitCode.done) process.exit(code);
+    void Promise.resolve(this.#http?.close()).then(() => process.exit(code));
+    this.#resolveEnded(code);
+  }
+}
+
+/** Lowers `limits.max_connections` to what the file descriptor limits of the processes allow. */
+function withinDescriptors(config: MemDbConfig): MemDbConfig {
+  const connectionsMax = Math.min(config.limits.connectionsMax, clientsPossible * config.node.processes);
+  return { ...config, limits: { ...config.limits, connectionsMax } };
+}

@@ -1,0 +1,45 @@
+import type { Disk } from '../ports/disk.js';
+import type { CommandState } from './failure.js';
+
+/** What a command sees of the process it runs in. Tests pass their own. */
+export interface CliIo {
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** On a terminal, a value is followed by a newline and control characters are escaped. */
+  readonly outputIsTerminal: boolean;
+  /** The command runs in `memdb shell`, where every result ends with a newline. */
+  readonly isShell?: boolean;
+  /** The user can be asked questions. */
+  readonly inputIsTerminal: boolean;
+  /** The next line of standard input, without its end. */
+  readLine(): Promise<string>;
+  /**
+   * The lines of standard input. A terminal gets a prompt, history and completion: `complete` returns the candidates
+   * for the last word of a line, and that word.
+   */
+  readLines(prompt: string, complete: (line: string) => [string[], string]): AsyncIterable<string>;
+  writeOutput(data: string | Uint8Array): void;
+  /** The wall clock, Unix milliseconds. */
+  nowMs(): number;
+  pause(milliseconds: number): Promise<void>;
+  isDirectory(path: string): boolean;
+  /** The directory need not exist yet. */
+  openDirectory(path: string): Disk;
+  /** Resolves once the reader of standard output has taken what was written. */
+  outputDrained(): Promise<void>;
+  writeError(text: string): void;
+  /** Everything on standard input, up to `bytesMax`; more is an error. */
+  readInput(bytesMax: number): Promise<Uint8Array>;
+  /** A file of any size, piece by piece; `-` is standard input. Throws `CliError` when it cannot be read. */
+  readChunks(path: string): AsyncIterable<Uint8Array>;
+  /** The whole file. Throws `CliError` when it cannot be read. */
+  readFile(path: string): Uint8Array;
+  /** The whole file, or undefined when there is none. */
+  readFileIfExists(path: string): Uint8Array | undefined;
+}
+
+/** What the command line passes to a server or manager that it starts. */
+export interface ProcessContext extends CommandState {
+  readonly io: CliIo;
+  /** The version of memdb. */
+  readonly version: string;
+}

@@ -1,0 +1,136 @@
+import { MemDbError } from '@memdb/protocol';
+import { CommanderError } from 'commander';
+import { ConfigError, type ConfigProblem } from '../config/config-error.js';
+import { DiskError } from '../ports/disk.js';
+import { CliError, ExitCode, messageOf } from './cli-error.js';
+
+/** A failed command as scripts (fields) and people (message, hint) see it. */
+export interface Failure {
+  readonly code: string;
+  readonly message: string;
+  readonly exitCode: ExitCode;
+  /** Advice on what to do next. */
+  readonly hint?: string | undefined;
+  readonly outcome?: 'not-applied' | 'unknown';
+  readonly retryable?: boolean;
+  /** Number or address. */
+  readonly node?: string | number | undefined;
+  /** For a serial operation with an unknown outcome: the id to pass to `resolve`. */
+  readonly operationId?: string | undefined;
+  readonly problems?: readonly ConfigProblem[];
+}
+
+/** No node that could serve the request was reached, or the cluster could not serve it now. */
+const unreachableCodes: ReadonlySet<string> = new Set([
+  'unavailable',
+  'timeout',
+  'connection-lost',
+  'not-founded',
+  'shutting-down',
+]);
+
+const hints: Readonly<Record<string, string>> = {
+  'wrong-cluster': 'the URL names nodes of different clusters, or this node moved; check the addresses',
+  timeout: 'the cluster may be slow or cut off; try a longer --timeout',
+  'not-founded':
+    'start the other nodes; a new cluster needs all founders (the first entries of cluster.seeds). If most nodes are gone for good, memdb salvage saves what is left',
+};
+
+/** Where a command found its cluster: in `--url` or `MEMDB_URL`, in `./.memdb`, or in the files of an installed node. */
+export type ClusterOrigin = 'url' | 'dev' | 'node';
+
+/** The hints that depend on it: when nobody answers, when the key is refused, and when it has to be an admin key. */
+const hintsByOrigin: Readonly<Record<ClusterOrigin, Readonly<Record<'nobody' | 'key' | 'admin', string>>>> = {
+  url: {
+    nobody: 'is a cluster running there? Start its nodes, or check the hosts and ports in --url or MEMDB_URL',
+    key: 'check key id and secret in --url or MEMDB_URL against the keys file of the nodes',
+    admin:
+      'this command needs a key of role admin in --url or MEMDB_URL; `memdb dev` prints that of its cluster, others have it in the keys file of the nodes',
+  },
+  dev: {
+    nobody:
+      'the development cluster in ./.memdb does not answer: end `memdb dev` if it still runs, and start it again. The data stays',
+    key: 'another cluster runs on the ports of the one in ./.memdb: stop it, or start this one with another --port',
+    admin: 'another cluster runs on the ports of the one in ./.memdb: stop it, or start this one with another --port',
+  },
+  node: {
+    nobody:
+      "this is the cluster of this machine's node. Is the node running? `systemctl status memdb` says so, and `memdb server --print-config` shows its addresses. --url or MEMDB_URL names another cluster",
+    key: "the key is the first admin key in this machine's auth.keys_file; all nodes need the same keys file",
+    admin:
+      "this command needs a key of role admin, in this machine's auth.keys_file and in that of every other node; `memdb keygen --role admin` prints one to append",
+  },
+};
+
+const dashBefore = 'put -- before a value that begins with a dash, as in: memdb set KEY -- -x';
+
+/** How far a command got, which decides what an error means. */
+export interface CommandState {
+  /** Set once the cluster has answered. */
+  connected: boolean;
+  /** Set by commands that change data. An unanswered write has an unknown outcome; an unanswered read just failed. */
+  mayWrite: boolean;
+  /** Set once a part of the command's work may be done. It says so, and how to go on after a failure. */
+  partlyDone?: string;
+  /** Set by commands that need a key of role admin. */
+  needsAdmin: boolean;
+  /** Set before a command connects. */
+  origin?: ClusterOrigin;
+}
+
+/** Rewords a message of commander in plainer terms. */
+function usageText(message: string): string {
+  return message
+    .replace(/^error: /, '')
+    .replace(/^command-argument value ('.*') is invalid for argument '(\w+)'\./, '$2 cannot be $1.');
+}
+
+/** Turns anything thrown by a command into what is printed. Unexpected errors keep their message and exit with 1. */
+export function describeFailure(error: unknown, state: CommandState): Failure {
+  if (error instanceof CliError) return { code: error.code, message: error.message, exitCode: error.exitCode };
+  if (error instanceof MemDbError) return describeMemDbError(error, state);
+  if (error instanceof CommanderError) {
+    // Commander has printed the help, and gives no message.
+    const message = error.code === 'commander.help' ? 'name one of these commands' : usageText(error.message);
+    // All our options have two dashes, so this is a value, as in `memdb set key -x`.
+    const isValue = error.code === 'commander.unknownOption' && /'-[^-]/.test(message);
+    return { code: 'usage', message, exitCode: ExitCode.usage, hint: isValue ? dashBefore : undefined };
+  }
+  if (error instanceof ConfigError) {
+    return { code: 'config-invalid', message: error.message, exitCode: ExitCode.failed, problems: error.problems };
+  }
+  if (error instanceof DiskError) {
+    return { code: `disk-${error.kind}`, message: error.message, exitCode: ExitCode.failed };
+  }
+  return { code: 'failed', message: messageOf(error), exitCode: ExitCode.failed };
+}
+
+function describeMemDbError(error: MemDbError, state: CommandState): Failure {
+  const { code, message, outcome, retryable, operationId, node, cause } = error;
+  const { mayWrite, partlyDone } = state;
+  // If a node answered that it waits for the founders, that is a better hint than "unreachable".
+  const waits = cause instanceof MemDbError && cause.code === 'not-founded';
+  const hint = waits ? hints['not-founded'] : hintFor(code, state);
+  return {
+    code,
+    message,
+    exitCode: exitCodeOf(error, mayWrite),
+    hint: [partlyDone, hint].filter((text) => text !== undefined).join('; ') || undefined,
+    outcome: partlyDone !== undefined ? 'unknown' : mayWrite ? outcome : 'not-applied',
+    retryable,
+    operationId,
+    node: node || undefined,
+  };
+}
+
+function hintFor(code: string, { connected, needsAdmin, origin = 'url' }: CommandState): string | undefined {
+  const { nobody, key, admin } = hintsByOrigin[origin];
+  if (!connected && unreachableCodes.has(code)) return nobody;
+  if (code === 'authentication-failed') return needsAdmin ? admin : key;
+  return code === 'not-permitted' ? admin : hints[code];
+}
+
+function exitCodeOf(error: MemDbError, mayWrite: boolean): ExitCode {
+  if (mayWrite && error.outcome === 'unknown') return ExitCode.outcomeUnknown;
+  return unreachableCodes.has(error.code) ? ExitCode.unreachable : ExitCode.failed;
+}

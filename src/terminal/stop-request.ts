@@ -1,0 +1,59 @@
+import { onSignals, type ProcessSignal } from '../platform/process/own-process.js';
+import { SystemClock } from '../platform/process/system-time.js';
+
+/**
+ * Signals closer together than this count as one. Under `npm start`, Ctrl-C arrives twice: from the terminal, and
+ * forwarded by npm.
+ */
+const sameRequestMs = 500;
+
+/** What asked the process to end; `internal` is the process itself. */
+export type StopCause = ProcessSignal | 'internal';
+
+/**
+ * Waits for a request to stop: Ctrl-C, SIGTERM or a closed terminal. Until `close`, these signals do not end the
+ * process.
+ */
+export class StopRequest {
+  /** Resolves with the first request. */
+  readonly requested: Promise<StopCause>;
+  readonly #disconnect: () => void;
+  #resolve: (cause: StopCause) => void = () => {};
+  readonly #clock: SystemClock = new SystemClock();
+  #firstMs: number | undefined;
+  #impatient = false;
+  #onAgain: () => void = () => {};
+
+  constructor(signals: readonly ProcessSignal[] = ['SIGTERM', 'SIGINT', 'SIGHUP']) {
+    this.requested = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+    this.#disconnect = onSignals(signals, (signal) => this.#received(signal));
+  }
+
+  /** Requests the stop from inside the process. */
+  request(): void {
+    this.#resolve('internal');
+  }
+
+  /** Calls `callback` for each repeated signal, and at once if one has already come. */
+  onAgain(callback: () => void): void {
+    this.#onAgain = callback;
+    if (this.#impatient) callback();
+  }
+
+  close(): void {
+    this.#disconnect();
+  }
+
+  #received(cause: StopCause): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#firstMs === undefined) {
+      this.#firstMs = nowMs;
+      this.#resolve(cause);
+    } else if (nowMs - this.#firstMs >= sameRequestMs) {
+      this.#impatient = true;
+      this.#onAgain();
+    }
+  }
+}

@@ -1,0 +1,126 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import test, { type ExecutionContext } from 'ava';
+import { CommandTemplate, replyEnd } from '../../bench/generators/command-template.js';
+import { withFreshKeys } from '../../bench/generators/fresh-keys.js';
+import { Generator } from '../../bench/generators/generator.js';
+import type { LoadJob } from '../../bench/generators/jobs.js';
+import { keyText } from '../../bench/generators/key-space.js';
+import { FRESH, integer, KEY, NIL, OK, type Reply, read, repeat, value, write } from '../../bench/generators/load.js';
+import { MemdbOpening } from '../../bench/generators/memdb-opening.js';
+import { memdbSerialWire } from '../../bench/generators/memdb-serial-wire.js';
+import { PipelineGenerator } from '../../bench/generators/pipeline-generator.js';
+import { redisPassword } from '../../bench/generators/redis-opening.js';
+import { CHURN_LOADS } from '../../bench/rows/churn-loads.js';
+import { SERIAL_LOADS } from '../../bench/rows/serial-loads.js';
+import { WORKLOADS } from '../../bench/rows/workload-loads.js';
+import { RealNode } from '../harness/support/real-node.js';
+import { TEST_KEYS } from '../harness/support/test-keys.js';
+
+const CREDENTIALS = { keyId: TEST_KEYS.client.id, secret: Buffer.from(TEST_KEYS.client.secret).toString('base64url') };
+
+async function generatorAt(t: ExecutionContext, port: number, connections: number, password?: string) {
+  const generator = new PipelineGenerator(password);
+  t.teardown(async () => void (await generator.run({ kind: 'disconnect' })));
+  await generator.run({ kind: 'connect', ports: [port], connections });
+  return (load: LoadJob['load'], actions: number, more: Partial<LoadJob> = {}) =>
+    generator.run({ kind: 'load', load, depth: 4, firstAction: 0, actions, serverPids: [], ...more });
+}
+
+async function generatorAtNode(t: ExecutionContext) {
+  const node = await RealNode.start();
+  t.teardown(() => node.stop());
+  return await generatorAt(t, node.redisPort, 3, redisPassword(CREDENTIALS));
+}
+
+for (const [name, workload] of Object.entries(WORKLOADS)) {
+  test(`bench: a node answers the workload ${name} as the generator expects`, async (t) => {
+    const run = await generatorAtNode(t);
+    if (workload.fill !== undefined) await run(repeat(FRESH, workload.fill.command), 10);
+    const keys = 'count' in workload.keys ? { ...workload.keys, count: 10 } : workload.keys;
+    const result = await run({ ...workload, keys }, 50);
+    t.is(result?.operations, 50 * workload.actions[0].commands.length);
+  });
+}
+
+test('bench: a node answers the commands of serial and churn as the generator expects', async (t) => {
+  const run = await generatorAtNode(t);
+  const actions = [
+    ...Object.values(SERIAL_LOADS).flatMap(({ fill, known, fresh }) => [
+      [fill, known.before, known.command, known.before, known.command],
+      [fresh.before, fresh.command],
+    ]),
+    ...Object.values(CHURN_LOADS).map((load) => load.actions[0].commands),
+  ];
+  for (const [firstAction, action] of actions.entries()) {
+    const commands = action.filter((command) => command !== undefined);
+    t.is((await run(repeat(FRESH, ...commands), 1, { firstAction }))?.operations, commands.length);
+  }
+});
+
+test('bench: a pool of cas that is sent twice creates other keys only with fresh keys', async (t) => {
+  const node = await RealNode.start();
+  t.teardown(() => node.stop());
+  const wire = memdbSerialWire(() => new MemdbOpening(CREDENTIALS));
+  const fillTwice = async (generator: Generator) => {
+    t.teardown(async () => void (await generator.run({ kind: 'disconnect' })));
+    await generator.run({ kind: 'connect', ports: [node.node.address.port], connections: 2 });
+    const fill = { kind: 'fill', operation: 'create', first: 1000, count: 10, depth: 4 } as const;
+    for (const job of [fill, fill]) await generator.run(job);
+  };
+  await fillTwice(new Generator(withFreshKeys(wire)));
+  await t.throwsAsync(fillTwice(new Generator(wire)), { message: '10 of 10 values were not stored' });
+});
+
+test('bench: an error reply fails the load, with the command and the reply', async (t) => {
+  const run = await generatorAtNode(t);
+  const load = repeat(FRESH, write(['SET', KEY, 'text'], OK), write(['INCR', KEY], integer(1)));
+  await t.throwsAsync(run(load, 1), { message: /^INCR \(key:0+\) was answered "-ERR value is not an integer/ });
+});
+
+test('bench: fresh keys stay fresh from one job to the next, and sliding keys are used again', async (t) => {
+  const run = await generatorAtNode(t);
+  const fresh = repeat(FRESH, write(['INCR', KEY], integer(1)));
+  await run(fresh, 20);
+  await run(fresh, 20, { firstAction: undefined });
+  await run(repeat({ order: 'sliding', count: 1, hits: 4 }, write(['INCR', KEY], integer(2, 5))), 160);
+  const result = await run(repeat(FRESH, read(['GET', KEY], { kind: 'exact', text: '$1\r\n5\r\n' })), 40);
+  t.is(result?.operations, 40);
+});
+
+test('bench: WAITAOF follows each pipeline that writes, and is not counted', async (t) => {
+  const replies: Record<string, string> = { PING: '+PONG', GET: '$-1', SET: '+OK', WAITAOF: '*2\r\n:1\r\n:2' };
+  const pipelines: string[] = [];
+  const server = createServer((socket) => {
+    socket.on('data', (bytes) => {
+      const names = bytes.toString().match(/[A-Z]+/g) ?? [];
+      pipelines.push(names.join(' '));
+      socket.write(names.map((name) => `${replies[name]}\r\n`).join(''));
+    });
+  }).listen(0, '127.0.0.1');
+  t.teardown(() => void server.close());
+  await once(server, 'listening');
+  const run = await generatorAt(t, (server.address() as AddressInfo).port, 1);
+  const load = repeat(FRESH, read(['GET', KEY], NIL), write(['SET', KEY, '1'], OK));
+  const result = await run(load, 3, { depth: 2, waitsForDisks: true });
+  t.deepEqual(pipelines, ['PING', 'GET GET', 'SET SET WAITAOF', 'GET', 'SET WAITAOF']);
+  t.is(result?.operations, 6);
+});
+
+test('bench: only the expected reply is accepted, and only once it is whole', (t) => {
+  const cases: [Reply, right: string, ...wrong: string[]][] = [
+    [OK, '+OK', '$-1', '-OOM'],
+    [NIL, '$-1', '+OK'],
+    [integer(1, 20), ':12', ':0', ':21', ':-12', '+12'],
+    [value(18), `$18\r\n${keyText(7)}\r\n`, `$18\r\n${keyText(8)}ab`, `$16\r\n${keyText(7)}`, '$-1'],
+    [{ kind: 'synced' }, '*2\r\n:1\r\n:1', '*2\r\n:1\r\n:0', '*2\r\n:0\r\n:2'],
+  ];
+  for (const [reply, ...texts] of cases) {
+    const template = new CommandTemplate(read(['ANY'], reply));
+    for (const [index, text] of texts.entries()) {
+      const bytes = Buffer.from(`${text}\r\n`);
+      t.is(template.accepts(bytes, 0, 7), index === 0, text);
+      for (let end = 0; end <= bytes.length; end++) t.is(replyEnd(bytes, 0, end), end === bytes.length ? end : -1);
+    }
+  }
+});

@@ -1,0 +1,135 @@
+import test from 'ava';
+import { formatClusterFile, parseClusterFile } from '../../src/cli/cluster/cluster-file.js';
+import type { CliIo } from '../../src/terminal/cli-io.js';
+import {
+  nodeConfigText,
+  nodeEnvironment,
+  planNodes,
+  planOfRunning,
+  redisUrlFor,
+  urlFor,
+} from '../../src/cli/dev/dev-plan.js';
+import { commandName, servingText, withoutRedisText } from '../../src/cli/dev/dev-text.js';
+import { KeyRing } from '../../src/config/key-ring.js';
+import { loadConfig } from '../../src/config/load-config.js';
+
+const directory = '/srv/dev';
+
+test('node i listens on port + i − 1, its http 100 above, and keeps everything in its own directory', (t) => {
+  const plans = planNodes({ nodes: 3, port: 10_000, directory });
+  t.deepEqual(
+    plans.map((plan) => [plan.name, plan.address.port, plan.http.port, plan.dataDir]),
+    [
+      ['node1', 10_000, 10_100, '/srv/dev/node1'],
+      ['node2', 10_001, 10_101, '/srv/dev/node2'],
+      ['node3', 10_002, 10_102, '/srv/dev/node3'],
+    ],
+  );
+  t.throws(() => planNodes({ nodes: 3, port: 65_500, directory }), { message: /leaves no room/ });
+});
+
+test('clients of Redis connect 200 ports above a node, where there is such a port', (t) => {
+  const plans = planNodes({ nodes: 3, port: 65_334, directory });
+  t.deepEqual(
+    plans.map(({ redis }) => redis?.port),
+    [65_534, 65_535, undefined],
+  );
+  const keys = new KeyRing([{ id: 'app', role: 'client', secret: new Uint8Array(32) }]);
+  t.regex(redisUrlFor(keys, plans) ?? '', /^redis:\/\/app:[\w-]{43}@127\.0\.0\.1:65534$/);
+  t.is(redisUrlFor(keys, plans.slice(2)), null);
+  t.deepEqual(plans.slice(2).map(withoutRedisText), [
+    'memdb: clients of Redis cannot connect to node3: there is no port 65536',
+  ]);
+});
+
+test('the configuration of each node is valid, founds with all, and makes each node a failure domain', (t) => {
+  const plans = planNodes({ nodes: 5, port: 20_000, directory });
+  for (const plan of plans) {
+    const file = { name: plan.configFile, text: nodeConfigText(plan, plans, directory) };
+    const { config } = loadConfig({ file, machine: { hostName: 'shared' } });
+    t.is(config.cluster.founders, 5);
+    t.deepEqual(
+      config.cluster.seeds,
+      plans.map((each) => each.address),
+    );
+    t.is(config.node.host, plan.name);
+    t.is(config.node.dataDir, plan.dataDir);
+    t.is(config.auth.keysFile, '/srv/dev/keys.toml');
+  }
+});
+
+test('the environment can change how nodes store and log, not where they listen', (t) => {
+  const environment = {
+    MEMDB_STORAGE_DURABILITY: 'interval',
+    MEMDB_NODE_LISTEN: 'x:1',
+    MEMDB_CLUSTER_SEEDS: '',
+    PATH: '/bin',
+  };
+  const GLIBC_TUNABLES = 'glibc.malloc.hugetlb=1';
+  t.deepEqual(nodeEnvironment(environment), { MEMDB_STORAGE_DURABILITY: 'interval', PATH: '/bin', GLIBC_TUNABLES });
+});
+
+test('nodes ask for huge pages, unless the environment says something else about memory', (t) => {
+  t.is(nodeEnvironment({}).GLIBC_TUNABLES, 'glibc.malloc.hugetlb=1');
+  t.is(nodeEnvironment({ GLIBC_TUNABLES: '' }).GLIBC_TUNABLES, '');
+});
+
+test('URLs name every node and the first key of the role', (t) => {
+  const keys = new KeyRing([{ id: 'app', role: 'client', secret: new Uint8Array(32) }]);
+  const plans = planNodes({ nodes: 2, port: 10_000, directory });
+  t.is(urlFor('client', keys, plans), `memdb://app:${'A'.repeat(43)}@127.0.0.1:10000,127.0.0.1:10001`);
+  t.throws(() => urlFor('admin', keys, plans), { message: /no key of role "admin"/ });
+});
+
+test('the cluster file round-trips, a running node is planned as it was, and other JSON is no cluster file', (t) => {
+  const [plan] = planNodes({ nodes: 1, port: 10_000, directory });
+  const entry = {
+    id: 'uuid',
+    number: 1,
+    address: '127.0.0.1:10000',
+    http: '127.0.0.1:10100',
+    pid: null,
+    dataDir: '/srv/dev/node1',
+  };
+  const cluster = {
+    clientUrl: 'memdb://c',
+    adminUrl: 'memdb://a',
+    redisUrl: 'redis://r',
+    manager: null,
+    http: { url: 'http://m', token: 't' },
+    nodes: [entry],
+  };
+  t.deepEqual(parseClusterFile(formatClusterFile(cluster)), cluster);
+  const { redisUrl, ...older } = cluster;
+  t.deepEqual(parseClusterFile(JSON.stringify(older)), { ...cluster, redisUrl: null }, `without ${redisUrl}`);
+  t.deepEqual(planOfRunning(1, entry), plan);
+  for (const text of ['', '{', '[]', 'null', '{"clientUrl":"x"}', '{"clientUrl":"x","adminUrl":"y","nodes":[{}]}']) {
+    t.is(parseClusterFile(text), undefined, text);
+  }
+});
+
+test('what one can type next names nodes that are there, and none that has left', (t) => {
+  const nodes = [1, 2, 3, 4].map((place) => ({
+    ...{ id: place === 3 ? '' : `id-${place}`, number: place === 3 ? 0 : place * 10, pid: place === 3 ? null : 100 },
+    ...{ address: `h:${place}`, http: `h:10${place}`, dataDir: '' },
+  }));
+  const cluster = {
+    clientUrl: 'memdb://app:S@h:1',
+    adminUrl: 'memdb://ops:S@h:1',
+    redisUrl: 'redis://r',
+    manager: null,
+  };
+  const text = servingText({ ...cluster, nodes }, '.memdb', 'npx memdb');
+  t.regex(text, /^MemDB serves: 3 nodes, data in \.memdb\n/);
+  t.notRegex(text, /node3|null/);
+  t.regex(text, /npx memdb kill 40\n {2}npx memdb dev start 4\n/);
+  t.regex(servingText({ ...cluster, nodes: nodes.slice(0, 1) }, '.memdb', 'npx memdb'), /^MemDB serves: 1 node,/);
+});
+
+test('advice says npx only where that finds this program, and not a package of the registry', (t) => {
+  const name = (environment: object, folder: string): string =>
+    commandName({ environment, isDirectory: (path: string) => path === folder } as unknown as CliIo);
+  t.is(name({ npm_execpath: 'npm-cli.js' }, ''), 'npx memdb');
+  t.is(name({}, 'node_modules/@memdb'), 'npx memdb');
+  t.is(name({}, 'node_modules'), 'memdb');
+});

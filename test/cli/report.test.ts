@@ -1,0 +1,71 @@
+import test from 'ava';
+import type { CliIo } from '../../src/terminal/cli-io.js';
+import { Report } from '../../src/cli/context/report.js';
+import { splitWords } from '../../src/cli/shell/split-words.js';
+
+/** What a report writes; standard error behind standard output. */
+function written(outputIsTerminal: boolean, json: boolean, write: (report: Report) => void): string {
+  const chunks: Uint8Array[] = [];
+  const errors: string[] = [];
+  const io: Partial<CliIo> = {
+    outputIsTerminal,
+    writeOutput: (data) => void chunks.push(Buffer.from(data as string)),
+    writeError: (text) => void errors.push(text),
+  };
+  write(new Report(io as CliIo, json));
+  return Buffer.concat(chunks).toString() + errors.join('');
+}
+
+const stored = 'a\u001b[31mb\rc\u009bd\u202ee\u007ff\tg\r\nh';
+const shown = 'a\\u001b[31mb\\u000dc\\u009bd\\u202ee\\u007ff\tg\r\nh';
+
+test('stored text is shown on a terminal and does not act there; a pipe gets its bytes', (t) => {
+  for (const text of [stored, Buffer.from(stored)]) {
+    t.is(
+      written(true, false, (report) => report.result({}, text)),
+      shown,
+    );
+    t.is(
+      written(false, false, (report) => report.result({}, text)),
+      stored,
+    );
+  }
+});
+
+test('a key takes one line of a list on a terminal', (t) => {
+  const list = (isTerminal: boolean) =>
+    written(isTerminal, false, (report) => {
+      report.beginList('keys');
+      report.listItem('', Buffer.from('a\nb\u001b\n'));
+    });
+  t.is(list(true), 'a\\u000ab\\u001b\n');
+  t.is(list(false), 'a\nb\u001b\n');
+});
+
+test('JSON on a terminal is the same JSON', (t) => {
+  const text = written(true, true, (report) => report.result({ value: stored }, ''));
+  t.notRegex(text.trimEnd(), /[\p{Cc}\p{Bidi_Control}]/u);
+  t.deepEqual(JSON.parse(text), { value: stored });
+});
+
+test('notes and failures repeat nothing that acts', (t) => {
+  const text = written(false, false, (report) => {
+    report.note(stored);
+    report.failure({ code: 'failed', message: stored, exitCode: 1 });
+  });
+  t.notRegex(text.replaceAll(/\r?\n|\t/g, ''), /[\p{Cc}\p{Bidi_Control}]/u);
+});
+
+test('the words of a line are those that a shell makes of it', (t) => {
+  const lines: readonly (readonly [line: string, words: readonly string[]])[] = [
+    ['set a "tab\\there"', ['set', 'a', 'tab\\there']],
+    ['set a "C:\\new \\"x\\" \\\\ \\$5 \\`"', ['set', 'a', 'C:\\new "x" \\ $5 `']],
+    [String.raw`set a '{"t":"O\u0027Neil \n"}'`, ['set', 'a', String.raw`{"t":"O\u0027Neil \n"}`]],
+    [`set a "it's raining"`, ['set', 'a', "it's raining"]],
+    ['set a b\\ c user:"Ada L" # more', ['set', 'a', 'b c', 'user:Ada L']],
+    ['set a ""', ['set', 'a', '']],
+  ];
+  for (const [line, words] of lines) t.deepEqual(splitWords(line), words, line);
+  t.throws(() => splitWords("set a it's"), { message: /not closed/ });
+  t.throws(() => splitWords('set a {"b":1}'), { message: /JSON goes into single quotes/ });
+});

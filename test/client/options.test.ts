@@ -1,0 +1,47 @@
+import { MemDbError } from '@memdb/client';
+import test from 'ava';
+import { FakeWorld } from '../harness/support/fake-world.js';
+
+test('an option that does not exist is refused, and the one that is meant is named', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  const refused = async (options: unknown, pattern: RegExp): Promise<void> => {
+    const error = await t.throwsAsync(fake.settle(db.set('k', 'v', options as object)), { instanceOf: MemDbError });
+    t.is(error?.code, 'bad-request');
+    t.is(error?.outcome, 'not-applied');
+    t.regex(error?.message ?? '', pattern);
+  };
+  await refused({ ttl: 1 }, /no option ttl; did you mean ttlMs\?/);
+  await refused({ timeout: 1 }, /did you mean timeoutMs\?/);
+  await refused({ EX: 1 }, /no option EX; known are .*ttlMs/);
+  await refused('EX', /options are an object/);
+  for (const call of [
+    () => db.get('k', { ttl: 1 } as object),
+    () => db.quorumGet('k', { reply: 'all' } as object),
+    () => db.cas('k', 'a', 'b', { ttl: 1 } as object),
+    () => db.set('k', 'b', { consistency: 'serial', ttl: 1 } as object),
+    () => db.counter('c').add(1n, { level: 'one' } as object),
+    () => db.keys({ prefx: 'a' } as object).next(),
+    () => db.explain('k', { timeout: 1 } as object),
+  ]) {
+    await t.throwsAsync(fake.settle<unknown>(call()), { message: /there is no option/ }, String(call));
+  }
+  const [many] = await fake.settle(db.setMany([['k', 'v']], { ttl: 1 } as object));
+  t.regex(many?.error?.message ?? '', /there is no option ttl/);
+  t.is(await fake.settle(db.get('k')), undefined);
+});
+
+test('options of other methods, and such as ask for nothing, are accepted: programs share one object', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  const shared = { ttlMs: 60_000, prefix: 'a', replies: 'all', connectTimeoutMs: 1000, ttl: undefined } as object;
+  await fake.settle(db.set('k', 'v', shared));
+  t.is(await fake.settle(db.get('k', shared)), 'v');
+});
+
+test('connecting knows its options too', (t) => {
+  const fake = new FakeWorld();
+  t.throws(() => fake.create({ timeout: 1 } as object), {
+    message: /there is no option timeout; did you mean timeoutMs\?/,
+  });
+});

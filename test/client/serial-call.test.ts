@@ -1,0 +1,85 @@
+import { encodeCasReply, Opcode } from '@memdb/protocol';
+import test from 'ava';
+import type { FakeRequest } from '../harness/support/fake-server.js';
+import { FakeWorld } from '../harness/support/fake-world.js';
+
+/** A client whose nodes hand each cas to `onCas`, with its number from 1. */
+async function scripted(onCas: (request: FakeRequest, count: number) => void, nodes = 3) {
+  const fake = new FakeWorld(nodes);
+  const db = await fake.connect();
+  const asked: FakeRequest[] = [];
+  for (const server of fake.cluster.servers) {
+    server.script = (request) => {
+      if (request.opcode !== Opcode.cas) return undefined;
+      onCas(request, asked.push(request));
+      return 'handled';
+    };
+  }
+  return { fake, db, asked };
+}
+
+function answer(request: FakeRequest, applied: boolean): void {
+  request.session.sendBody(request, encodeCasReply({ stamp: { counter: 9, node: 1 }, applied, actual: undefined }));
+}
+
+test('a serial call that no owner answers asks each once, and its error names the time of the caller', async (t) => {
+  const { fake, db, asked } = await scripted(() => {});
+  const startMs = fake.world.nowMs;
+  const error = await fake.failure(db.cas('k', 'a', 'b'));
+  t.like(error, { code: 'timeout', outcome: 'unknown' });
+  t.regex(error.message, /^No answer came within 2000 ms/);
+  t.is(Math.round((fake.world.nowMs - startMs) / 10), 200);
+  t.deepEqual(asked.map(({ server }) => server.number).sort(), [1, 2, 3]);
+  t.is(asked[0].deadlineMs, 2000);
+});
+
+test('a hedge that fails for good does not end a serial call whose first attempt is answered later', async (t) => {
+  const { fake, db } = await scripted((request, count) => {
+    if (count === 1) fake.world.at(fake.world.nowMs + 1900, () => answer(request, true));
+    else request.session.sendError(request, 'operation-forgotten');
+  });
+  t.true(await fake.settle(db.cas('k', 'a', 'b')));
+  t.is(db.stats.inProgress, 0);
+});
+
+test('the only owner is not asked twice, so its slow refusal counts', async (t) => {
+  const slowly = (request: FakeRequest) => fake.world.at(fake.world.nowMs + 1900, () => answer(request, false));
+  const { fake, db, asked } = await scripted(slowly, 1);
+  t.false(await fake.settle(db.cas('k', 'a', 'b')));
+  t.is(asked.length, 1);
+});
+
+test('a serial call that is refused for a long time goes on until its deadline, and is not hedged', async (t) => {
+  const { fake, db, asked } = await scripted((request) => request.session.sendError(request, 'overloaded'));
+  const error = await fake.failure(db.cas('k', 'a', 'b'));
+  t.like(error, { code: 'overloaded', outcome: 'not-applied' });
+  t.regex(error.message, /times within 2000 ms/);
+  t.is(new Set(asked.map(({ body }) => Buffer.from(body).toString('hex'))).size, 1);
+});
+
+test('a serial call waits for a connection as long as its caller said', async (t) => {
+  const { fake, db } = await scripted((request) => answer(request, true), 1);
+  const server = fake.server(1);
+  server.refusesKeys = true;
+  for (const session of server.sessions) session.connection.destroy();
+  await fake.pass(10);
+  fake.world.at(fake.world.nowMs + 5000, () => {
+    server.refusesKeys = false;
+  });
+  t.true(await fake.settle(db.cas('k', 'a', 'b', { timeoutMs: 10_000 })));
+});
+
+test('a signal ends all open attempts of a serial call, and also its pause', async (t) => {
+  const faults = [() => {}, (request: FakeRequest) => request.session.sendError(request, 'timeout')];
+  for (const fault of faults) {
+    const { fake, db } = await scripted(fault);
+    const stopper = new AbortController();
+    const abortMs = fake.world.nowMs + 1500;
+    fake.world.at(abortMs, () => stopper.abort());
+    t.like(await fake.failure(db.cas('k', 'a', 'b', { signal: stopper.signal })), {
+      code: 'aborted',
+      outcome: 'unknown',
+    });
+    t.deepEqual([fake.world.nowMs, db.stats.inProgress], [abortMs, 0]);
+  }
+});

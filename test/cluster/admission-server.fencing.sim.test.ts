@@ -1,0 +1,56 @@
+import test from 'ava';
+import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+function running(seed: number) {
+  const world = new SimWorld(seed);
+  const cluster = new SimCluster(world, { nodes: 4, founders: 3 });
+  cluster.start(['n1', 'n2', 'n3']);
+  cluster.awaitReady();
+  const until = (what: () => boolean) => world.runUntil(what, world.nowMs + 10_000);
+  const n1 = cluster.node('n1');
+  return { world, cluster, until, n1, link: n1.membership?.links[3] };
+}
+
+test('a write of an earlier start is not stored when it arrives after the news of the next start', (t) => {
+  const { world, cluster, until, n1, link } = running(1);
+  const { uuid } = cluster.node('n3');
+  t.is(link?.generation, 1);
+  // The write stays in the network. It reaches neither n2 nor the disk of n3.
+  const client = new SimSession(cluster).to('n3');
+  const disk = world.disk('n3').backup();
+  world.cut('n3', 'n1', { oneWay: true });
+  world.cut('n3', 'n2', { oneWay: true });
+  let isAnswered = false;
+  client.set('late', 'value', LEVEL.one, () => {
+    isAnswered = true;
+  });
+  t.true(until(() => isAnswered));
+  world.reset('n3', 'n2');
+  cluster.crash('n3', { machineDown: true });
+  world.disk('n3').restore(disk);
+  world.heal('n3', 'n2');
+  cluster.start(['n3']);
+  t.true(until(() => n1.membership?.swim.others.get(uuid)?.generation === 2));
+  world.run(world.nowMs + 1);
+  t.is(link?.generation, 0);
+
+  world.heal();
+  t.true(until(() => link?.generation === 2));
+  world.run(world.nowMs + 1000);
+  t.is(n1.store?.stats().keys, 0);
+});
+
+test('a copy of a running node, which is never admitted, does not fence that node', (t) => {
+  const { world, cluster, until, link } = running(2);
+  const connections = () => [...(cluster.node('n1').server?.sessions ?? [])];
+  const before = connections().filter(({ identity }) => identity === cluster.node('n3').uuid);
+  world.disk('n4').restore(world.disk('n3').backup());
+  cluster.start(['n4']);
+  t.true(until(() => cluster.fatal.has('n4') || link?.generation !== 1));
+  t.is(link?.generation, 1);
+  t.true(before.some(({ closed }) => !closed));
+  t.deepEqual([...cluster.fatal.keys()], ['n4']);
+});

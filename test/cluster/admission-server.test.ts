@@ -1,0 +1,130 @@
+import test from 'ava';
+import { AdmissionServer } from '../../src/cluster/links/admission-server.js';
+import type { Member } from '../../src/cluster/links/member.js';
+import type { PeerLink } from '../../src/cluster/links/peer-link.js';
+import { startOf } from '../harness/simulator/world/gossip-world.js';
+
+/** What it says of a start of n1, of whose third start it knows that its log reached LSN 100. */
+function answer(start: {
+  generation: number;
+  bootNonce?: string;
+  logEnd?: number;
+  address?: string;
+}): string | undefined {
+  const known: Member = withLog(startOf('n1', 3, 0), 100);
+  const admissions = new AdmissionServer({
+    self: () => startOf('n2', 1, 0),
+    isAdmitted: () => true,
+    memberOf: (uuid) => (uuid === 'n1' ? known : undefined),
+    members: () => [known],
+    linkTo: () => undefined,
+  });
+  const { generation, bootNonce, logEnd, address } = start;
+  const plain = withLog(startOf('n1', generation, 0), logEnd ?? 100);
+  const asked: Member = {
+    ...plain,
+    bootNonce: bootNonce ?? plain.bootNonce,
+    profile: { ...plain.profile, address: address ?? plain.profile.address },
+  };
+  let said: string | undefined = 'nothing';
+  admissions.onIntroduced(asked, 0, (refusal) => {
+    said = refusal;
+  });
+  return said;
+}
+
+function withLog(member: Member, logEnd: number): Member {
+  return { ...member, profile: { ...member.profile, logEnd } };
+}
+
+test('a later start whose log lacks nothing, and one that is known already, are welcome', (t) => {
+  t.is(answer({ generation: 4 }), undefined);
+  t.is(answer({ generation: 9, logEnd: 2000 }), undefined);
+  t.is(answer({ generation: 3, logEnd: 0 }), undefined);
+});
+
+test('a lower restart count, or the same with another boot nonce, is a copy or an older state', (t) => {
+  t.regex(
+    answer({ generation: 2 }) ?? '',
+    /started 3 times, and this is start 2.*copy, or an older state.*empty the data/,
+  );
+  t.regex(
+    answer({ generation: 3, bootNonce: 'ffffffffffffffff' }) ?? '',
+    /start 3 of node n1.*copy of the other.*Stop/,
+  );
+});
+
+test('a log that ends below what was on the disk before was put back from a copy', (t) => {
+  t.regex(answer({ generation: 4, logEnd: 99 }) ?? '', /ends at LSN 99, and it had LSN 100 on its disk before/);
+});
+
+test('the address of the node that is asked is not free', (t) => {
+  t.regex(
+    answer({ generation: 4, address: 'n2:10000' }) ?? '',
+    /has the address n2:10000, and is alive.*node\.advertise/,
+  );
+});
+
+test('a node that is not admitted yet leaves an address to whoever has it, for as long as it may find out', (t) => {
+  let isAdmitted = false;
+  const admissions = new AdmissionServer({
+    self: () => startOf('n2', 1, 0),
+    isAdmitted: () => isAdmitted,
+    memberOf: () => undefined,
+    members: () => [],
+    linkTo: () => undefined,
+  });
+  const said: (string | undefined)[] = [];
+  const rightful = startOf('n1', 4, 0);
+  const introduce = (nowMs: number): void => {
+    const self = { ...rightful, profile: { ...rightful.profile, address: 'n2:10000' } };
+    admissions.onIntroduced(self, nowMs, (refusal) => said.push(refusal));
+  };
+  introduce(0);
+  admissions.tick(4900);
+  t.deepEqual(said, []);
+  admissions.tick(5000);
+  t.regex(said[0] ?? '', /has the address n2:10000/);
+  introduce(6000);
+  isAdmitted = true;
+  admissions.tick(6100);
+  t.regex(said[1] ?? '', /has the address n2:10000/);
+});
+
+/** The link to an earlier start of n1, as far as it is looked at. */
+class LinkToEarlier {
+  readonly state = { kind: 'up', peer: { identity: 'n1', bootNonce: startOf('n1', 3, 0).bootNonce } };
+  readonly isUp = true;
+  heardMs = 0;
+  answered = 0;
+  asked = 0;
+
+  question(): number {
+    return ++this.asked;
+  }
+}
+
+test('bytes that an earlier start sent before it died do not speak for it, its answer does', (t) => {
+  for (const lives of [false, true]) {
+    const link = new LinkToEarlier();
+    const admissions = new AdmissionServer({
+      self: () => startOf('n2', 1, 0),
+      isAdmitted: () => true,
+      memberOf: () => startOf('n1', 3, 0),
+      members: () => [],
+      linkTo: () => link as unknown as PeerLink,
+    });
+    const said: (string | undefined)[] = [];
+    admissions.onIntroduced(startOf('n1', 4, 0), 5000, (refusal) => said.push(refusal));
+    // They were on a slow link for long (seed 1705184500).
+    link.heardMs = 5100;
+    admissions.tick(5200);
+    t.deepEqual(said, []);
+    t.true(link.asked > 0);
+    if (lives) link.answered = 1;
+    admissions.tick(6100);
+    t.is(said.length, 1);
+    if (lives) t.regex(said[0] ?? '', /Another process runs as node n1/);
+    else t.is(said[0], undefined);
+  }
+});

@@ -1,0 +1,184 @@
+import { encodeTopology, formatOf, MemDbError } from '@memdb/protocol';
+import test, { type ExecutionContext } from 'ava';
+import { withFormat } from '../../src/cluster/epochs/formats.js';
+import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
+import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+const FOUNDERS = ['n1', 'n2', 'n3'];
+/** Longer than any voter waits before it proposes in place of the driver. */
+const LONG_MS = 25_000;
+const REFUSAL = /The cluster has format \d, and .* offers only format \d\. .*version.*without setting cluster\.format/;
+
+/** Three founders and room for a fourth node. The `older` ones offer only the first format. */
+function running(seed: number, older: readonly string[], founders = FOUNDERS) {
+  const world = new SimWorld(seed);
+  const formats = new Map(older.map((name) => [name, FORMAT_FIRST]));
+  const cluster = new SimCluster(world, { nodes: 4, founders: founders.length, formats });
+  cluster.start(founders);
+  cluster.awaitReady(founders);
+  const formatAt = (name: string) => cluster.node(name).replication?.sets.format;
+  const until = (what: () => boolean, ms = 5000) => world.runUntil(what, world.nowMs + ms);
+  return {
+    world,
+    cluster,
+    until,
+    restart(name: string, format: number) {
+      if (world.isRunning(name)) cluster.crash(name, { powerLoss: false });
+      formats.set(name, format);
+      cluster.start([name]);
+    },
+    switches: (names = founders, ms = 5000) =>
+      until(() => names.every((name) => formatAt(name) === FORMAT_HIGHEST), ms),
+    staysInFirst: () => !until(() => formatOf(cluster.topology ?? { settings: [] }) !== FORMAT_FIRST, LONG_MS),
+  };
+}
+
+/** `duplicate-node`: its peers refused it, which also ends a node of version 0.1.0. Otherwise it ended by itself. */
+function ends(t: ExecutionContext, { cluster, until }: ReturnType<typeof running>, name: string, code: string): void {
+  t.true(
+    until(() => cluster.fatal.has(name), LONG_MS),
+    cluster.log(),
+  );
+  const error = cluster.fatal.get(name);
+  t.is(error instanceof MemDbError && error.code, code as never);
+  t.regex(error?.message ?? '', REFUSAL);
+  cluster.fatal.delete(name);
+  t.deepEqual([...cluster.fatal], []);
+}
+
+test('the first epoch has the highest format that all founders offer', (t) => {
+  for (const older of [[], ['n1'], ['n3']]) {
+    const { cluster } = running(1, older);
+    const { topology } = cluster;
+    t.is(topology?.epoch, 1);
+    const offered = older.includes('n1') ? FORMAT_FIRST : FORMAT_HIGHEST;
+    t.like(cluster.node('n1').status(), { formats: { known: FORMAT_HIGHEST, offered } });
+    t.deepEqual(topology?.settings, older.length === 0 ? [{ name: 'format', value: String(FORMAT_HIGHEST) }] : []);
+  }
+});
+
+test('one epoch raises the format when the last node is upgraded, and the data stays', (t) => {
+  for (const founders of [FOUNDERS, FOUNDERS.slice(0, 1)]) {
+    const run = running(2, founders, founders);
+    const session = new SimSession(run.cluster);
+    t.is(session.set('n1', 'key', 'value').error, undefined);
+    for (const name of founders) {
+      t.true(run.staysInFirst());
+      run.restart(name, FORMAT_HIGHEST);
+    }
+    t.true(run.switches());
+    run.world.run(run.world.nowMs + 3000);
+    t.is(run.cluster.topology?.epoch, 2);
+    t.is(session.contains('n1', 'key'), true);
+    t.deepEqual([...run.cluster.fatal], []);
+  }
+});
+
+test('a node that is away holds the format back, whatever it offered, until it returns or is removed', (t) => {
+  for (const how of ['returns', 'is removed']) {
+    const run = running(3, ['n2']);
+    run.cluster.shutDown('n3');
+    run.restart('n2', FORMAT_HIGHEST);
+    t.true(run.staysInFirst());
+    if (how === 'returns') run.restart('n3', FORMAT_HIGHEST);
+    else t.is(run.cluster.node('n1').changes?.ask({ kind: 'remove', node: 3 }, false), undefined);
+    t.true(run.switches(['n1', 'n2']), how);
+  }
+});
+
+test('a joining node that offers only the first format holds the format back', (t) => {
+  const run = running(4, ['n2']);
+  const { cluster, until } = run;
+  run.restart('n4', FORMAT_FIRST);
+  t.true(until(() => cluster.node('n1').topology?.pending !== undefined));
+  t.is(cluster.node('n1').changes?.ask({ kind: 'pause' }, false), undefined);
+  cluster.crash('n2');
+  t.true(until(() => cluster.topology?.pending?.isPaused === true));
+  run.restart('n2', FORMAT_HIGHEST);
+  t.true(run.staysInFirst());
+  run.restart('n4', FORMAT_HIGHEST);
+  t.true(run.switches(cluster.names as string[]));
+  t.is(cluster.topology?.nodes[3].standing, 'joining');
+});
+
+test('a voter that reaches all nodes raises the format when the driver does not reach them', (t) => {
+  const run = running(5, ['n3']);
+  run.world.cut('n1', 'n3');
+  run.restart('n3', FORMAT_HIGHEST);
+  t.true(run.switches(FOUNDERS, LONG_MS));
+});
+
+test('the format rises when a network partition heals that hid the last upgrade', (t) => {
+  const run = running(10, ['n3']);
+  for (const other of ['n1', 'n2']) run.world.cut('n3', other);
+  run.restart('n3', FORMAT_HIGHEST);
+  t.true(run.staysInFirst());
+  run.world.heal();
+  t.true(run.switches());
+});
+
+test('an older node does not join, and does once it is upgraded', (t) => {
+  const run = running(6, []);
+  run.restart('n4', FORMAT_FIRST);
+  ends(t, run, 'n4', 'unsupported-version');
+  t.is(run.cluster.topology?.epoch, 1);
+  run.restart('n4', FORMAT_HIGHEST);
+  run.cluster.awaitReady(run.cluster.names);
+});
+
+test('a request to join that an older node made before the switch is dropped, and its next one is refused', (t) => {
+  const run = running(7, ['n3']);
+  const { cluster, until } = run;
+  cluster.crash('n3');
+  run.restart('n4', FORMAT_FIRST);
+  t.true(until(() => cluster.node('n1').changes?.waiting.length === 1));
+  run.restart('n3', FORMAT_HIGHEST);
+  t.true(run.switches());
+  ends(t, run, 'n4', 'unsupported-version');
+  t.regex(cluster.log(['n4']), /founding-waits.*The cluster has format/);
+  t.false(until(() => cluster.topology?.nodes.length !== 3));
+});
+
+test('a node that goes back to an older version while the epoch is decided is cut off, until it is upgraded', (t) => {
+  const run = running(8, ['n3']);
+  const { cluster, world, until } = run;
+  run.restart('n3', FORMAT_HIGHEST);
+  t.true(until(() => cluster.node('n1').epochs?.isUndecided === true));
+  for (const other of ['n2', 'n3']) {
+    world.cut('n1', other);
+    world.reset('n1', other);
+  }
+  run.restart('n3', FORMAT_FIRST);
+  cluster.awaitReady(['n2', 'n3']);
+  t.is(cluster.topology?.epoch, 1);
+  const session = new SimSession(cluster);
+  t.is(session.set('n3', 'key', 'value').error, undefined);
+
+  world.heal('n1', 'n2');
+  ends(t, run, 'n3', 'duplicate-node');
+  world.heal();
+  t.true(run.switches(['n1', 'n2']));
+  run.restart('n3', FORMAT_FIRST);
+  ends(t, run, 'n3', 'duplicate-node');
+  run.restart('n3', FORMAT_HIGHEST);
+  cluster.awaitReady();
+  t.true(session.contains('n3', 'key'));
+  t.is(session.set('n3', 'other', 'value', LEVEL.all).error, undefined);
+});
+
+test('a node ends when its log, or a peer, has an epoch with a higher format than it offers', (t) => {
+  const alone = running(9, [], ['n1']);
+  alone.restart('n1', FORMAT_FIRST);
+  ends(t, alone, 'n1', 'unsupported-version');
+
+  const run = running(9, []);
+  const { epochs } = run.cluster.node('n2');
+  epochs?.learn(encodeTopology(withFormat({ ...epochs.current, epoch: 2 }, FORMAT_HIGHEST + 1)));
+  ends(t, run, 'n2', 'unsupported-version');
+  run.restart('n2', FORMAT_HIGHEST);
+  run.cluster.awaitReady();
+  t.is(run.cluster.topology?.epoch, 1, 'the node has not logged that epoch');
+});

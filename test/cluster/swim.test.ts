@@ -1,0 +1,278 @@
+import test from 'ava';
+import type { SwimAction, SwimMessage } from '../../src/cluster/gossip/message.js';
+import { Swim } from '../../src/cluster/gossip/swim.js';
+import type { Claim, Member } from '../../src/cluster/links/member.js';
+import { FORGET_MS, RELAY_MS, ROUND_MS, TICK_MS } from '../../src/cluster/links/timing.js';
+import { MEMBERS_MAX } from '../../src/model/limits.js';
+import { startOf } from '../harness/simulator/world/gossip-world.js';
+import { SimRandom } from '../harness/simulator/world/sim-random.js';
+
+const ALIVE = startOf('n2', 1, 0);
+
+function said(member: Member, claim: Partial<Claim>): Member {
+  return { ...member, claim: { ...member.claim, ...claim } };
+}
+
+/** One node that knows some others, of whom nothing is heard but what the test says. */
+class Alone {
+  readonly swim: Swim;
+  readonly sent: { readonly to: string; readonly message: SwimMessage }[] = [];
+  readonly actions: SwimAction[] = [];
+  nowMs = 0;
+
+  constructor(others: readonly string[], kept: readonly string[] = []) {
+    this.swim = new Swim({
+      self: startOf('n1', 2, 0),
+      random: new SimRandom(1),
+      isKept: (uuid) => kept.includes(uuid),
+    });
+    this.swim.hear(others.map((name) => startOf(name, 1, 0)));
+    this.swim.takeActions();
+  }
+
+  /** Lets time pass; everybody in `answering` answers pings at once. */
+  run(forMs: number, answering: readonly string[] = []): void {
+    const endMs = this.nowMs + forMs;
+    while (this.nowMs < endMs) {
+      this.nowMs += TICK_MS;
+      this.swim.tick(this.nowMs, this.nowMs);
+      this.take();
+      for (const { to, message } of this.sent.slice(-8)) {
+        if (message.kind !== 'ping' || !answering.includes(to)) continue;
+        this.swim.receive(to, { kind: 'ack', sequence: message.sequence, members: [] });
+      }
+      this.take();
+    }
+  }
+
+  take(): void {
+    for (const action of this.swim.takeActions()) {
+      this.actions.push(action);
+      if (action.kind === 'send') this.sent.push(action);
+    }
+  }
+
+  held(uuid: string): Claim | undefined {
+    return this.swim.others.get(uuid)?.claim;
+  }
+}
+
+test('who hears that it is suspect or dead answers with a higher incarnation, at once and by rumor', (t) => {
+  for (const state of ['suspect', 'dead', 'left'] as const) {
+    const { swim } = new Alone(['n2']);
+    swim.receive('n2', { kind: 'ping', sequence: 7, members: [said(swim.self, { incarnation: 4, state, by: 'n3' })] });
+    t.like(swim.self.claim, { incarnation: 5, state: 'alive', by: '' });
+    t.is(swim.counts.refutations, 1);
+    const [answer] = swim.takeActions();
+    t.is(answer.kind === 'send' ? answer.message.members[0].claim.incarnation : 0, 5);
+  }
+});
+
+test('what was said of an earlier incarnation, or an earlier start, needs no answer', (t) => {
+  const { swim } = new Alone(['n2']);
+  swim.hear([said(swim.self, { incarnation: 0, state: 'suspect', by: 'n3' })]);
+  swim.hear([said(swim.self, { incarnation: 0, state: 'dead', by: 'n3' })]);
+  swim.hear([said(startOf('n1', 1, 0), { incarnation: 9, state: 'dead', by: 'n3' })]);
+  t.like(swim.self.claim, { incarnation: 1, state: 'alive' });
+  t.is(swim.counts.refutations, 1);
+});
+
+test('a later start of the own node is told to whoever runs this one, and refutes nothing', (t) => {
+  for (const later of [startOf('n1', 3, 0), { ...startOf('n1', 2, 0), bootNonce: 'ffffffffffffffff' }]) {
+    const { swim } = new Alone(['n2']);
+    swim.hear([said(later, { state: 'suspect', by: 'n3' })]);
+    t.deepEqual(
+      swim.takeActions().map(({ kind }) => kind),
+      ['superseded'],
+    );
+    t.is(swim.self.generation, 2);
+    t.is(swim.self.claim.incarnation, 0);
+  }
+});
+
+test('a member that answers nobody is suspected after a round and dead when its time to refute is over', (t) => {
+  const alone = new Alone(['n2']);
+  alone.run(2 * ROUND_MS + TICK_MS);
+  t.is(alone.held('n2')?.state, 'suspect');
+  t.is(alone.held('n2')?.by, 'n1');
+  alone.run(3 * ROUND_MS);
+  t.is(alone.held('n2')?.state, 'suspect');
+  alone.run(40 * ROUND_MS);
+  t.is(alone.held('n2')?.state, 'dead');
+  t.is(alone.swim.counts.deaths, 1);
+});
+
+test('members that answer, or that are heard in another way, are never suspected', (t) => {
+  const alone = new Alone(['n2', 'n3', 'n4']);
+  alone.run(60 * ROUND_MS, ['n2', 'n3', 'n4']);
+  t.is(alone.swim.counts.probesFailed, 0);
+  for (let round = 0; round < 120; round++) {
+    alone.run(ROUND_MS / 2);
+    for (const uuid of alone.swim.probing) alone.swim.heard(uuid);
+  }
+  t.is(alone.swim.counts.probesFailed, 0);
+});
+
+test('a target that does not answer is tried through others before it is suspected, and their yes is enough', (t) => {
+  const alone = new Alone(['n2', 'n3', 'n4']);
+  const answering = ['n3', 'n4'];
+  let asked = 0;
+  for (let tick = 0; tick < 300; tick++) {
+    alone.run(TICK_MS, answering);
+    for (const { to, message } of alone.sent.splice(0)) {
+      if (message.kind !== 'relay') continue;
+      asked++;
+      t.is(message.target, 'n2');
+      t.true(answering.includes(to));
+      // Who is asked may not know the target: it is told where that is.
+      t.true(message.members.some(({ uuid }) => uuid === 'n2'));
+      alone.swim.receive(to, { kind: 'relayed', sequence: message.sequence, reached: true, members: [] });
+    }
+  }
+  t.true(asked >= 20);
+  t.is(alone.held('n2')?.state, 'alive');
+});
+
+test('relays that reach the target neither accuse it; relays that say nothing raise doubts about the asker', (t) => {
+  for (const isAnswering of [true, false]) {
+    const alone = new Alone(['n2', 'n3', 'n4', 'n5']);
+    for (let tick = 0; tick < 40; tick++) {
+      alone.run(TICK_MS, ['n3', 'n4', 'n5']);
+      for (const { to, message } of alone.sent.splice(0)) {
+        if (message.kind !== 'relay' || !isAnswering) continue;
+        alone.swim.receive(to, { kind: 'relayed', sequence: message.sequence, reached: false, members: [] });
+      }
+    }
+    t.true(alone.swim.counts.suspicions > 0);
+    t.is(alone.swim.health.score > 0, !isAnswering);
+  }
+});
+
+test('who is asked to probe for another says in time whether it reached the target', (t) => {
+  const alone = new Alone(['n2', 'n3']);
+  alone.swim.receive('n2', { kind: 'relay', sequence: 9, target: 'n3', members: [] });
+  alone.take();
+  const ping = alone.sent.at(-1);
+  t.is(ping?.to, 'n3');
+  t.is(ping?.message.kind, 'ping');
+  alone.swim.receive('n3', {
+    kind: 'ack',
+    sequence: ping?.message.kind === 'ping' ? ping.message.sequence : 0,
+    members: [],
+  });
+  alone.take();
+  t.like(alone.sent.at(-1), { to: 'n2', message: { kind: 'relayed', sequence: 9, reached: true } });
+  alone.swim.receive('n2', { kind: 'relay', sequence: 10, target: 'n3', members: [] });
+  alone.run(RELAY_MS + TICK_MS);
+  const refusal = alone.sent.find(({ message }) => message.kind === 'relayed' && message.sequence === 10);
+  t.like(refusal, { to: 'n2', message: { kind: 'relayed', reached: false } });
+});
+
+test('a ping to a suspect says what it has to refute', (t) => {
+  const alone = new Alone(['n2', 'n3']);
+  alone.swim.hear([said(ALIVE, { state: 'suspect', by: 'n3' })]);
+  alone.sent.length = 0;
+  alone.run(3 * ROUND_MS, ['n3']);
+  const pings = alone.sent.filter(({ to, message }) => to === 'n2' && message.kind === 'ping');
+  t.true(pings.length > 0);
+  for (const { message } of pings) {
+    t.is(message.members[0].uuid, 'n1');
+    t.like(message.members[1], { uuid: 'n2', claim: { state: 'suspect', by: 'n3' } });
+  }
+});
+
+test('the time to refute shrinks with each independent accuser, and one that repeats itself is one', (t) => {
+  const others = Array.from({ length: 20 }, (_, index) => `n${index + 3}`);
+  const deathAfterMs = (accusers: readonly string[]): number => {
+    // A tick makes the node know the time.
+    const alone = new Alone(['n2', ...others]);
+    alone.run(TICK_MS);
+    for (const by of accusers) alone.swim.hear([said(ALIVE, { state: 'suspect', by })]);
+    const startMs = alone.nowMs;
+    // The own probes accuse nobody here: n2 is only ever accused by what is heard.
+    while (alone.held('n2')?.state === 'suspect' && alone.nowMs < 120_000) {
+      alone.run(TICK_MS, others);
+      for (const uuid of alone.swim.probing) if (uuid === 'n2') alone.swim.lost('n3');
+    }
+    return alone.nowMs - startMs;
+  };
+  const [one, again, four] = [['n3'], ['n3', 'n3', 'n3'], ['n3', 'n4', 'n5', 'n6']].map(deathAfterMs);
+  t.true(four < 8000, `${four}`);
+  t.true(one > 1.5 * four, `${one}`);
+  t.true(Math.abs(again - one) <= ROUND_MS, `${again} ${one}`);
+});
+
+test('a node that could not listen gives everybody the time that it was away', (t) => {
+  const alone = new Alone(['n2', 'n3']);
+  alone.run(TICK_MS);
+  alone.swim.hear([said(ALIVE, { state: 'suspect', by: 'n3' })]);
+  // An hour passes in one turn of the event loop.
+  alone.nowMs += 3_600_000;
+  alone.run(TICK_MS);
+  t.is(alone.held('n2')?.state, 'suspect');
+  t.true(alone.swim.health.score > 0);
+  t.is(alone.swim.counts.probesFailed, 0);
+});
+
+test('one from beyond a cut that holds a member for dead makes it suspect here, where it answered', (t) => {
+  const alone = new Alone(['n2', 'n3']);
+  alone.swim.receive('n3', { kind: 'exchanged', members: [said(ALIVE, { state: 'dead', by: 'n9' })] });
+  t.like(alone.held('n2'), { state: 'suspect', by: 'n9' });
+  // A newcomer believes what it is told of those that it never met.
+  const newcomer = new Alone([]);
+  newcomer.swim.receive('n3', { kind: 'exchanged', members: [said(ALIVE, { state: 'dead', by: 'n9', sinceMs: 5 })] });
+  t.like(newcomer.held('n2'), { state: 'dead', by: 'n9', sinceMs: 5 });
+});
+
+test('who leaves says so, and is neither probed nor suspected', (t) => {
+  const leaving = new Alone(['n2']);
+  leaving.swim.leave();
+  t.is(leaving.swim.newsFor('n2')[0].claim.state, 'left');
+  const alone = new Alone(['n2']);
+  alone.swim.hear([said(ALIVE, { state: 'left' })]);
+  alone.run(60 * ROUND_MS);
+  t.is(alone.sent.length, 0);
+  t.is(alone.held('n2')?.state, 'left');
+  alone.swim.hear([startOf('n2', 2, 0)]);
+  t.is(alone.held('n2')?.state, 'alive');
+});
+
+test('the dead are remembered for a day, members of the topology for ever, and are not learned again after that', (t) => {
+  const alone = new Alone(['n2', 'n3', 'n4'], ['n3']);
+  const dead = { state: 'dead', by: 'n9', sinceMs: 0 } as const;
+  alone.swim.hear(['n2', 'n3'].map((name) => said(startOf(name, 1, 0), dead)));
+  alone.swim.tick(0, FORGET_MS);
+  alone.run(100 * ROUND_MS, ['n4']);
+  t.true(alone.swim.others.has('n2'));
+  alone.nowMs += FORGET_MS;
+  alone.run(100 * ROUND_MS, ['n4']);
+  t.deepEqual([...alone.swim.others.keys()], ['n3', 'n4']);
+  alone.swim.hear([said(ALIVE, dead)]);
+  t.false(alone.swim.others.has('n2'));
+});
+
+test('members are bounded: who is gone longest makes room, and nobody who is there', (t) => {
+  const alone = new Alone([]);
+  const named = (index: number): Member => startOf(`m${index}`, 1, 0);
+  alone.swim.hear(Array.from({ length: MEMBERS_MAX }, (_, index) => named(index)));
+  alone.swim.hear([named(MEMBERS_MAX)]);
+  t.is(alone.swim.others.size, MEMBERS_MAX);
+  t.false(alone.swim.others.has(`m${MEMBERS_MAX}`));
+  alone.swim.hear([
+    said(named(5), { state: 'left', sinceMs: 5 }),
+    said(named(4), { state: 'dead', sinceMs: 9, by: 'm1' }),
+  ]);
+  alone.swim.hear([named(MEMBERS_MAX)]);
+  t.is(alone.swim.others.size, MEMBERS_MAX);
+  t.false(alone.swim.others.has('m5'));
+});
+
+test('what a node tells of itself reaches others by rumor when it is to spread, and otherwise with its next message', (t) => {
+  const { swim } = new Alone(['n2']);
+  const { profile } = swim.self;
+  swim.describe({ ...profile, epoch: 3 }, true);
+  swim.describe({ ...profile, epoch: 3, load: 50 }, false);
+  const news = swim.newsFor('n2');
+  t.like(news[0].profile, { version: 2, epoch: 3, load: 50 });
+  t.true(news.slice(1).some(({ uuid, profile }) => uuid === 'n1' && profile.version === 1));
+});

@@ -1,0 +1,37 @@
+import test from 'ava';
+import { withSetting } from '../../src/cluster/changes/epoch-change.js';
+import { Mover } from '../harness/simulator/actors/mover.js';
+import { Journal } from '../harness/simulator/checks/journal.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+test('a cluster is at rest once everybody who runs has been let in: what is judged then is not changing', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 4, founders: 3 });
+  const mover = new Mover(world, cluster, new Journal(world, false), { intervalMs: 100, onWiped: () => {} });
+  cluster.start();
+  cluster.awaitReady();
+  t.is(cluster.topology?.pending, undefined);
+  t.false(mover.isAtRest);
+  t.true(world.runUntil(() => mover.isAtRest, world.nowMs + 30_000));
+  t.is(cluster.members.length, 4);
+});
+
+test('nor is it while an epoch may have been decided that nobody knows of', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 3 });
+  const mover = new Mover(world, cluster, new Journal(world, false), { intervalMs: 100, onWiped: () => {} });
+  cluster.start();
+  cluster.awaitReady();
+  t.true(mover.isAtRest);
+  const { epochs } = cluster.node('n1');
+  if (epochs === undefined) throw new Error('n1 is in no cluster');
+  const { epoch } = epochs.current;
+  epochs.propose(withSetting(epochs.current, 'log.level', 'warn'));
+  t.true(world.runUntil(() => epochs.proposing === 0, world.nowMs + 5000));
+  cluster.crash('n1');
+  t.is(cluster.node('n2').topology?.epoch, epoch);
+  t.false(mover.isAtRest);
+  t.true(world.runUntil(() => mover.isAtRest, world.nowMs + 30_000));
+  t.is(cluster.node('n2').topology?.epoch, epoch + 1);
+});

@@ -1,0 +1,140 @@
+import { newNodeUuid, processesOf, processOf, serverOf, serversOf, type WireTopology } from '@memdb/protocol';
+import test from 'ava';
+import fc from 'fast-check';
+import { place } from 'hash-ring-ts';
+import { beginChange, type ChangeRequest, commitChange, refusalOf } from '../../src/cluster/changes/epoch-change.js';
+import { withSiblings } from '../../src/cluster/changes/whole-servers.js';
+import { rowOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
+import type { NodeRecord } from '../../src/cluster/epochs/founding-messages.js';
+import { testUuid } from '../harness/support/test-keys.js';
+
+const PARTITIONS = 256;
+
+/** All on one machine: what keeps copies apart is the server, not the host. */
+function record(server: number, process: number): NodeRecord {
+  const uuid = newNodeUuid(new Uint8Array(16).fill(server), { sibling: testUuid(server), process, processes: 8 });
+  return { uuid, address: `h${server}:${process}`, http: '', zone: '', host: 'h', weight: 1 };
+}
+
+function changed(topology: WireTopology, requests: readonly ChangeRequest[]): WireTopology {
+  const next = beginChange(topology, requests);
+  return next.pending === undefined ? next : commitChange(next);
+}
+
+function founded(servers: number, replicationFactor = 3): WireTopology {
+  const founders = Array.from({ length: servers }, (_, server) => record(server, 1));
+  return composeFirstEpoch(new Uint8Array(16), founders, { partitions: PARTITIONS, replicationFactor }, 5);
+}
+
+function grown(topology: WireTopology, processes: readonly number[]): WireTopology {
+  const records = processes.flatMap((count, server) =>
+    Array.from({ length: count }, (_, at) => record(server, at + 1)),
+  );
+  return changed(
+    topology,
+    records.map((each) => ({ kind: 'join', record: each })),
+  );
+}
+
+/** By partition. */
+function serversHolding({ nodes, owners, replicas }: WireTopology): string[][] {
+  const names = new Map(nodes.map(({ number, uuid }) => [number, serverOf(uuid)]));
+  return Array.from({ length: PARTITIONS }, (_, partition) =>
+    [...rowOf(owners, replicas, partition)].map((owner) => names.get(owner) ?? '').sort(),
+  );
+}
+
+const countOf = ({ owners }: WireTopology, node: number): number => owners.filter((owner) => owner === node).length;
+const shapes = fc.array(fc.integer({ min: 1, max: 8 }), { minLength: 1, maxLength: 5 });
+
+test('the UUID of a node says which process of which server it is, and that of a node by itself is a random one', (t) => {
+  const random = (byte: number): Uint8Array => new Uint8Array(16).fill(byte);
+  const alone = newNodeUuid(random(0xab));
+  t.is(alone, 'abababab-abab-4bab-abab-abababababab');
+  t.deepEqual([processOf(alone), processesOf(alone)], [1, 1]);
+  const further = newNodeUuid(random(0x11), { sibling: alone, process: 17, processes: 128 });
+  t.is(further, '11111111-1180-8111-abab-abababababab');
+  t.deepEqual([processOf(further), processesOf(further)], [17, 128]);
+  const other = newNodeUuid(random(0x11));
+  const servers = serversOf([further, other, alone].map((uuid) => ({ uuid })));
+  t.deepEqual(servers, [[{ uuid: alone }, { uuid: further }], [{ uuid: other }]]);
+});
+
+test('nodes that are started separately are placed by the ring alone, several copies on one host included', (t) => {
+  const topology = founded(4);
+  const nodes = topology.nodes.map(({ uuid, weight, zone, host }) => ({ id: uuid, weight, zone, host }));
+  const { owners } = place({ nodes, partitions: PARTITIONS, replicas: 3 });
+  t.is(topology.replicas, 3);
+  t.deepEqual(
+    topology.owners,
+    owners.map((index) => index + 1),
+  );
+});
+
+test('more processes share the copies of their server evenly, take none from another, and move no more than they get', (t) => {
+  fc.assert(
+    fc.property(shapes, shapes, fc.integer({ min: 1, max: 4 }), (first, more, copies) => {
+      const before = grown(founded(first.length, copies), first);
+      const after = grown(
+        before,
+        first.map((count, server) => Math.max(count, more[server] ?? 0)),
+      );
+      t.is(after.replicas, Math.min(copies, first.length));
+      t.deepEqual(serversHolding(after), serversHolding(founded(first.length, copies)));
+      t.deepEqual(votersOf(after), votersOf(founded(first.length)));
+      for (const server of serversOf(after.nodes)) {
+        const counts = server.map(({ number }) => countOf(after, number));
+        t.true(Math.max(...counts) - Math.min(...counts) <= 1, String(counts));
+      }
+      const moved = [...after.owners].filter((owner, at) => {
+        return !rowOf(before.owners, before.replicas, Math.floor(at / after.replicas)).includes(owner);
+      });
+      t.true(moved.every((owner) => owner > before.highestNumber));
+    }),
+    { numRuns: 25 },
+  );
+});
+
+test('the processes of a server are first owners about equally often', (t) => {
+  const topology = grown(founded(3), [8, 8, 8]);
+  const firsts = topology.owners.filter((_, at) => at % 3 === 0);
+  const counts = topology.nodes.map(({ number }) => firsts.filter((owner) => owner === number).length);
+  t.true(Math.max(...counts) - Math.min(...counts) <= 2, String(counts));
+});
+
+test('weight and place belong to the server, and a process that joins later has them too', (t) => {
+  const topology = changed(grown(founded(4), [2, 1, 1, 1]), [
+    { kind: 'weigh', node: 5, weight: 0.5 },
+    { kind: 'move', node: 1, zone: 'b', host: 'other' },
+  ]);
+  const [server] = serversOf(grown(topology, [3]).nodes);
+  t.deepEqual(
+    server.map(({ weight, zone, host }) => [weight, zone, host]),
+    Array.from({ length: 3 }, () => [0.5, 'b', 'other']),
+  );
+});
+
+test('a server leaves with its first node, and is removed as a whole only when all of it is away', (t) => {
+  const topology = grown(founded(3), [3, 1, 1]);
+  const meant = (request: ChangeRequest, away: readonly number[]): string =>
+    withSiblings(topology, [request], (node) => !away.includes(node))
+      .map((each) => `${each.kind} ${'node' in each ? each.node : ''}`)
+      .join();
+  t.is(meant({ kind: 'leave', node: 1 }, []), 'leave 1,leave 4,leave 5');
+  t.is(meant({ kind: 'leave', node: 4 }, []), 'leave 4');
+  t.is(meant({ kind: 'replace', node: 4 }, [1, 4, 5]), 'replace 4,remove 1,remove 5');
+  t.is(meant({ kind: 'remove', node: 4 }, [4, 5]), 'remove 4');
+  const alone = grown(founded(1), [2]);
+  t.is(refusalOf(alone, { kind: 'leave', node: 1 }), 'the last node of a cluster cannot go');
+  t.is(refusalOf(alone, { kind: 'leave', node: 2 }), undefined);
+});
+
+test('a server that replaces another one gets what that had, whatever their numbers of processes', (t) => {
+  const before = grown(founded(5), [3, 1, 1, 1, 1]);
+  const gone = withSiblings(before, [{ kind: 'replace', node: 1 }], () => false);
+  const joins = [1, 2].map((process): ChangeRequest => ({ kind: 'join', record: record(9, process) }));
+  const [old, heir] = [0, 9].map((server) => serverOf(testUuid(server)));
+  const expected = serversHolding(before).map((row) => row.map((server) => (server === old ? heir : server)).sort());
+  t.deepEqual(serversHolding(changed(before, [...gone, ...joins])), expected);
+});

@@ -1,0 +1,143 @@
+import {
+  Consistency,
+  CounterEntryList,
+  encodeCounterEntries,
+  Flag,
+  Opcode,
+  OutgoingBuffer,
+  type WireTopology,
+} from '@memdb/protocol';
+import test from 'ava';
+import { ReplicaSets } from '../../src/cluster/epochs/replica-sets.js';
+import type { PeerLink } from '../../src/cluster/links/peer-link.js';
+import { CounterReads, type CounterReadsOptions } from '../../src/counters/reads.js';
+import { Request } from '../../src/replies/request.js';
+import { NullTelemetry } from '../harness/support/null-telemetry.js';
+import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
+import { StorageWorld } from '../harness/support/storage-world.js';
+import { writeFrame } from '../harness/support/wire.js';
+
+const PARTITIONS = 16;
+const NAME = Buffer.from('hits');
+const HASH = 1;
+
+/** Another owner, and what it was asked. */
+class Owner {
+  isUp = true;
+  readonly out: OutgoingBuffer = new OutgoingBuffer();
+  readonly asked: { opcode: number; id: number }[] = [];
+  readonly number: number;
+
+  constructor(number: number) {
+    this.number = number;
+  }
+
+  begin(opcode: number, _flags: number, id: number, _deadlineMs: number, bodyBytes: number): number {
+    this.asked.push({ opcode, id });
+    return this.out.reserve(bodyBytes);
+  }
+}
+
+/** Node 1 reads a counter that nodes 1, 2 and 3 own. */
+class Reading {
+  readonly storage: StorageWorld = new StorageWorld(1);
+  readonly owners: readonly Owner[] = [2, 3].map((number) => new Owner(number));
+  readonly sink: ReplySink = new ReplySink();
+  readonly turn = { nowMs: 1, wallMs: 1, wake: (): void => {} };
+  readonly reads: CounterReads;
+
+  constructor() {
+    this.storage.untilRoom();
+    const owners = new Uint16Array(3 * PARTITIONS).map((_, place) => 1 + (place % 3));
+    const topology = { epoch: 1, partitions: PARTITIONS, replicas: 3, owners, settings: [] } as unknown as WireTopology;
+    const options = {
+      sets: new ReplicaSets(topology, 1),
+      links: [undefined, undefined, ...this.owners],
+      reachable: (member: number) => this.owners[member - 2].isUp,
+      replies: testReplies(),
+      turn: this.turn,
+      store: this.storage.store,
+      telemetry: new NullTelemetry(),
+      onReturned: () => {},
+    };
+    this.reads = new CounterReads(options as unknown as CounterReadsOptions);
+  }
+
+  /** This node holds the entry, but not durably yet. */
+  hold(entries: CounterEntryList): void {
+    this.storage.store.entries.merge(HASH, NAME, 0, NAME.length, entries, 0);
+  }
+
+  start(): void {
+    const request = new Request();
+    request.target = this.sink;
+    request.opcode = Opcode.counterGet;
+    request.consistency = Consistency.quorum;
+    request.deadlineMs = 5000;
+    Object.assign(request.keyValue, { bytes: NAME, keyLength: NAME.length, hash: HASH });
+    this.reads.read(request);
+  }
+
+  /** The owner answers the latest that it was asked. */
+  answer(owner: Owner, entries: CounterEntryList): void {
+    const { opcode, id } = owner.asked[owner.asked.length - 1];
+    const out = new OutgoingBuffer();
+    writeFrame(out, opcode, Flag.reply, id, 0, 0, 1, encodeCounterEntries(entries, false));
+    this.reads.onReply(owner as unknown as PeerLink, out.bytes, out.view, 0, out.end);
+  }
+
+  /** All that stands in this node's log becomes durable. */
+  sync(): void {
+    this.storage.store.commit();
+    this.storage.run();
+    this.reads.onDurable(this.storage.durableLsn);
+  }
+
+  get answers(): number {
+    this.sink.flush();
+    return this.sink.received.length;
+  }
+}
+
+function entry(counter: number, added: number): CounterEntryList {
+  const list = new CounterEntryList();
+  list.push(3, 1, counter, 0, added, 0, 0);
+  return list;
+}
+
+test('a node whose log has become durable holds what a counter amounts to only if it has all of it', (t) => {
+  const reading = new Reading();
+  const [second, third] = reading.owners;
+  reading.hold(entry(1, 1));
+  reading.start();
+  reading.turn.nowMs += 100;
+  reading.reads.sweep(reading.turn.nowMs);
+  reading.answer(second, entry(1, 1));
+  reading.answer(third, entry(2, 5));
+  t.is(second.asked.at(-1)?.opcode, Opcode.counterMerge);
+  reading.sync();
+  t.is(reading.answers, 0);
+  // Node 2 does not answer, so this node keeps the newest entry itself.
+  reading.reads.sweep(reading.turn.nowMs);
+  t.is(reading.answers, 0);
+  reading.sync();
+  t.is(reading.answers, 1);
+  t.is(Buffer.from(reading.sink.received[0].body).readBigInt64LE(), 5n);
+});
+
+test('a read waits for an owner that is away while it may still come back', (t) => {
+  const reading = new Reading();
+  const [second, third] = reading.owners;
+  third.isUp = false;
+  reading.start();
+  second.isUp = false;
+  reading.reads.onLost(2);
+  t.is(reading.answers, 0);
+  third.isUp = true;
+  reading.turn.nowMs += 100;
+  reading.reads.sweep(reading.turn.nowMs);
+  reading.answer(third, entry(2, 5));
+  reading.sync();
+  t.is(reading.answers, 1);
+  t.is(Buffer.from(reading.sink.received[0].body).readBigInt64LE(), 5n);
+});

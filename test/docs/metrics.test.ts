@@ -1,0 +1,82 @@
+import { readFileSync } from 'node:fs';
+import test from 'ava';
+import { registerTlsMetrics } from '../../src/daemon/node-tls.js';
+import { joinMetrics } from '../../src/platform/telemetry/join-metrics.js';
+import { JsonTelemetry } from '../../src/platform/telemetry/json-telemetry.js';
+import { RedisServer, type RedisServerOptions } from '../../src/redis/endpoint/redis-server.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
+
+/** Names of metrics in a text, without `memdb_` and without what a histogram or a rule adds. */
+function namesIn(text: string): string[] {
+  const found = text.matchAll(/\bmemdb_([a-z_]+)/g);
+  return [...new Set([...found].map(([, name = '']) => name.replace(/_(bucket|count|sum)$/, '')))];
+}
+
+/** All that a node of a cluster of three registers once it has served, and refused. */
+function exported(): Set<string> {
+  const cluster = new SimCluster(new SimWorld(1), {
+    nodes: 3,
+    eviction: 'lru',
+    memoryBytesMax: 64 * 2 ** 20,
+    compression: true,
+  });
+  cluster.start();
+  cluster.awaitReady();
+  const session = new SimSession(cluster);
+  // One operation in 64 is timed.
+  for (let at = 0; at < 64; at++) session.set('n1', `key-${at}`, 'value');
+  session.set('n1', '', 'refused');
+  const telemetry = new JsonTelemetry();
+  registerTlsMetrics(telemetry, { expiresMs: 0 }, () => 0);
+  // Those of nodes that serve clients of Redis. It does not listen, and needs nothing else.
+  new RedisServer({ telemetry } as unknown as RedisServerOptions);
+  const { counters, gauges, histograms } = telemetry.reading();
+  const process = [counters, gauges, histograms].flatMap(Object.keys).map((name) => name.replace(/\{.*/, ''));
+  return new Set([...cluster.ports('n1').telemetry.names, ...process, ...namesIn(joinMetrics([]))]);
+}
+
+test('dashboards and alert rules speak of metrics that there are, and every metric is explained', (t) => {
+  const names = exported();
+  const panels = namesIn(read('etc/grafana/memdb-dashboard.json'));
+  const rules = namesIn(read('etc/prometheus/memdb-alerts.yml'));
+  t.true(panels.length > 30 && rules.length > 6);
+  for (const [place, used] of Object.entries({ panels, rules })) {
+    const unknown = used.filter((name) => !names.has(name));
+    t.deepEqual(unknown, [], place);
+  }
+  const rows = read('docs/metrics.md').matchAll(/^\| (`.*?) \|/gm);
+  const explained = [...rows].flatMap(([, cell = '']) =>
+    [...cell.matchAll(/`([a-z_]+)/g)].map(([, name = '']) => name),
+  );
+  const ofManager = explained.filter((name) => name.startsWith('manager_'));
+  t.deepEqual([...names].filter((name) => !explained.includes(name)).sort(), [], 'docs/metrics.md lacks these');
+  t.deepEqual(
+    explained.filter((name) => !names.has(name) && !ofManager.includes(name)),
+    [],
+    'docs/metrics.md speaks of these',
+  );
+});
+
+test('a value that is overwritten is live no more, and dead until compaction frees it', (t) => {
+  const cluster = new SimCluster(new SimWorld(2), { nodes: 3 });
+  cluster.start();
+  cluster.awaitReady();
+  const session = new SimSession(cluster);
+  const bytes = (use: string): number => cluster.ports('n1').telemetry.metric('record_bytes', { use }) ?? Number.NaN;
+  session.set('n1', 'key', 'x'.repeat(5000));
+  const [live, dead] = [bytes('live'), bytes('dead')];
+  session.set('n1', 'key', 'short');
+  t.true(bytes('live') < live - 4000);
+  t.true(bytes('dead') > dead + 4000);
+});
+
+test('the jobs that alert rules ask for are those that the example of a configuration makes', (t) => {
+  const asked = [...read('etc/prometheus/memdb-alerts.yml').matchAll(/job="([^"]+)"/g)].map(([, job]) => job);
+  const made = [...read('docs/metrics.md').matchAll(/job_name: (\S+)/g)].map(([, job]) => job);
+  t.true(asked.length > 0);
+  for (const job of asked) t.true(made.includes(job), job);
+});

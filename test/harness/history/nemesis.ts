@@ -1,0 +1,75 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { RealCluster } from '../../system/fault/real-cluster.js';
+import type { TestNetwork } from '../../system/fault/test-network.js';
+import { seededRandom } from '../support/seed.js';
+
+const random = seededRandom('nemesis');
+/** Between two faults, and how long one lasts. */
+const PAUSE_MS = [200, 1500] as const;
+const LASTS_MS = [300, 2500] as const;
+
+type Fault = 'kill' | 'kill-two' | 'pause' | 'cut' | 'one-way-cut' | 'isolate';
+
+/** Random faults of real processes, one after the other: kill -9, SIGSTOP, links that are cut in one direction or both. */
+export class Nemesis {
+  /** How often each struck. */
+  readonly struck: Record<string, number> = {};
+  readonly #cluster: RealCluster;
+  readonly #network: TestNetwork | undefined;
+  #isStopping = false;
+
+  /** Without a network of namespaces no links are cut. */
+  constructor(cluster: RealCluster, network: TestNetwork | undefined) {
+    this.#cluster = cluster;
+    this.#network = network;
+  }
+
+  /** Resolves after `stop`, with everything healed. */
+  async run(): Promise<void> {
+    while (!this.#isStopping) {
+      await sleep(random.between(...PAUSE_MS));
+      if (this.#isStopping) return;
+      const faults: Fault[] = ['kill', 'kill-two', 'pause'];
+      if (this.#network !== undefined) faults.push('cut', 'one-way-cut', 'isolate');
+      const fault = random.pick(faults);
+      this.struck[fault] = (this.struck[fault] ?? 0) + 1;
+      await this.#strike(fault);
+    }
+  }
+
+  stop(): void {
+    this.#isStopping = true;
+  }
+
+  async #strike(fault: Fault): Promise<void> {
+    const { nodes } = this.#cluster;
+    const numbers = nodes.map((_, index) => index).sort(() => random.between(0, 1) - 0.5);
+    const [one = 0, other = 0, ...others] = numbers;
+    switch (fault) {
+      case 'kill':
+      case 'kill-two': {
+        const victims = (fault === 'kill' ? [one] : [one, other]).map((index) => this.#cluster.node(index));
+        await Promise.all(victims.map((node) => node.kill()));
+        await sleep(random.between(...LASTS_MS));
+        await Promise.all(victims.map((node) => node.start()));
+        return;
+      }
+      case 'pause':
+        this.#cluster.node(one).program.signal('SIGSTOP');
+        await sleep(random.between(...LASTS_MS));
+        this.#cluster.node(one).program.signal('SIGCONT');
+        return;
+      case 'cut':
+        this.#network?.between('cut', one, other);
+        break;
+      case 'one-way-cut':
+        this.#network?.oneWay('cut', one, other);
+        break;
+      case 'isolate':
+        for (const peer of [other, ...others]) this.#network?.between('cut', one, peer);
+        break;
+    }
+    await sleep(random.between(...LASTS_MS));
+    for (const index of numbers) this.#network?.heal(index);
+  }
+}

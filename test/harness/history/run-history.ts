@@ -1,0 +1,53 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Teardown } from '../../system/e2e/teardown.js';
+import { deadlineMs, within } from '../../system/fault/events.js';
+import { problemOf } from '../../system/fault/machine.js';
+import { RealCluster } from '../../system/fault/real-cluster.js';
+import { TestNetwork } from '../../system/fault/test-network.js';
+import { HistoryClients } from './history-clients.js';
+import type { HistoryLine } from './history-line.js';
+import { Nemesis } from './nemesis.js';
+
+/** After everything has healed. */
+const CALM_MS = 1000;
+
+export interface HistoryOptions {
+  readonly nodes: number;
+  readonly clients: number;
+  /** Of load under faults, and longer until so many operations had their effect and a fault has struck. */
+  readonly milliseconds: number;
+  readonly operationsMin?: number;
+  readonly timeoutMs?: number;
+}
+
+export interface History {
+  readonly lines: readonly HistoryLine[];
+  readonly faults: Readonly<Record<string, number>>;
+  /** Keys that were seen purged, and then used again. */
+  readonly purgedKeys: number;
+  /** Why no links were cut; undefined: they were. */
+  readonly uncut: string | undefined;
+}
+
+/** Serial operations of real clients on real processes, under random faults. */
+export async function runHistory(owner: Teardown, options: HistoryOptions): Promise<History> {
+  const uncut = problemOf('root') ?? problemOf('namespaces');
+  const network = uncut === undefined ? new TestNetwork(owner, options.nodes) : undefined;
+  const place = (node: number): object =>
+    network === undefined ? {} : { host: network.addressOf(node), through: network.through(node) };
+  const cluster = await RealCluster.start(owner, { nodes: options.nodes, place });
+  const { timeoutMs = 1000 } = options;
+  const clients = await Promise.all(Array.from({ length: options.clients }, () => cluster.connect({ timeoutMs })));
+  const load = new HistoryClients(clients);
+  const nemesis = new Nemesis(cluster, network);
+  const trouble = nemesis.run();
+  await sleep(options.milliseconds);
+  const { operationsMin = 0 } = options;
+  const hasShown = (): boolean => load.count('ok') >= operationsMin && Object.keys(nemesis.struck).length > 0;
+  await within(deadlineMs, hasShown, () => `${operationsMin} operations and a fault; ${load.count('ok')} so far`);
+  nemesis.stop();
+  await trouble;
+  await sleep(CALM_MS);
+  await load.stop();
+  return { lines: load.lines, faults: nemesis.struck, purgedKeys: load.purgedKeys, uncut };
+}

@@ -1,0 +1,223 @@
+import {
+  clientOperationId,
+  encodeSerialState,
+  FRESH_SERIAL_STATE,
+  NO_OPERATIONS,
+  type OperationId,
+  operationIdOfStamp,
+  Resolution,
+  SERIAL_OPERATIONS_MIN,
+  SerialContent,
+  type SerialState,
+  viewOf,
+} from '@memdb/protocol';
+import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
+import { FORMAT_SERIAL_STREAMS } from '../../../src/model/cluster-format.js';
+import { retryBoundOf } from '../../../src/model/purge-rules.js';
+import type { SerialOperation } from '../../../src/serial/operation.js';
+import { LoneProposer, operationOf, writeOf } from '../support/serial-rounds.js';
+import type { Model } from './explore.js';
+
+/**
+ * What becomes of an operation whose copies come to several coordinators, late, or after it was given up
+ * (docs/design/serial-keys.md#an-operation-has-its-effect-once), by the code that applies them. That rounds follow each
+ * other is taken for granted here (`mixed-model.ts`); between them others write the key, so often that it forgets, and
+ * delete it, and it is purged.
+ *
+ * The client's operation C turns `a` into `b`. W is a plain write of `a` that was under way when the key became serial: its
+ * coordinator makes it a round.
+ */
+export interface OperationsRules {
+  /** Of the cluster. */
+  readonly format: number;
+  /** A plain version that the first round takes over enters with its stamp as the id of an operation. */
+  readonly isAdoptedNamed: boolean;
+  /** A state keeps ids at all. */
+  readonly areIdsKept: boolean;
+  /** It keeps how far it has forgotten them, and an operation that is older has no effect. */
+  readonly isForgettingKept: boolean;
+  /** A copy that is not the first says so: that it compared in vain is kept. */
+  readonly areCopiesMarked: boolean;
+  /** An operation that had no effect when it was asked about is cancelled. */
+  readonly isResolvedKept: boolean;
+  /** Who has sent an operation again does not go by an answer to the first copy. */
+  readonly isFirstAnswerDropped: boolean;
+  /** The floor keeps how far the operations of a purged key are forgotten. */
+  readonly isPurgedKept: boolean;
+}
+
+export const OPERATIONS_RULES: OperationsRules = {
+  format: FORMAT_SERIAL_STREAMS,
+  isAdoptedNamed: true,
+  areIdsKept: true,
+  isForgettingKept: true,
+  areCopiesMarked: true,
+  isResolvedKept: true,
+  isFirstAnswerDropped: true,
+  isPurgedKept: true,
+};
+
+/** What somebody was told of an operation; `open` while that is nothing. */
+type Told = 'open' | 'applied' | 'not-applied' | 'unknown';
+
+interface Operation {
+  readonly effects: number;
+  readonly told: Told;
+}
+
+interface State {
+  /** A purged key has accepted nothing, and its stamp and `forgotten` are those of the floor. */
+  readonly key: SerialState;
+  readonly client: Operation;
+  readonly plain: Operation;
+  /** Of the client's id: below those of the key's first rounds, or above. */
+  readonly sequence: number;
+  /** The first copy has not come to anybody yet. */
+  readonly isFirstLate: boolean;
+  /** What the first copy was answered, while that is on its way. */
+  readonly firstAnswer: Told;
+  readonly isSentAgain: boolean;
+  /** Others may still do so much. */
+  readonly writes: number;
+  readonly floods: number;
+  readonly deletions: number;
+}
+
+const A: Uint8Array = Buffer.from('a');
+const B: Uint8Array = Buffer.from('b');
+const PLAIN_STAMP = { counter: 3, node: 1 };
+const PLAIN_ID: OperationId = operationIdOfStamp(PLAIN_STAMP);
+const FLOOD: readonly Uint8Array[] = Array.from({ length: SERIAL_OPERATIONS_MIN + 1 }, () => A);
+/** By format. */
+const PROPOSERS: readonly LoneProposer[] = [0, 1, 2].map((format) => new LoneProposer(format));
+
+export function operationsModel(rules: OperationsRules): Model {
+  const names = new Map<string, number>();
+  const states: State[] = [];
+  const nameOf = (state: State): number => {
+    const { key, ...others } = state;
+    const { accepted } = key;
+    const text = `${accepted.counter} ${Buffer.from(encodeSerialState(key)).toString('latin1')} ${JSON.stringify(others)}`;
+    const known = names.get(text) ?? states.length;
+    if (known === states.length) {
+      names.set(text, known);
+      states.push(state);
+    }
+    return known;
+  };
+  const first = [true, false].flatMap((isAdopted) =>
+    [2, 1000].map((sequence) => nameOf(begin(rules, isAdopted, sequence))),
+  );
+  return {
+    first,
+    broken: (name) => brokenOf('C', states[name].client) ?? brokenOf('W', states[name].plain),
+    next: (name, step) => next(rules, states[name], (state, what) => step(nameOf(state), what)),
+  };
+}
+
+function brokenOf(name: string, { effects, told }: Operation): string | undefined {
+  if (effects > 1) return `${name} had its effect twice`;
+  if (told === 'applied' && effects === 0) return `${name} is said to have been applied, and was not`;
+  return told === 'not-applied' && effects === 1 ? `${name} is said to have had no effect, and had one` : undefined;
+}
+
+/** The first round found W at a majority, or did not. */
+function begin(rules: OperationsRules, isAdopted: boolean, sequence: number): State {
+  const plain = { ...FRESH_SERIAL_STATE, content: SerialContent.value, stamp: PLAIN_STAMP, value: A };
+  const found = isAdopted ? plain : { ...FRESH_SERIAL_STATE, stamp: PLAIN_STAMP };
+  const adopted = PROPOSERS[rules.format].propose(found, operationOf('settle'));
+  // A later round would name the version that it finds.
+  const key = rules.isAdoptedNamed ? adopted : { ...adopted, operations: NO_OPERATIONS, stamp: adopted.accepted };
+  return {
+    key,
+    client: { effects: 0, told: 'open' },
+    plain: { effects: isAdopted ? 1 : 0, told: 'open' },
+    sequence,
+    isFirstLate: true,
+    firstAnswer: 'open',
+    isSentAgain: false,
+    writes: 2,
+    floods: 1,
+    deletions: 1,
+  };
+}
+
+type To = (state: State, what: string) => void;
+
+function next(rules: OperationsRules, state: State, to: To): void {
+  const { client, firstAnswer, isSentAgain, writes, floods, deletions } = state;
+  const id = clientOperationId(state.sequence, 1, 1);
+  if (state.isFirstLate) {
+    const { key, told, effects } = decide(rules, state.key, writeOf(B, id, A), false);
+    const after = { ...state, key, isFirstLate: false, client: { ...client, effects: client.effects + effects } };
+    to({ ...after, firstAnswer: told }, `the first copy of C comes: ${told}`);
+  }
+  if (client.told === 'open') {
+    if (firstAnswer !== 'open' && !(isSentAgain && rules.isFirstAnswerDropped)) {
+      to({ ...state, client: { ...client, told: firstAnswer } }, `its client hears that: ${firstAnswer}`);
+    }
+    if (!isSentAgain) to({ ...state, isSentAgain: true }, 'C is sent again');
+  }
+  if (isSentAgain) {
+    const { key, told, effects } = decide(rules, state.key, writeOf(B, id, A), rules.areCopiesMarked);
+    const after = { ...client, effects: client.effects + effects };
+    to({ ...state, key, client: after }, 'another copy of C comes, and nobody hears what becomes of it');
+    if (client.told === 'open') to({ ...state, key, client: { ...after, told } }, `another copy of C comes: ${told}`);
+  }
+  if (client.told === 'open' || client.told === 'unknown') {
+    const resolved = decide(rules, state.key, operationOf('resolve', id), false);
+    const key = rules.isResolvedKept ? resolved.key : state.key;
+    // From here on nobody sends it, or waits for it; what was sent may come nevertheless.
+    to({ ...state, key, client: { ...client, told: resolved.told } }, `C is resolved: ${resolved.told}`);
+  }
+  const plain = decide(rules, state.key, writeOf(A, PLAIN_ID), true);
+  const effects = state.plain.effects + plain.effects;
+  to({ ...state, key: plain.key, plain: { effects, told: plain.told } }, `W comes as a round: ${plain.told}`);
+  const others = (...values: readonly (Uint8Array | undefined)[]): SerialState =>
+    values.reduce((key, value) => decide(rules, key, writeOf(value), false).key, state.key);
+  if (writes > 0) to({ ...state, key: others(A), writes: writes - 1 }, 'somebody writes a');
+  if (floods > 0) to({ ...state, key: others(...FLOOD), floods: floods - 1 }, 'many write a');
+  if (deletions > 0) {
+    const deleted = others(undefined);
+    to({ ...state, key: deleted, deletions: deletions - 1 }, 'it is deleted');
+    if (rules.format < FORMAT_SERIAL_STREAMS) return;
+    const bound = retryBoundOf(fillSerialHead(new SerialHead(), deleted), viewOf(deleted.operations), 0);
+    const stamp = { counter: deleted.promised.counter + 1, node: 0 };
+    const key = { ...FRESH_SERIAL_STATE, stamp, forgotten: rules.isPurgedKept ? bound : 0 };
+    to({ ...state, key, deletions: deletions - 1 }, 'it is deleted, and purged');
+  }
+}
+
+interface Decided {
+  readonly key: SerialState;
+  readonly told: Told;
+  readonly effects: number;
+}
+
+/** A round that carries one operation. */
+function decide(rules: OperationsRules, base: SerialState, operation: SerialOperation, isRepeated: boolean): Decided {
+  operation.isRepeated = operation.isElsewhere = isRepeated;
+  const isPurged = base.accepted.counter === 0;
+  const found = isPurged ? { ...base, forgotten: 0 } : base;
+  const state = PROPOSERS[rules.format].propose(found, operation, isPurged ? base.forgotten : 0);
+  const told = toldBy(operation, isRepeated);
+  // A round also stamps the absence of a purged key.
+  const isApplied = operation.isWrite && operation.result.kind === 'applied';
+  const effects = isApplied && state.stamp.counter > state.accepted.counter ? 1 : 0;
+  const operations = rules.areIdsKept ? state.operations : NO_OPERATIONS;
+  // Nothing has changed but the ballot: the same state, for all that follows.
+  if (effects === 0 && Buffer.compare(operations, base.operations) === 0) return { key: base, told, effects };
+  const isKept = rules.areIdsKept && rules.isForgettingKept;
+  const forgetting = isKept ? {} : { forgotten: 0, forgottenRetries: state.forgottenRetries && 0 };
+  return { key: { ...state, operations, ...forgetting }, told, effects };
+}
+
+/** What the coordinator answers with. */
+function toldBy({ task, result }: SerialOperation, isRepeated: boolean): Told {
+  if (task === 'resolve') {
+    if (Number(result.number) === Resolution.unknown) return 'unknown';
+    return Number(result.number) === Resolution.applied ? 'applied' : 'not-applied';
+  }
+  if (result.kind === 'forgotten' && isRepeated) return 'unknown';
+  return result.kind === 'applied' ? 'applied' : 'not-applied';
+}

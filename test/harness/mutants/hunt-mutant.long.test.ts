@@ -1,0 +1,20 @@
+import test from 'ava';
+import { huntMutant, SoundSeeds } from './hunt-mutant.js';
+import { mutantOf } from './mutants.js';
+
+/** `npm run mutants` hunts all planted bugs. These few show that planting and hunting work. */
+const part = ['quorum-one-too-small', 'forgotten-id-applied-again'].map(mutantOf);
+const SEEDS_MAX = 500;
+
+const sound = new SoundSeeds();
+test.after.always(() => sound.close());
+
+for (const { name, why } of part) {
+  test.serial(`the simulator catches the mutant ${name}: ${why}`, async (t) => {
+    t.timeout(240_000);
+    const { caught, unsound } = await huntMutant(name, SEEDS_MAX, 2, sound);
+    t.truthy(caught, `npm run mutants -- ${name}`);
+    t.deepEqual(unsound, []);
+    if (caught !== undefined) t.log(`seed ${caught.seed}: ${caught.broken.split('\n')[0]}`);
+  });
+}

@@ -1,0 +1,57 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import test from 'ava';
+import { repository } from '../../system/e2e/memdb-process.js';
+import { selectTests, testsIn } from './select-tests.js';
+import { processesOf } from './shared-processes.js';
+
+const quick = (path: string): string[] => selectTests(repository, path, false);
+
+test('a test file selects itself, by its source or compiled path', (t) => {
+  const file = 'test/storage/store.test.ts';
+  t.deepEqual([file, 'dist/test/storage/store.test.js', join(repository, file)].map(quick), Array(3).fill([file]));
+});
+
+test('a source file selects the tests that are named after it, or else all tests of its subject', (t) => {
+  t.deepEqual(quick('src/redis/endpoint/reply-order.ts'), ['test/redis/reply-order.test.ts']);
+  t.true(quick('clients/typescript/src/request/retry.ts').includes('test/client/retry.test.ts'));
+  t.deepEqual(quick('src/watch/member-logs.ts'), quick('test/watch'));
+});
+
+test('a folder selects its quick tests or its long ones, never both', (t) => {
+  const long = selectTests(repository, 'test/storage', true);
+  t.deepEqual([...quick('src/storage'), ...long].sort(), testsIn(repository, 'test/storage'));
+  t.true(long.length > 0 && long.every((file) => file.endsWith('.long.test.ts')));
+});
+
+test('a path that selects no test is an error', (t) => {
+  t.throws(() => quick('test/storage/stor.test.ts'), { message: /there is no file or folder/ });
+  t.throws(() => quick('LICENSE'), { message: /has no folder of tests/ });
+});
+
+test('adding a test file does not change which other files share a process', (t) => {
+  const files = quick('test');
+  const before = processesOf(files);
+  const after = processesOf(['test/storage/added.test.ts', ...files]);
+  after.get('storage')?.shift();
+  t.deepEqual(Object.fromEntries(after), Object.fromEntries(before));
+});
+
+test('each test file of a subject is named after one of its source files', (t) => {
+  const outside = {
+    protocol: 'protocol/src',
+    ring: 'ring/src',
+    client: 'clients/typescript/src',
+    manager: 'clustermanager/src',
+  };
+  const inside = readdirSync(join(repository, 'src')).map((name) => [name, `src/${name}`]);
+  for (const [subject, folder] of [...inside, ...Object.entries(outside)]) {
+    if (!existsSync(join(repository, 'test', subject))) continue;
+    const paths = readdirSync(join(repository, folder), { recursive: true, encoding: 'utf8' });
+    const sources = new Set(['dashboard', ...paths.map((path) => basename(path, '.ts'))]);
+    const misnamed = testsIn(repository, `test/${subject}`).filter(
+      (file) => !sources.has(basename(file).split('.')[0]),
+    );
+    t.deepEqual(misnamed, []);
+  }
+});

@@ -1,0 +1,61 @@
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+
+/** The folder in `test/` for the sources outside `src/`. Each folder of `src/` has one of its own name. */
+const SUBJECT_BY_ROOT: Readonly<Record<string, string>> = {
+  protocol: 'protocol',
+  ring: 'ring',
+  clients: 'client',
+  clustermanager: 'manager',
+  scripts: 'scripts',
+  bench: 'bench',
+};
+
+/** A path that selects no test. The message says what to give instead. */
+export class SelectionError extends Error {}
+
+export function isLong(file: string): boolean {
+  return file.endsWith('.long.test.ts');
+}
+
+/** All test files below a folder. Paths are relative to `root`, the repository. */
+export function testsIn(root: string, folder: string): string[] {
+  if (!existsSync(join(root, folder))) return [];
+  const names = readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' });
+  return names.flatMap((name) => (name.endsWith('.test.ts') ? [join(folder, name)] : [])).sort();
+}
+
+/**
+ * The test files that a path stands for: a test file itself, the tests in a folder, or the tests of a source. Except in
+ * the first case these are the quick ones or, if `wantsLong`, the long ones. Throws `SelectionError`.
+ */
+export function selectTests(root: string, given: string, wantsLong: boolean): string[] {
+  const path = relative(root, resolve(root, given)).replace(/^dist\/(.*)\.js$/, '$1.ts');
+  if (!existsSync(join(root, path))) throw new SelectionError(`there is no file or folder ${given}`);
+  if (path.endsWith('.test.ts')) return [path];
+  const isFolder = statSync(join(root, path)).isDirectory();
+  const folder = subjectFolderOf(path, isFolder);
+  const all = testsIn(root, folder).filter((file) => isLong(file) === wantsLong);
+  if (all.length === 0) throw new SelectionError(`${folder}/ has no ${wantsLong ? 'long' : 'quick'} tests`);
+  const own = isFolder ? [] : all.filter((file) => isNamedAfter(file, path) || imports(root, file, path));
+  // A source without tests of its own is tested through its neighbours.
+  return own.length === 0 ? all : own;
+}
+
+function subjectFolderOf(path: string, isFolder: boolean): string {
+  const [top, second = ''] = path.split('/');
+  if (top === 'test') return isFolder ? path : dirname(path).replace(/\/support$/, '');
+  if (top === 'src' && !second.includes('.')) return join('test', second);
+  if (top in SUBJECT_BY_ROOT) return join('test', SUBJECT_BY_ROOT[top]);
+  if (top === 'docs') return 'test/docs';
+  throw new SelectionError(`${path || '.'} has no folder of tests; test/system/ has those of whole processes`);
+}
+
+function isNamedAfter(test: string, source: string): boolean {
+  return basename(test).split('.')[0] === basename(source).split('.')[0];
+}
+
+function imports(root: string, test: string, source: string): boolean {
+  const specifier = relative(dirname(test), source).replace(/\.ts$/, '.js');
+  return readFileSync(join(root, test), 'utf8').includes(`${specifier}'`);
+}

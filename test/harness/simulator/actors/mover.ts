@@ -1,0 +1,307 @@
+import type { WireTopology } from '@memdb/protocol';
+import {
+  abortChange,
+  beginChange,
+  type ChangeRequest,
+  commitChange,
+  pauseChange,
+  refusalOf,
+  retire,
+  withoutReleased,
+  withSetting,
+} from '../../../../src/cluster/changes/epoch-change.js';
+import type { Epochs } from '../../../../src/cluster/epochs/epochs.js';
+import type { Journal } from '../checks/journal.js';
+import { SimChange } from '../world/sim-change.js';
+import type { SimCluster } from '../world/sim-cluster.js';
+import type { SimRandom } from '../world/sim-random.js';
+import type { SimWorld } from '../world/sim-world.js';
+
+/** With fewer members, all partitions would have the same owners. */
+const MEMBERS_MIN = 3;
+/** A proposal that is not decided within this time is followed by another one. */
+const AGAIN_MS = 400;
+/** Downtime of a node that is to be removed. The change may be over by then, or not. */
+const DEAD_MS = 2500;
+/** Replication factors to draw from; the usual one has more weight. */
+const COPIES: readonly number[] = [2, 3, 3, 4, 5];
+/** Interval at which the mover checks the progress of a change. */
+const LOOK_MS = 50;
+
+/** The node through which the mover proposes an epoch. */
+interface Proposer {
+  readonly name: string;
+  readonly epochs: Epochs;
+}
+
+export interface MoverOptions {
+  /** Replication factors to draw from; undefined: `COPIES`. */
+  readonly copies?: readonly number[] | undefined;
+  /** Mean time between the end of one change and the beginning of the next. */
+  readonly intervalMs: number;
+  /** Number of servers. Their first processes have the lowest numbers, and stay. Undefined: each node is a server. */
+  readonly servers?: number | undefined;
+  /** Called when the disk of a removed node was wiped. */
+  readonly onWiped: (name: string) => void;
+}
+
+/**
+ * Moves partitions under load, like an operator who sees all nodes at once. Nodes join, leave, are removed when dead,
+ * and are replaced. Weights, locations and the replication factor change. Changes are paused, aborted, and sometimes
+ * combined.
+ */
+export class Mover {
+  /** A dead node was removed. Writes that only it had acknowledged, at consistency `one`, are lost. */
+  hasRemovedDead = false;
+  readonly #world: SimWorld;
+  readonly #cluster: SimCluster;
+  readonly #journal: Journal;
+  readonly #random: SimRandom;
+  readonly #options: MoverOptions;
+  #untilMs = 0;
+  #nextMs = 0;
+  /** Number of nodes that the mover has killed and not restarted yet. */
+  #away = 0;
+
+  constructor(world: SimWorld, cluster: SimCluster, journal: Journal, options: MoverOptions) {
+    this.#world = world;
+    this.#cluster = cluster;
+    this.#journal = journal;
+    this.#random = world.random.fork('mover');
+    this.#options = options;
+  }
+
+  run(untilMs: number): void {
+    this.#untilMs = untilMs;
+    // Slow transfers let more events happen during a change.
+    const rate = this.#random.pick([undefined, undefined, '16KiB', '64KiB']);
+    const proposer = rate === undefined ? undefined : this.#proposer();
+    if (proposer !== undefined) this.#propose(proposer, withSetting(proposer.epochs.current, 'transfer.rate', rate));
+    this.#world.at(this.#world.nowMs + LOOK_MS, this.#look);
+  }
+
+  /** Whether no change is pending or proposed, no node is leaving, and no running node still waits to join. */
+  get isAtRest(): boolean {
+    const { topology } = this.#cluster;
+    if (topology === undefined || topology.pending !== undefined || this.#away > 0 || this.#isDeciding) return false;
+    return topology.nodes.every(({ standing }) => standing === 'member') && this.#spares(topology).length === 0;
+  }
+
+  /** Whether an epoch is proposed, or may have been decided without any node knowing it yet. */
+  get #isDeciding(): boolean {
+    return this.#cluster.members.some((name) => {
+      const { epochs } = this.#cluster.node(name);
+      return this.#world.isRunning(name) && epochs !== undefined && (epochs.proposing !== 0 || epochs.isUndecided);
+    });
+  }
+
+  /** Whether a change is paused. Its joining nodes do not serve until an operator resumes it. */
+  get isPaused(): boolean {
+    return this.#cluster.topology?.pending?.isPaused === true;
+  }
+
+  /** Takes one step towards finishing the pending change, and begins no new one. */
+  finish(): void {
+    const proposer = this.#proposer();
+    if (proposer === undefined) return;
+    const { current } = proposer.epochs;
+    if (current.pending?.isPaused === true) this.#propose(proposer, pauseChange(current, false));
+    else this.#goOn(proposer);
+  }
+
+  readonly #look = (): void => {
+    const random = this.#random;
+    if (this.#world.nowMs >= this.#untilMs) return;
+    const proposer = this.#proposer();
+    if (proposer !== undefined) {
+      const { current } = proposer.epochs;
+      if (current.pending === undefined && this.#world.nowMs >= this.#nextMs) this.#begin(proposer);
+      else if (current.pending !== undefined && random.chance(0.01)) this.#abort(proposer);
+      else if (current.pending !== undefined && random.chance(current.pending.isPaused ? 0.1 : 0.01)) {
+        this.#propose(proposer, pauseChange(current, !current.pending.isPaused));
+      } else this.#goOn(proposer);
+    }
+    this.#restartRemoved();
+    this.#world.at(this.#world.nowMs + LOOK_MS, this.#look);
+  };
+
+  /** Picks a node that is in the newest epoch and may propose the next. */
+  #proposer(): Proposer | undefined {
+    const cluster = this.#cluster;
+    const { topology } = cluster;
+    const proposers = cluster.members.flatMap((name): Proposer[] => {
+      const { epochs, phase } = cluster.node(name);
+      if (!this.#world.isRunning(name) || phase !== 'running' || epochs === undefined) return [];
+      return epochs.isVoter && epochs.current.epoch === topology?.epoch ? [{ name, epochs }] : [];
+    });
+    return proposers.length === 0 ? undefined : this.#random.pick(proposers);
+  }
+
+  #begin(proposer: Proposer): void {
+    const { current } = proposer.epochs;
+    const requests: ChangeRequest[] = [];
+    const doomed: string[] = [];
+    for (let count = this.#random.pick([1, 1, 2, 3]); count > 0; count--) {
+      const going = requests.filter(({ kind }) => kind === 'leave' || kind === 'remove').length;
+      requests.push(...this.#draw(current, doomed, going));
+    }
+    if (requests.length === 0) return;
+    const { transfers } = this.#cluster.node(proposer.name);
+    this.#nextMs = this.#world.nowMs + AGAIN_MS;
+    for (const name of doomed) {
+      this.hasRemovedDead = true;
+      if (name !== proposer.name && this.#random.chance(0.8)) this.#kill(name);
+    }
+    try {
+      const base = withoutReleased(current, (entry) => transfers?.isReleased(entry) === true);
+      this.#propose(proposer, beginChange(base, requests));
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      this.#journal.note(undefined, () => `refused: ${error.message}`);
+    }
+  }
+
+  /** Draws the requests for one change; none if it is not possible now. Adds the node to remove to `doomed`. */
+  #draw(topology: WireTopology, doomed: string[], going: number): ChangeRequest[] {
+    const random = this.#random;
+    const members = topology.nodes.filter(({ standing }) => standing === 'member');
+    const node = random.pick(members).number;
+    const spare = this.#spares(topology);
+    const { servers } = this.#options;
+    const mayGo = servers === undefined ? members.length - going > MEMBERS_MIN : node > servers;
+    // With a single server no other copy exists, so none of its processes may die.
+    const mayDie = servers === undefined || (mayGo && servers > 1);
+    const wishes: ChangeRequest[][] = [
+      [{ kind: 'weigh', node, weight: random.pick([0.5, 1, 2, 4]) }],
+      [{ kind: 'move', node, zone: random.pick(['', 'a', 'b']), host: random.pick(['x', 'y', 'z', 'w']) }],
+      // `COPIES` has no 1, because removing the only owner would lose acknowledged writes.
+      [{ kind: 'replicate', replicationFactor: random.pick(this.#options.copies ?? COPIES) }],
+    ];
+    const join = spare.length === 0 ? undefined : new SimChange(this.#cluster).joinOf(random.pick(spare));
+    if (join !== undefined) wishes.push([join], [join], [join]);
+    if (mayGo) wishes.push([{ kind: 'leave', node }], [{ kind: 'leave', node }]);
+    if (mayGo && mayDie) wishes.push([{ kind: 'remove', node }]);
+    if (join !== undefined && doomed.length === 0 && mayDie) wishes.push([{ kind: 'replace', node }, join]);
+    const wish = random.pick(wishes).filter((request) => refusalOf(topology, request) === undefined);
+    for (const request of wish) {
+      if (request.kind !== 'remove' && request.kind !== 'replace') continue;
+      const name = this.#nameOf(topology.nodes.find(({ number }) => number === request.node)?.uuid);
+      if (doomed.length > 0 || name === undefined) return [];
+      doomed.push(name);
+    }
+    return wish;
+  }
+
+  /** Nodes that run and are in no cluster. */
+  #spares(topology: WireTopology): string[] {
+    const { names } = this.#cluster;
+    const known = new Set([...topology.nodes, ...topology.removed].map(({ uuid }) => uuid));
+    return names.filter((name) => this.#world.isRunning(name) && !known.has(this.#cluster.node(name).uuid));
+  }
+
+  #goOn(proposer: Proposer): void {
+    const { current } = proposer.epochs;
+    const { pending } = current;
+    const random = this.#random;
+    if (pending !== undefined) {
+      if (this.#isComplete(current)) {
+        this.#propose(proposer, commitChange(current));
+        if (random.chance(0.2)) this.#killFormer(current);
+        this.#rest();
+      }
+      return;
+    }
+    const drained = current.nodes.filter(({ uuid, standing }) => {
+      const name = standing === 'departing' ? this.#nameOf(uuid) : undefined;
+      if (name === undefined || !this.#world.isRunning(name)) return false;
+      const { topology, transfers } = this.#cluster.node(name);
+      return topology?.epoch === current.epoch && transfers?.isDrained === true;
+    });
+    const numbers = drained.map(({ number }) => number);
+    if (numbers.length > 0) this.#propose(proposer, retire(current, numbers));
+  }
+
+  /** Every next owner is in this epoch and holds what it is to own. */
+  #isComplete({ pending, epoch, nodes }: WireTopology): boolean {
+    const owners = new Set(pending?.owners);
+    return nodes.every(({ number, uuid }) => {
+      if (!owners.has(number)) return true;
+      const name = this.#nameOf(uuid);
+      if (name === undefined || !this.#world.isRunning(name)) return false;
+      const { topology, transfers } = this.#cluster.node(name);
+      return topology?.epoch === epoch && transfers?.isComplete === true;
+    });
+  }
+
+  /** Kills a node and restarts it after a while, whether it was removed by then or not. */
+  #kill(name: string): void {
+    const world = this.#world;
+    if (!world.isRunning(name)) return;
+    this.#journal.note(undefined, () => `${name} dies`);
+    this.#cluster.crash(name, { powerLoss: false });
+    this.#away++;
+    world.at(world.nowMs + DEAD_MS, () => {
+      this.#away--;
+      if (!world.isRunning(name)) this.#cluster.tryStart(name);
+    });
+  }
+
+  /** Kills a node that loses partitions in the change, before it has handed them over. */
+  #killFormer({ nodes, owners, pending }: WireTopology): void {
+    const count = (table: Uint16Array | undefined, node: number): number =>
+      table?.reduce((sum, owner) => sum + (owner === node ? 1 : 0), 0) ?? 0;
+    const less = nodes.filter(({ number }) => count(pending?.owners, number) < count(owners, number));
+    if (less.length === 0) return;
+    const { number } = this.#random.pick(less);
+    const name = this.#cluster.nameOf(number);
+    this.#world.at(this.#world.nowMs + this.#random.between(1, AGAIN_MS / 4), () => {
+      if (name !== undefined) this.#kill(name);
+    });
+  }
+
+  #abort(proposer: Proposer): void {
+    this.#propose(proposer, abortChange(proposer.epochs.current));
+    this.#rest();
+  }
+
+  #rest(): void {
+    this.#nextMs = this.#world.nowMs + this.#random.exponential(this.#options.intervalMs);
+  }
+
+  #propose({ name, epochs }: Proposer, next: WireTopology): void {
+    this.#journal.note(undefined, () => `${name} proposes epoch ${next.epoch}: ${describe(next)}`);
+    epochs.propose(next);
+  }
+
+  #nameOf(uuid: string | undefined): string | undefined {
+    return this.#cluster.names.find((name) => this.#cluster.node(name).uuid === uuid);
+  }
+
+  /** Now and then restarts a removed node, which `onStarting` turns into a new one. */
+  #restartRemoved(): void {
+    const { topology } = this.#cluster;
+    for (const { uuid } of topology?.removed ?? []) {
+      const name = this.#nameOf(uuid);
+      if (name === undefined || !this.#world.isRunning(name) || !this.#random.chance(0.1)) continue;
+      this.#cluster.crash(name, { powerLoss: false });
+      this.#cluster.tryStart(name);
+    }
+  }
+
+  /** Call before a process starts. Wipes its disk if its node was removed. */
+  onStarting(name: string): void {
+    const { topology, names } = this.#cluster;
+    if (topology === undefined || !names.includes(name)) return;
+    const { uuid } = this.#cluster.node(name);
+    if (!topology.removed.some((node) => node.uuid === uuid)) return;
+    this.#journal.note(undefined, () => `${name} was removed, and starts with an empty disk`);
+    this.#cluster.wipe(name);
+    this.#options.onWiped(name);
+  }
+}
+
+function describe({ pending, nodes }: WireTopology): string {
+  const standings = nodes.map(({ number, standing }) => `${number} ${standing}`).join(', ');
+  if (pending === undefined) return standings;
+  return `${JSON.stringify(pending.changes)}${pending.isPaused ? ', paused' : ''}; ${standings}`;
+}

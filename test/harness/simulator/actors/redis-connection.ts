@@ -1,0 +1,69 @@
+import type { Connection } from '../../../../src/ports/transport.js';
+import { redisPassword } from '../../../../src/redis/endpoint/password.js';
+import { encoded, endOfReply, type Words } from '../../../redis/support/raw-redis.js';
+import { TEST_KEYS } from '../../support/test-keys.js';
+import { SIM_REDIS_PORT } from '../world/sim-redis.js';
+import type { SimPorts } from '../world/sim-world.js';
+
+/** Gets a reply as the bytes that came, or undefined if the connection closed first. */
+export type OnReply = (reply: string | undefined) => void;
+
+/** An authenticated connection to the Redis endpoint of a simulated node. It never resends a command. */
+export class RedisConnection {
+  readonly host: string;
+  isReady = false;
+  isClosed = false;
+  readonly #connection: Connection;
+  readonly #waiting: OnReply[] = [];
+  #received = '';
+
+  /** `greeting` are commands to send after AUTH, before the connection is ready. */
+  constructor({ transport }: SimPorts, host: string, greeting: readonly Words[] = []) {
+    this.host = host;
+    this.#connection = transport.connect(
+      { host, port: SIM_REDIS_PORT },
+      {
+        onOpen: () => {
+          const commands = [['AUTH', redisPassword(TEST_KEYS.client.secret)], ...greeting];
+          this.send(commands, (at, reply) => {
+            if (reply !== '+OK\r\n') this.close();
+            else if (at === commands.length - 1) this.isReady = true;
+          });
+        },
+        onData: (bytes, _view, start, end) => this.#onData(Buffer.from(bytes.subarray(start, end)).toString('latin1')),
+        onClose: () => this.close(),
+      },
+    );
+  }
+
+  /** Commands that are not answered yet. */
+  get pending(): number {
+    return this.#waiting.length;
+  }
+
+  /** Sends commands in one piece. `done` is called once for each, with its index. */
+  send(commands: readonly Words[], done: (at: number, reply: string | undefined) => void): void {
+    for (const at of commands.keys()) this.#waiting.push((reply) => done(at, reply));
+    const bytes = Buffer.from(commands.map(encoded).join(''), 'latin1');
+    this.#connection.write(bytes, 0, bytes.length);
+  }
+
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.isReady = false;
+    this.#connection.destroy();
+    for (const done of this.#waiting.splice(0)) done(undefined);
+  }
+
+  #onData(text: string): void {
+    this.#received += text;
+    for (let end = endOfReply(this.#received, 0); end !== -1 && !this.isClosed; end = endOfReply(this.#received, 0)) {
+      const reply = this.#received.slice(0, end);
+      this.#received = this.#received.slice(end);
+      const done = this.#waiting.shift();
+      if (done === undefined) throw new Error(`${this.host} sent a reply to no command: ${reply}`);
+      done(reply);
+    }
+  }
+}

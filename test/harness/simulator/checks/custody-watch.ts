@@ -1,0 +1,320 @@
+import type { WireTopology } from '@memdb/protocol';
+import { rowOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { fillPlans } from '../../../../src/cluster/rebalance/transfer-plan.js';
+import type { SimCluster } from '../world/sim-cluster.js';
+import type { SimWorld } from '../world/sim-world.js';
+import type { BrokenPromises } from './broken-promise.js';
+import type { EpochWatch } from './epoch-watch.js';
+import { type HashedKey, hashedKey } from './hashed-key.js';
+import { orderOf, type SeenStamp, stampText } from './history.js';
+import { type HeldVersion, nextOwnersOf, type OwnerVersion, ownersOf, versionAt } from './owner-versions.js';
+
+/** A version that a client was told of, in an acknowledgement or a read. */
+export interface Promised {
+  readonly stamp: SeenStamp;
+  /** The version is a deletion, may expire, or was read as absent. An owner without a value then counts as a holder. */
+  readonly isAbsent: boolean;
+}
+
+export interface CustodyOptions {
+  /** Values may be evicted at any time. */
+  readonly evicts: boolean;
+  /** Power cuts may lose acknowledged writes. */
+  readonly forgets: boolean;
+}
+
+/** A pending change of owners, and how far the nodes have entered it. */
+interface Change {
+  /** The epoch that began it. */
+  readonly begun: number;
+  /** By partition: the promised versions at the moment when the owners outside the change stopped being a majority. */
+  readonly before: Map<number, ReadonlyMap<string, Promised>>;
+  /** By partition: the time of that moment. From then on every quorum needs both the old and the next owners. */
+  readonly rulesSinceMs: Map<number, number>;
+}
+
+/** The versions that a former owner held of a partition at the last look. */
+interface Leaving {
+  readonly name: string;
+  readonly partition: number;
+  readonly versions: ReadonlyMap<string, HeldVersion>;
+}
+
+const LOOK_MS = 5;
+/** Versions are compared only at every n-th look. */
+const LOOKS_FEW = 20;
+
+/**
+ * Checks which nodes hold which versions while owners change (docs/design/owners.md#epochs):
+ *
+ * - A version that was acknowledged or read at quorum is durable on a majority of the owners in the newest epoch, from
+ *   that moment on. Once quorums need the next owners too, it is also on a majority of those.
+ * - A next owner that reports a partition as filled holds all that was acknowledged before the change. It does not
+ *   report so while a majority of the owners is outside the change, since that majority still acknowledges without it.
+ * - A former owner that reports a partition as released holds none of it, and every owner holds what it held.
+ * - A node that is to become an owner for the first time starts empty.
+ *
+ * The newest epoch is the newest decided one, even if no node has entered it: once an abort is decided, the next owners
+ * drop their data before they enter its epoch. The acknowledged versions are on the owners that stay.
+ *
+ * A node that is down, or has flipped bits, is given the benefit of the doubt.
+ */
+export class CustodyWatch {
+  readonly #world: SimWorld;
+  readonly #cluster: SimCluster;
+  readonly #broken: BrokenPromises;
+  readonly #options: CustodyOptions;
+  /** By key: the newest version promised at quorum. */
+  readonly #promised: Map<string, Promised> = new Map();
+  #change: Change | undefined;
+  /** By node: the partitions that it reports as filled for the pending change. */
+  readonly #full: Map<string, Set<number>> = new Map();
+  readonly #leaving: Map<string, Leaving> = new Map();
+  readonly #epochs: EpochWatch;
+  #highest = 0;
+  #looks = 0;
+  #untilMs = 0;
+
+  constructor(
+    world: SimWorld,
+    cluster: SimCluster,
+    epochs: EpochWatch,
+    options: CustodyOptions,
+    broken: BrokenPromises,
+  ) {
+    this.#world = world;
+    this.#cluster = cluster;
+    this.#epochs = epochs;
+    this.#options = options;
+    this.#broken = broken;
+    epochs.onEntered = (name, from) => this.#onEntered(name, from);
+  }
+
+  /** Checks at every new epoch, and periodically until `untilMs`. */
+  run(untilMs: number): void {
+    this.#untilMs = untilMs;
+    this.#world.at(this.#world.nowMs + LOOK_MS, this.#step);
+  }
+
+  /** A process has ended. The reports of its successor are checked anew. */
+  onEnd(name: string): void {
+    this.#full.delete(name);
+  }
+
+  /** Checks a quorum operation that has just been answered, and had begun at `begunMs`. */
+  onPromised(key: string, promised: Promised, begunMs: number, needsAll: boolean, what: string): void {
+    if (this.#options.forgets) return;
+    const { newest } = this.#epochs;
+    if (newest === undefined) return;
+    const versions = ownersOf(this.#world, this.#cluster, key, newest);
+    const known = this.#promised.get(key);
+    if (known === undefined || orderOf(promised.stamp, known.stamp) > 0) {
+      const expires = versions.some(
+        (held) => held !== 'down' && held.expires && orderOf(held.stamp, promised.stamp) === 0,
+      );
+      this.#promised.set(key, { stamp: promised.stamp, isAbsent: promised.isAbsent || expires });
+    }
+    this.#check(key, promised, versions, needsAll, what);
+    const { partition } = hashedKey(key, newest);
+    const rulesSinceMs = this.#change?.rulesSinceMs.get(partition);
+    if (rulesSinceMs === undefined || begunMs <= rulesSinceMs) return;
+    if (newest.pending?.begun !== this.#change?.begun) return;
+    const next = nextOwnersOf(this.#world, this.#cluster, key, newest);
+    this.#check(key, promised, next, needsAll, `${what}, by the next owners:`);
+  }
+
+  /**
+   * Checks a read at `one` that has just been answered: the version is durable on some node. That node may no longer
+   * own the key.
+   */
+  onRead(key: string, promised: Promised, what: string): void {
+    const hashed = this.#hashed(key);
+    if (this.#options.forgets || hashed === undefined) return;
+    const { names } = this.#cluster;
+    const versions = names.map((name) => versionAt(this.#world, this.#cluster, name, hashed));
+    if (!versions.some((version) => this.#holds(version, promised))) this.#add(key, what, 0, 1, versions);
+  }
+
+  readonly #step = (): void => {
+    this.#lookAtFull();
+    const compares = this.#looks++ % LOOKS_FEW === 0;
+    this.#lookAtHoldings(compares);
+    if (compares) this.#lookAtPromises();
+    if (this.#world.nowMs < this.#untilMs) this.run(this.#untilMs);
+  };
+
+  #onEntered(name: string, from: number): void {
+    if (this.#untilMs === 0) return;
+    const { topology, number } = this.#cluster.node(name);
+    if (topology === undefined) return;
+    const { pending } = topology;
+    if (pending !== undefined && from < pending.begun) this.#checkEmpty(name, topology, number);
+    if (pending !== undefined && pending.begun >= (this.#change?.begun ?? 0)) this.#advance(topology, pending.begun);
+    // The node's transfers learn of the epoch right after this call.
+    this.#world.at(this.#world.nowMs, () => this.#lookAtHoldings(true));
+    if (topology.epoch <= this.#highest) return;
+    this.#highest = topology.epoch;
+    this.#lookAtPromises();
+  }
+
+  /** Updates `#change` after one more node has entered it. */
+  #advance({ owners, replicas, partitions }: WireTopology, begun: number): void {
+    if (this.#change?.begun !== begun) {
+      this.#change = { begun, before: new Map(), rulesSinceMs: new Map() };
+      this.#full.clear();
+    }
+    const { before, rulesSinceMs } = this.#change;
+    const majority = Math.floor(replicas / 2) + 1;
+    for (let partition = 0; partition < partitions; partition++) {
+      const row = rowOf(owners, replicas, partition);
+      const outside = row.filter((owner) => !this.#epochs.hasEntered(owner, begun)).length;
+      if (outside < majority && !rulesSinceMs.has(partition)) rulesSinceMs.set(partition, this.#world.nowMs);
+      if (outside >= majority || before.has(partition)) continue;
+      const promised = [...this.#promised].filter(([key]) => this.#hashed(key)?.partition === partition);
+      before.set(partition, new Map(promised));
+    }
+  }
+
+  /** A node that enters a change must hold no keys of the partitions that are new to it. */
+  #checkEmpty(name: string, topology: WireTopology, number: number): void {
+    const { store } = this.#cluster.node(name);
+    for (const { partition, isOwner } of fillPlans(topology, number)) {
+      if (isOwner || topology.former.some((entry) => entry.partition === partition && entry.node === number)) continue;
+      const keys = store?.audit.keysOf(partition) ?? 0;
+      if (keys > 0) this.#broken.add(`${name} is to fill partition ${partition}, and holds ${keys} keys of it already`);
+    }
+  }
+
+  #lookAtPromises(): void {
+    const { newest } = this.#epochs;
+    if (newest === undefined) return;
+    for (const [key, promised] of this.#promised) {
+      const versions = ownersOf(this.#world, this.#cluster, key, newest);
+      this.#check(key, promised, versions, false, `in epoch ${newest.epoch}`);
+    }
+  }
+
+  /** Checks the partitions that next owners have filled since the last look. */
+  #lookAtFull(): void {
+    const change = this.#change;
+    if (change === undefined || this.#epochs.wasAborted(change.begun)) return;
+    for (const name of this.#cluster.names) {
+      const { topology, transfers, number } = this.#cluster.node(name);
+      if (!this.#world.isRunning(name) || topology?.pending?.begun !== change.begun) continue;
+      const full = this.#full.get(name) ?? new Set();
+      this.#full.set(name, full);
+      for (const { partition } of fillPlans(topology, number)) {
+        if (transfers?.isFull(partition) !== true) full.delete(partition);
+        else if (!full.has(partition)) {
+          full.add(partition);
+          this.#checkFull(name, partition, change.before.get(partition));
+        }
+      }
+    }
+  }
+
+  #checkFull(name: string, partition: number, before: ReadonlyMap<string, Promised> | undefined): void {
+    const what = `${name} says that it has filled partition ${partition}`;
+    if (before === undefined) {
+      this.#broken.add(`${what}, and a majority of its owners is not in the epoch that began the change`);
+      return;
+    }
+    for (const [key, promised] of before) {
+      const hashed = this.#hashed(key);
+      if (hashed === undefined) continue;
+      const version = versionAt(this.#world, this.#cluster, name, hashed);
+      if (this.#holds(version, promised)) continue;
+      this.#broken.add(`${what}, and lacks @${stampText(promised.stamp)}: ${textOf(version)}`, key);
+    }
+  }
+
+  /** Checks the partitions that nodes hold without owning them. `compares`: also records their versions. */
+  #lookAtHoldings(compares: boolean): void {
+    for (const name of this.#cluster.names) {
+      const { topology, transfers, store, number } = this.#cluster.node(name);
+      if (!this.#world.isRunning(name) || topology === undefined || transfers === undefined || store === undefined)
+        continue;
+      if (!topology.nodes.some((node) => node.number === number)) continue;
+      const former = new Set(topology.former.flatMap((entry) => (entry.node === number ? [entry.partition] : [])));
+      for (let partition = 0; partition < topology.partitions; partition++) {
+        const place = `${name} ${partition}`;
+        if (owns(topology, number, partition)) {
+          this.#leaving.delete(place);
+          continue;
+        }
+        const keys = store.audit.keysOf(partition);
+        if (keys > 0 && former.has(partition) && transfers.isReleased({ partition, node: number })) {
+          this.#broken.add(`${name} says that it is rid of partition ${partition}, and holds ${keys} keys of it`);
+        } else if (keys === 0) this.#checkHandedOver(place, topology);
+        // A node that never was an owner has nothing to hand over.
+        else if (compares && former.has(partition)) this.#remember(name, partition, place);
+      }
+    }
+  }
+
+  #remember(name: string, partition: number, place: string): void {
+    const versions = new Map<string, HeldVersion>();
+    for (const key of this.#promised.keys()) {
+      const hashed = this.#hashed(key);
+      if (hashed?.partition !== partition) continue;
+      const version = versionAt(this.#world, this.#cluster, name, hashed);
+      if (version !== 'down' && !version.absent) versions.set(key, version);
+    }
+    this.#leaving.set(place, { name, partition, versions });
+  }
+
+  /** A former owner has dropped a partition. Every owner must hold its versions, or newer ones. */
+  #checkHandedOver(place: string, topology: WireTopology): void {
+    const leaving = this.#leaving.get(place);
+    this.#leaving.delete(place);
+    if (leaving === undefined || topology.epoch !== this.#cluster.topology?.epoch) return;
+    const { name, partition, versions } = leaving;
+    for (const [key, { stamp, expires }] of versions) {
+      const owners = ownersOf(this.#world, this.#cluster, key, topology);
+      const lacking = owners.find((version) => !this.#holds(version, { stamp, isAbsent: expires }));
+      if (lacking === undefined) continue;
+      const what = `${name} has dropped partition ${partition} with @${stampText(stamp)}, which an owner lacks`;
+      this.#broken.add(`${what}: ${textOf(lacking)}`, key);
+    }
+  }
+
+  #check(key: string, promised: Promised, versions: readonly OwnerVersion[], needsAll: boolean, what: string): void {
+    const needed = needsAll ? versions.length : Math.floor(versions.length / 2) + 1;
+    const holders = versions.filter((version) => this.#holds(version, promised)).length;
+    if (holders >= needed || versions.length === 0) return;
+    this.#add(key, `${what} @${stampText(promised.stamp)} stands`, holders, needed, versions);
+  }
+
+  #add(key: string, what: string, holders: number, needed: number, versions: readonly OwnerVersion[]): void {
+    const text = versions.map(textOf).join(', ');
+    this.#broken.add(`${what} on ${holders} of ${needed} holders: ${text}`, key);
+  }
+
+  /** Whether a node holds a version durably, or a newer one. */
+  #holds(version: OwnerVersion, { stamp, isAbsent }: Promised): boolean {
+    if (version === 'down' || this.#world.disk(version.node).isDamaged) return true;
+    const order = orderOf(version.stamp, stamp);
+    if (order > 0 || (order === 0 && version.durable)) return true;
+    const hasNone = version.text() === undefined;
+    // The stamp may be a purge watermark.
+    if (isAbsent && (version.expires || hasNone)) return true;
+    // Only durable values are evicted, and the deletion keeps their stamp.
+    return order === 0 && this.#options.evicts && hasNone;
+  }
+
+  #hashed(key: string): HashedKey | undefined {
+    const { topology } = this.#cluster;
+    return topology === undefined ? undefined : hashedKey(key, topology);
+  }
+}
+
+/** Whether a node owns a partition, or will after the pending change. */
+function owns({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
+  if (rowOf(owners, replicas, partition).includes(node)) return true;
+  return pending !== undefined && rowOf(pending.owners, pending.replicas, partition).includes(node);
+}
+
+function textOf(version: OwnerVersion): string {
+  if (version === 'down') return version;
+  return `${version.node} @${stampText(version.stamp)}${version.durable ? '' : ' soon'}`;
+}

@@ -1,0 +1,44 @@
+import { keyHash, partitionOfHash } from '@memdb/protocol';
+import { rowOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import type { SimCluster } from '../world/sim-cluster.js';
+
+/** A key as a store looks it up. */
+export interface HashedKey {
+  readonly key: string;
+  readonly hash: number;
+  readonly partition: number;
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+}
+
+/** The checks ask for the same few keys very often. */
+const known: Map<string, HashedKey & { readonly hashSeed: number; readonly partitions: number }> = new Map();
+
+export function hashedKey(
+  key: string,
+  { hashSeed, partitions }: { readonly hashSeed: number; readonly partitions: number },
+): HashedKey {
+  const last = known.get(key);
+  if (last?.hashSeed === hashSeed && last.partitions === partitions) return last;
+  const bytes = new Uint8Array(Buffer.from(key));
+  const view = new DataView(bytes.buffer);
+  const hash = keyHash(bytes, view, 0, bytes.length, hashSeed);
+  const hashed = { key, hash, partition: partitionOfHash(hash, partitions), bytes, view, hashSeed, partitions };
+  known.set(key, hashed);
+  return hashed;
+}
+
+/** A key whose owners, by name and in the order of preference, are as `isWanted` asks. */
+export function keyWithOwners(
+  cluster: SimCluster,
+  isWanted: (owners: readonly (string | undefined)[]) => boolean,
+  prefix = 'key',
+): HashedKey {
+  const { topology } = cluster;
+  for (let index = 0; topology !== undefined && index < 1000; index++) {
+    const hashed = hashedKey(`${prefix}-${index}`, topology);
+    const owners = [...rowOf(topology.owners, topology.replicas, hashed.partition)];
+    if (isWanted(owners.map((owner) => cluster.nameOf(owner)))) return hashed;
+  }
+  throw new Error('no key has such owners');
+}

@@ -1,0 +1,106 @@
+import type { Node } from '../../../../src/node/node.js';
+import type { ReplicationComponents } from '../../../../src/server/replication-components.js';
+import type { SimCluster } from '../world/sim-cluster.js';
+import type { SimWorld } from '../world/sim-world.js';
+import type { BrokenPromises } from './broken-promise.js';
+
+/** The part of a node's `Replication` that this check reads. */
+export interface Owing {
+  readonly sets: {
+    readonly partitions: number;
+    ofPartition(partition: number): { readonly members: Iterable<number> };
+  };
+  readonly owedFrom: ReplicationComponents['owedFrom'];
+  readonly cursorOf: ReplicationComponents['cursorOf'];
+}
+
+interface Debt {
+  /** The owner was never owed the records up to this LSN. */
+  readonly lsn: number;
+  /** The number of the look at the node that last found this owner. */
+  readonly look: number;
+}
+
+/**
+ * Remembers for each node, owner and partition the LSN above which the node must send the owner the writes it
+ * coordinated. The node forgets that LSN once the owner has acknowledged more, but it stays true that the records below
+ * were never sent. The owner got them when it filled the partition from a majority, or by replica comparison.
+ *
+ * While the owner stays one, this debt must not shrink, across epochs and restarts. Records that the log marks as
+ * acknowledged are no debt: a node that forgot the LSN just before a new epoch reports it again if it restarts without
+ * that epoch.
+ */
+export class OwedWatch {
+  readonly #world: SimWorld;
+  readonly #cluster: SimCluster;
+  readonly #broken: BrokenPromises;
+  /** By node, owner and partition. Node numbers are not used again, nor are LSNs of a node. */
+  readonly #debts: Map<string, Debt> = new Map();
+  readonly #looks: Map<number, number> = new Map();
+  /** By node, owner and LSN. */
+  readonly #refused: Set<string> = new Set();
+
+  constructor(world: SimWorld, cluster: SimCluster, broken: BrokenPromises) {
+    this.#world = world;
+    this.#cluster = cluster;
+    this.#broken = broken;
+  }
+
+  /** Hooks into a process that has become a member, to see which of its writes an owner refuses for a serial key. */
+  listen({ replication, number }: Node): void {
+    if (replication === undefined) return;
+    const { writes } = replication;
+    const onRefused = writes.onRefused.bind(writes);
+    writes.onRefused = (owner, lsn, held, isSerial) => {
+      if (isSerial) this.#refused.add(`${number} ${owner} ${lsn}`);
+      onRefused(owner, lsn, held, isSerial);
+    };
+  }
+
+  /** Such a write does not count as acknowledged, and the owner holds nothing newer once it has purged that key. */
+  isRefused(node: number, owner: number, lsn: number): boolean {
+    return this.#refused.has(`${node} ${owner} ${lsn}`);
+  }
+
+  /** Call when a node logs its epoch. The check is deferred, since replication learns of the epoch afterwards. */
+  onEpoch(name: string): void {
+    this.#world.at(this.#world.nowMs, () => {
+      const { replication, store, number } = this.#cluster.node(name);
+      if (replication === undefined || store === undefined) return;
+      this.note(number, replication, (partition) => store.droppedLsn(partition));
+    });
+  }
+
+  /**
+   * Checks the node's debts, and keeps the highest LSN that it has reported. A node that has forgotten the LSN reports
+   * where it last dropped the partition (`droppedLsn`), which may be far back. It had handed over all that it dropped.
+   */
+  note(node: number, replication: Owing, droppedLsn: (partition: number) => number): void {
+    const { sets } = replication;
+    const look = (this.#looks.get(node) ?? 0) + 1;
+    this.#looks.set(node, look);
+    for (let partition = 0; partition < sets.partitions; partition++) {
+      for (const owner of sets.ofPartition(partition).members) {
+        if (owner === node) continue;
+        const place = placeOf(node, owner, partition);
+        const before = this.#debts.get(place);
+        const lsn = replication.owedFrom(owner, partition);
+        const isSettled = lsn <= Math.max(droppedLsn(partition), replication.cursorOf(owner));
+        if (before?.look === look - 1 && lsn > before.lsn && !isSettled) {
+          this.#broken.add(
+            `member ${node} owed member ${owner} what stands above LSN ${before.lsn} of partition ${partition}, now above ${lsn}`,
+          );
+        }
+        this.#debts.set(place, { lsn: Math.max(lsn, before?.lsn ?? 0), look });
+      }
+    }
+  }
+
+  of(node: number, owner: number, partition: number): number {
+    return this.#debts.get(placeOf(node, owner, partition))?.lsn ?? 0;
+  }
+}
+
+function placeOf(node: number, owner: number, partition: number): string {
+  return `${node} ${owner} ${partition}`;
+}

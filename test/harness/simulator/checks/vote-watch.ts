@@ -1,0 +1,124 @@
+import {
+  Consistency,
+  encodeSerialState,
+  listOperations,
+  Namespace,
+  REGISTER_NUMBER_BYTES,
+  SerialContent,
+  type SerialState,
+  SerialVerdict,
+  viewOf,
+} from '@memdb/protocol';
+import { isEnough, quorumOf } from '../../../../src/cluster/epochs/quorum.js';
+import type { ReplicaSet } from '../../../../src/cluster/epochs/replica-sets.js';
+import type { Store } from '../../../../src/storage/store.js';
+import type { BrokenPromises } from './broken-promise.js';
+import { orderOf, type SeenStamp, stampText } from './history.js';
+import { isRedisKey } from './redis-history.js';
+
+/** Prefix for the names of counters. No key of any load begins with it. */
+export const COUNTER = 'counter ';
+
+/** Keeps a counter apart from a key of the same name. */
+export function nameOf(namespace: number, key: Uint8Array): string {
+  const name = Buffer.from(key).toString();
+  return namespace === Namespace.key ? name : `${COUNTER}${name}`;
+}
+
+/** An acceptor has stored a proposal, at or before `lsn` of its log. */
+export interface Vote {
+  readonly member: number;
+  readonly epoch: number;
+  readonly set: ReplicaSet;
+  readonly store: Store;
+  readonly lsn: number;
+}
+
+/**
+ * Counts the votes of all acceptors, and so knows which proposals are decided. One ballot of a key has one value. Each
+ * written value is decided at most once, and never if its client was told that it was not applied.
+ */
+export class VoteWatch {
+  readonly #broken: BrokenPromises;
+  /** By key and ballot. */
+  readonly #values: Map<string, Uint8Array> = new Map();
+  readonly #votes: Map<string, Vote[]> = new Map();
+  /** Values that were decided, with their stamps; and values that were answered as not applied. */
+  readonly #decided: Map<string, SeenStamp> = new Map();
+  readonly #void: Set<string> = new Set();
+  /** By counter: the value of its register after each add, over all proposed states. */
+  readonly #sums: Map<string, Set<bigint>> = new Map();
+
+  constructor(broken: BrokenPromises) {
+    this.#broken = broken;
+  }
+
+  onProposed(key: string, proposal: SerialState): void {
+    const ballot = ballotOf(key, proposal);
+    const value = encodeSerialState(proposal);
+    if (key.startsWith(COUNTER) && !this.#values.has(ballot)) this.#onRegister(key, proposal);
+    const known = this.#values.get(ballot) ?? value;
+    this.#values.set(ballot, known);
+    if (Buffer.compare(known, value) === 0) return;
+    this.#broken.add(`ballot ${stampText(proposal.accepted)} was proposed with two values`, key);
+  }
+
+  hasVoted(key: string, proposal: SerialState, member: number): boolean {
+    return this.#votes.get(ballotOf(key, proposal))?.some((vote) => vote.member === member) === true;
+  }
+
+  /** The vote counts once it is synced. */
+  onVote(key: string, proposal: SerialState, vote: Vote): void {
+    const ballot = ballotOf(key, proposal);
+    this.#votes.set(ballot, [...(this.#votes.get(ballot) ?? []), vote]);
+  }
+
+  /** Call when a vote for the proposal is synced. */
+  onSynced(key: string, proposal: SerialState): void {
+    const { content, value, stamp } = proposal;
+    const text = Buffer.from(value).toString();
+    // The values of counters and of Redis keys are not unique.
+    if (content !== SerialContent.value || text === '' || key.startsWith(COUNTER) || isRedisKey(key)) return;
+    if (!this.isDecided(key, proposal)) return;
+    const known = this.#decided.get(text) ?? stamp;
+    this.#decided.set(text, known);
+    if (orderOf(known, stamp) !== 0) {
+      this.#broken.add(`${text} was written twice, @${stampText(known)} and @${stampText(stamp)}`, key);
+    }
+    if (this.#void.has(text)) this.#broken.add(`${text} is decided, and was answered as not applied`, key);
+  }
+
+  /** Whether a quorum of one epoch has the proposal on its devices; for an opening, all owners. */
+  isDecided(key: string, proposal: SerialState): boolean {
+    const votes = (this.#votes.get(ballotOf(key, proposal)) ?? []).filter(({ store, lsn }) => lsn <= store.syncedLsn);
+    return votes.some(({ epoch, set }) => {
+      const voters = votes.filter((vote) => vote.epoch === epoch).map(({ member }) => member);
+      const bits = set.members.reduce((sum, member, at) => (voters.includes(member) ? sum | (1 << at) : sum), 0);
+      return isEnough(set, bits, quorumOf(set, proposal.base === undefined ? Consistency.quorum : Consistency.all));
+    });
+  }
+
+  /** A client was told that an operation had no effect, so its value must never be decided. */
+  onVoid(key: string, value: string): void {
+    this.#void.add(value);
+    if (this.#decided.has(value)) this.#broken.add(`${value} was decided and answered as not applied`, key);
+  }
+
+  /** All values that the counter's register may have had after an add. */
+  sumsOf(counter: string): ReadonlySet<bigint> {
+    return this.#sums.get(`${COUNTER}${counter}`) ?? new Set();
+  }
+
+  #onRegister(name: string, { operations, value }: SerialState): void {
+    const sums = this.#sums.get(name) ?? new Set();
+    this.#sums.set(name, sums);
+    for (const [index, { verdict }] of listOperations(operations).entries()) {
+      if (verdict !== SerialVerdict.applied && verdict !== SerialVerdict.repeated) continue;
+      if (value.length !== 0) sums.add(viewOf(value).getBigInt64((index + 1) * REGISTER_NUMBER_BYTES, true));
+    }
+  }
+}
+
+function ballotOf(key: string, { accepted }: SerialState): string {
+  return `${key} ${accepted.counter}/${accepted.node}/${accepted.generation}`;
+}

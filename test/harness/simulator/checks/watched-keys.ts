@@ -1,0 +1,111 @@
+import { compareBallots, Namespace } from '@memdb/protocol';
+import { RecordKind } from '../../../../src/model/record.js';
+import { unlessEnded } from '../faults/flip-bits.js';
+import type { SimCluster } from '../world/sim-cluster.js';
+import { type HashedKey, hashedKey } from './hashed-key.js';
+import { orderOf, type SeenStamp, stampText, valueText } from './history.js';
+import { ownersOf } from './owner-versions.js';
+import { positionsIn, storeOf } from './watched-logs.js';
+
+/** A watcher's copy of one key, built from events. */
+export interface Heard {
+  readonly value: string | undefined;
+  readonly stamp: SeenStamp;
+  /** Unix milliseconds; 0: the value does not expire. */
+  readonly expiresAtMs: number;
+}
+
+/** One owner's version of a key, if its record is at or below the token's position in that owner's log. */
+interface Passed {
+  readonly hasValue: boolean;
+  readonly expires: boolean;
+  readonly stamp: SeenStamp;
+  /** Equal for owners that hold the same version, or have accepted it in the same ballot. */
+  readonly version: string;
+}
+
+/** A value with a deadline this near may count as expired or not. */
+const NEAR_MS = 5000;
+
+/**
+ * Describes how a watcher's copy of a key differs from what the owners hold; undefined if it does not. The watcher
+ * needs no event for an expiry, since it knows the deadline.
+ */
+export function differenceOf(cluster: SimCluster, key: string, heard: Heard | undefined): string | undefined {
+  const nowMs = cluster.world.clock(cluster.names[0]).wallMs();
+  for (const held of ownersOf(cluster.world, cluster, key)) {
+    if (held === 'down') return 'an owner is down';
+    const value = held.text();
+    const isOver = heard !== undefined && heard.expiresAtMs !== 0 && heard.expiresAtMs < nowMs + NEAR_MS;
+    if (heard?.value === undefined || isOver) {
+      if (value === undefined || (held.expires && held.expiresAtMs < nowMs + NEAR_MS)) continue;
+    } else if (value === heard.value && orderOf(held.stamp, heard.stamp) === 0) continue;
+    const told = heard === undefined ? 'nothing' : `${valueText(heard.value)} @${stampText(heard.stamp)}`;
+    return `${held.node} holds ${valueText(value)} @${stampText(held.stamp)}, and it has heard ${told}`;
+  }
+  return undefined;
+}
+
+/**
+ * Whether a majority of the owners holds this version of a serial key or a newer one. Owners that are down count. Each
+ * promise rewrites the version, so the newest record need not be durable; `SerialWatch` checks that an earlier one was.
+ */
+export function standsOnMajority(cluster: SimCluster, key: string, stamp: SeenStamp, hasValue: boolean): boolean {
+  const owners = ownersOf(cluster.world, cluster, key);
+  const holders = owners.filter(
+    (held) => held === 'down' || orderOf(held.stamp, stamp) >= 0 || (held.absent && !hasValue),
+  );
+  return 2 * holders.length > owners.length;
+}
+
+/**
+ * The keys that a watch from this token would miss: a majority of the owners holds one version at or below the token's
+ * positions, and the watcher's copy is older.
+ */
+export function missedKeys(
+  cluster: SimCluster,
+  { prefix, token }: { readonly prefix: string; readonly token: string },
+  keys: readonly string[],
+  heardOf: (key: string) => Heard | undefined,
+): string[] {
+  const { topology } = cluster;
+  const positions = positionsIn(cluster, prefix, token);
+  if (topology === undefined || positions.size === 0) return [];
+  return keys.filter((key) => {
+    const hashed = hashedKey(key, topology);
+    const first = hashed.partition * topology.replicas;
+    const passed = [...topology.owners.subarray(first, first + topology.replicas)].flatMap((member) => {
+      return passedAt(cluster, member, positions.get(member) ?? 0, hashed) ?? [];
+    });
+    const held = passed.find(
+      ({ version }) => 2 * passed.filter((one) => one.version === version).length > topology.replicas,
+    );
+    return held !== undefined && isNewer(held, heardOf(key));
+  });
+}
+
+function isNewer({ hasValue, expires, stamp }: Passed, heard: Heard | undefined): boolean {
+  if (heard === undefined) return hasValue && !expires;
+  const order = orderOf(stamp, heard.stamp);
+  if (heard.value === undefined) return hasValue && !expires && order > 0;
+  return order > 0 || (order === 0 && !hasValue && heard.expiresAtMs === 0);
+}
+
+function passedAt(cluster: SimCluster, member: number, position: number, key: HashedKey): Passed | undefined {
+  const store = storeOf(cluster, member);
+  const isThere = store && unlessEnded(() => store.lookup(key.hash, key.view, 0, key.bytes.length));
+  if (store === undefined || isThere === 'ended') return undefined;
+  const { counter, node, kind, lsn, serial, expiresAtMs } = store.found;
+  const stamp = { counter, node };
+  // The stamp is the purge watermark, which is above every version that the key had.
+  if (isThere === false) {
+    return store.audit.purgedLsn > position ? undefined : { hasValue: false, expires: false, stamp, version: 'none' };
+  }
+  if (lsn > position) return undefined;
+  const held = { hasValue: kind === RecordKind.value, expires: expiresAtMs !== 0, stamp };
+  const { accepted, isVote } = store.serial.look(Namespace.key, key.hash, key.view, 0, key.bytes.length);
+  if (!serial || compareBallots(accepted, { counter: 0, node: 0, generation: 0 }) === 0) {
+    return { ...held, version: `${kind} ${stampText(stamp)}` };
+  }
+  return isVote ? { ...held, version: JSON.stringify(accepted) } : undefined;
+}

@@ -1,0 +1,70 @@
+import { Namespace } from '@memdb/protocol';
+import type { Store } from '../../../../src/storage/store.js';
+import { UNHEARD, WatchTokens } from '../../../../src/watch/watch-tokens.js';
+import type { SimCluster } from '../world/sim-cluster.js';
+
+/** By member: the token's position in its log, if it has one. Empty if the token is not for the current owners. */
+export function positionsIn({ topology }: SimCluster, prefix: string, token: string): Map<number, number> {
+  if (topology === undefined) return new Map();
+  const tokens = new WatchTokens(topology);
+  const request = { namespace: Namespace.key, isFromNow: false, waitMs: 0, due: [] };
+  const positions = tokens.positionsOf({
+    ...request,
+    prefix: Buffer.from(prefix),
+    token: Buffer.from(token, 'base64url'),
+  });
+  const all = tokens.members.map((member, log) => [member, positions?.[log] ?? UNHEARD] as const);
+  return new Map(all.filter(([, position]) => position !== UNHEARD));
+}
+
+/** The store of a member; undefined while it is down or has flipped bits. */
+export function storeOf(cluster: SimCluster, member: number): Store | undefined {
+  const { world } = cluster;
+  const name = cluster.names.find((one) => world.isRunning(one) && cluster.node(one).number === member);
+  return name === undefined || world.disk(name).isDamaged ? undefined : cluster.node(name).store;
+}
+
+/**
+ * Checks the tokens of one watch against the logs. Each change is in several logs, so a watch that skips records of one
+ * log hardly ever misses a change. These rules catch the skip itself:
+ *
+ * - A position is durable.
+ * - A position above which the log has erased records moves only with a `gap` event.
+ */
+export class WatchedLogs {
+  readonly #cluster: SimCluster;
+  readonly #prefix: string;
+  /** By member: a position above which its log had erased records. */
+  readonly #overtaken: Map<number, number> = new Map();
+
+  constructor(cluster: SimCluster, prefix: string) {
+    this.#cluster = cluster;
+    this.#prefix = prefix;
+  }
+
+  /** The positions of a token above which their logs have erased records by now. */
+  overtakenOf(token: string): [member: number, position: number][] {
+    return [...positionsIn(this.#cluster, this.#prefix, token)].filter(
+      ([member, position]) => position < (storeOf(this.#cluster, member)?.audit.purgedLsn ?? 0),
+    );
+  }
+
+  /** Records the positions that were overtaken before the request began whose events arrive now. */
+  onRequest(overtaken: readonly [member: number, position: number][]): void {
+    for (const [member, position] of overtaken) this.#overtaken.set(member, position);
+  }
+
+  onGap(): void {
+    this.#overtaken.clear();
+  }
+
+  /** Describes the rules that the token of an event breaks. */
+  faultsOf(token: string): string[] {
+    return [...positionsIn(this.#cluster, this.#prefix, token)].flatMap(([member, position]) => {
+      if (position > (this.#overtaken.get(member) ?? position))
+        return `has passed records that node ${member} had erased, without a gap`;
+      const isSynced = position <= (storeOf(this.#cluster, member)?.durableLsn ?? position);
+      return isSynced ? [] : `has passed records that node ${member} has not synced`;
+    });
+  }
+}

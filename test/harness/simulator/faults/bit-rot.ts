@@ -1,0 +1,89 @@
+import type { Segment } from '../../../../src/storage/log/segment.js';
+import type { Journal } from '../checks/journal.js';
+import type { SimCluster } from '../world/sim-cluster.js';
+import type { SimRandom } from '../world/sim-random.js';
+import type { SimWorld } from '../world/sim-world.js';
+import { flipInFile, flipInMemory, places } from './flip-bits.js';
+
+const FLIPS_MAX = 3;
+/** Time after which a supervisor restarts a node that has ended. */
+const START_AGAIN_MS = 200;
+
+/** A bit that was flipped in memory. */
+interface Flip {
+  readonly segment: Segment;
+  readonly offset: number;
+  readonly bit: number;
+}
+
+/**
+ * Flips bits in one replica: either in its memory, which ends the node, or in its files. A node with a damaged file
+ * must not end before it has found the damage.
+ */
+export class BitRot {
+  readonly #world: SimWorld;
+  readonly #cluster: SimCluster;
+  readonly #journal: Journal;
+  readonly #random: SimRandom;
+  readonly #victim: string;
+  readonly #isInFiles: boolean;
+  #flips: Flip[] = [];
+  /** The segment whose file is damaged. */
+  #segment: Segment | undefined;
+
+  constructor(world: SimWorld, cluster: SimCluster, journal: Journal) {
+    this.#world = world;
+    this.#cluster = cluster;
+    this.#journal = journal;
+    this.#random = world.random.fork('bit-rot');
+    this.#victim = this.#random.pick(cluster.names);
+    this.#isInFiles = this.#random.chance(0.4);
+  }
+
+  /** Whether no bit is flipped any more. */
+  get isHealed(): boolean {
+    return this.#flips.every(({ segment }) => segment.retired) && this.#segment?.retired !== false;
+  }
+
+  /** Whether this node has flipped bits in memory, which excuses any end. */
+  hasStruck(name: string): boolean {
+    return name === this.#victim && this.#flips.length > 0;
+  }
+
+  /** Flips some bits of durable records, unless earlier flips are not healed yet. */
+  strike(): void {
+    const store = this.#world.isRunning(this.#victim) ? this.#cluster.node(this.#victim).store : undefined;
+    if (store === undefined || !this.isHealed) return;
+    const random = this.#random;
+    const durable = places(store).filter(({ segment, offset, bytes }) => offset + bytes <= segment.durableOffset);
+    const possible = this.#isInFiles ? durable.filter(({ segment }) => segment.sealed) : durable;
+    if (possible.length === 0) return;
+    this.#flips = [];
+    this.#world.disk(this.#victim).isDamaged = true;
+    for (let count = this.#isInFiles ? 1 : 1 + random.below(FLIPS_MAX); count > 0; count--) {
+      const place = random.pick(possible);
+      const byte = random.below(place.bytes);
+      const bit = random.below(8);
+      this.#journal.note(place.key, () => `bit rot at ${this.#victim}: byte ${byte} of the record`);
+      this.#world.faults.bump('bit-flipped');
+      if (this.#isInFiles) {
+        flipInFile(this.#world.disk(this.#victim), place, byte, bit);
+        this.#segment = place.segment;
+      } else {
+        flipInMemory(place, byte, bit);
+        this.#flips.push({ segment: place.segment, offset: place.offset + byte, bit });
+      }
+    }
+  }
+
+  /** Call before a process ends. Undoes the flips in memory for the checks, and schedules the restart. */
+  onEnd(name: string): void {
+    if (!this.hasStruck(name)) return;
+    for (const { segment, offset, bit } of this.#flips) segment.bytes[offset] ^= 1 << bit;
+    this.#flips = [];
+    this.#world.disk(name).isDamaged = false;
+    this.#world.at(this.#world.nowMs + START_AGAIN_MS, () => {
+      if (!this.#world.isRunning(name)) this.#cluster.start([name]);
+    });
+  }
+}

@@ -1,0 +1,13 @@
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import test from 'ava';
+
+const simulator = fileURLToPath(new URL('./main.js', import.meta.url));
+
+test('the simulator explains itself when asked, and what it does not know is an error', (t) => {
+  const run = (word: string) => spawnSync(process.execPath, [simulator, word], { encoding: 'utf8' });
+  const help = run('--help');
+  t.is(help.status, 0, help.stderr);
+  t.regex(help.stdout, /^npm run sim -- \[options\]\n {2}--seed N/);
+  t.is(run('--sed').status, 2);
+});

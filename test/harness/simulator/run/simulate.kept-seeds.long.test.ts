@@ -1,0 +1,42 @@
+import test from 'ava';
+import { simulate } from './simulate.js';
+
+/** Seeds that once failed, or come close to what is hard, by kind of load; `any`: the seed draws the kind. */
+const KEPT: Readonly<Record<string, readonly number[]>> = {
+  // In 46 a node asks to join at the very end; in 4161076 a look at a floor finds the damage that took a key below it.
+  // In 624370 a node that had stood still went by the clocks from before, until its next tick.
+  // In 1278819288 the look at a floor read a stamp in which a bit had flipped.
+  // In 20603 a failed cas hid the plain write under an opening; in 20797 a proposer's own disk was full.
+  // In 30371 a node went on filling a partition that it had dropped for the next epoch.
+  any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 20603, 20797, 30371, 624370, 4161076, 1278819288],
+  counters: [1563891590, 1563891305, 1563891331],
+  // What a node never sent a new owner; what came for a change that was aborted while the next epoch was being synced.
+  moves: [822971307, 1500104291],
+  'process-moves': [1, 2],
+  serial: [735970727, 1279034154, 1279034161, 1279034164, 445024020, 445024118, 421, 1],
+  'serial-epochs': [1, 2],
+  'serial-expiry': [1, 4],
+  'serial-forgetting': [1, 2],
+  'serial-moves': [253085646],
+  // Processes were still leaving when their server was configured with them again.
+  servers: [1665973765],
+  // An owner refused a plain write for a serial key, and then purged that key.
+  'short-lived': [2121],
+  'short-lived-redis': [1],
+  'allkeys-lru': [1],
+  watch: [1, 2, 15],
+  'watch-cuts': [1],
+  'watch-moves': [1],
+  // A position had passed the newest record of a key for a later one, which was an older version.
+  'watch-purge': [25],
+};
+
+for (const [kind, seeds] of Object.entries(KEPT)) {
+  for (const seed of seeds) {
+    const workload = kind === 'any' ? undefined : kind;
+    const command = `npm run sim --${workload === undefined ? '' : ` --workload ${workload}`} --seed ${seed}`;
+    test.serial(`every promise holds: ${command}`, async (t) => {
+      t.deepEqual((await simulate({ seed, workload })).broken, []);
+    });
+  }
+}

@@ -1,0 +1,10 @@
+import test from 'ava';
+import { simulate } from './simulate.js';
+
+// One run of each; `seeds.long.test.ts` has many.
+for (const workload of ['default', 'serial', 'counters', 'moves', 'redis-moves']) {
+  test(`every promise holds under random load and faults: ${workload}`, async (t) => {
+    const { broken } = await simulate({ seed: 1, workload });
+    t.deepEqual(broken, [], `npm run sim -- --workload ${workload} --seed 1`);
+  });
+}

@@ -1,0 +1,333 @@
+import type { ServerPart, WireTopology } from '@memdb/protocol';
+import type { PurgePace, WatchLimits } from '../../../../src/model/limits.js';
+import type { Departure } from '../../../../src/node/departure.js';
+import { createNode, type Node } from '../../../../src/node/node.js';
+import type { NodeConfig, NodeKeys } from '../../../../src/node/options.js';
+import { StorageError } from '../../../../src/storage/log/storage-error.js';
+import { TEST_NODE_KEYS } from '../../support/test-keys.js';
+import { slowDrops } from '../faults/slow-drops.js';
+import { simKeyAgreement } from './sim-crypto.js';
+import { simRedis } from './sim-redis.js';
+import type { RecordedLine } from './sim-telemetry.js';
+import type { SimCrashOptions, SimPorts, SimWorld } from './sim-world.js';
+
+/** Every node of a simulated cluster listens here; the host is the node's name. */
+export const SIM_PORT = 10_000;
+
+export interface SimClusterOptions {
+  readonly nodes: number;
+  readonly name?: string;
+  readonly founders?: number;
+  /** Hosts that nodes dial first; default: all. */
+  readonly seeds?: readonly string[];
+  readonly replicationFactor?: number;
+  readonly partitions?: number;
+  readonly durability?: 'sync' | 'interval' | 'none';
+  readonly segmentBytes?: number;
+  readonly keyBytesMax?: number;
+  readonly valueBytesMax?: number;
+  readonly memoryBytesMax?: number;
+  readonly entriesMax?: number;
+  readonly eviction?: 'reject' | 'lru' | 'allkeys-lru';
+  readonly compression?: boolean;
+  readonly serialOperationsMax?: number;
+  readonly watchLimits?: WatchLimits | undefined;
+  readonly purgePace?: PurgePace | undefined;
+  /** Every node has a Redis endpoint. It uses promises, so the world must be driven by `play` or `settle`. */
+  readonly redis?: boolean;
+  /** CPU time of one handshake; default: 0. */
+  readonly handshakeMs?: number;
+  /** By node: protocol versions to offer instead of the current ones. */
+  readonly protocolVersions?: Readonly<Record<string, { readonly min: number; readonly max: number }>>;
+  /** By node: the feature bits of an older release. Looked up at each start. */
+  readonly features?: ReadonlyMap<string, number>;
+  /** By node: its `cluster.format`; default: the highest. Looked up at each start. */
+  readonly formats?: ReadonlyMap<string, number>;
+  /** The server and process number of a node; default: each node is its own server. Called at each start. */
+  readonly partOf?: ((name: string) => ServerPart | undefined) | undefined;
+  /** The keys file of a node; default: the keys of all tests. */
+  readonly keysOf?: (name: string) => NodeKeys;
+  /** Time to erase a dropped partition, to imitate one with many keys; default: 0. */
+  readonly dropMs?: (() => number) | undefined;
+  /** Whether an injected fault, such as a failed sync, explains why a node ended. Such ends are not `fatal`. */
+  readonly isExpectedEnd?: (error: Error, name: string) => boolean;
+  /** Whether an injected fault explains why a start failed. */
+  readonly isExpectedRefusal?: (error: Error) => boolean;
+  /** `onEnd`: a process is about to end, for any reason. `onRecovered`: a process has read its log. */
+  readonly onEnd?: (name: string, node: Node) => void;
+  readonly onRecovered?: (name: string, node: Node) => void;
+  /** Called before a process starts. */
+  readonly onStarting?: (name: string) => void;
+  /** Every line that a node logs. */
+  readonly onLine?: (name: string, line: RecordedLine) => void;
+}
+
+/** The real node code, several times, in one simulated world. */
+export class SimCluster {
+  readonly world: SimWorld;
+  readonly names: readonly string[];
+  /** Nodes whose invariants broke or whose disk failed, with the error. */
+  readonly fatal: Map<string, Error> = new Map();
+  /** Nodes that have left the cluster or were removed; their processes end. */
+  readonly departed: Map<string, Departure> = new Map();
+  /** Number of handshakes that nodes have computed so far, as either side. */
+  keyPairs = 0;
+  readonly #options: SimClusterOptions;
+  readonly #nodes: Map<string, Node> = new Map();
+  readonly #ports: Map<string, SimPorts> = new Map();
+  /** Nodes that lost their disk. They no longer act as founders. */
+  readonly #wiped: Set<string> = new Set();
+
+  constructor(world: SimWorld, options: SimClusterOptions) {
+    this.world = world;
+    this.#options = options;
+    this.names = Array.from({ length: options.nodes }, (_, index) => `n${index + 1}`);
+  }
+
+  get durability(): 'sync' | 'interval' | 'none' {
+    return this.#options.durability ?? 'sync';
+  }
+
+  /** The newest epoch that any node is in; undefined before there is one. */
+  get topology(): WireTopology | undefined {
+    let newest: WireTopology | undefined;
+    for (const { topology } of this.#nodes.values()) {
+      if (topology !== undefined && topology.epoch > (newest?.epoch ?? 0)) newest = topology;
+    }
+    return newest;
+  }
+
+  /** The nodes of the newest epoch, whatever their standing; all nodes before the first epoch. */
+  get members(): readonly string[] {
+    const { topology } = this;
+    if (topology === undefined) return this.names;
+    const uuids = new Set(topology.nodes.map(({ uuid }) => uuid));
+    return this.names.filter((name) => uuids.has(this.#nodes.get(name)?.uuid ?? ''));
+  }
+
+  /** The nodes that have a member number, even if removed since; all nodes before the first epoch. */
+  get admitted(): readonly string[] {
+    const admitted = this.names.filter((name) => (this.#nodes.get(name)?.number ?? 0) !== 0);
+    return admitted.length === 0 ? this.names : admitted;
+  }
+
+  /** Owners of each partition. */
+  get replicationFactor(): number {
+    return this.topology?.replicas ?? 0;
+  }
+
+  node(name: string): Node {
+    const node = this.#nodes.get(name);
+    if (node === undefined) throw new Error(`${name} was never started`);
+    return node;
+  }
+
+  /** The name of the node with this member number. */
+  nameOf(member: number): string | undefined {
+    return this.names.find((name) => this.node(name).number === member);
+  }
+
+  ports(name: string): SimPorts {
+    const ports = this.#ports.get(name);
+    if (ports === undefined) throw new Error(`${name} was never started`);
+    return ports;
+  }
+
+  /** Starts nodes. `host` (to listen on) and `advertised` default to the node's name. Throws if a start fails. */
+  start(names: readonly string[] = this.names, host?: string, advertised?: string): void {
+    for (const name of names) {
+      this.#options.onStarting?.(name);
+      const ports = this.world.createPorts(name, this.#options.redis);
+      this.#ports.set(name, ports);
+      const { onLine } = this.#options;
+      if (onLine !== undefined) ports.telemetry.onLine = (line): void => onLine(name, line);
+      const { durability } = this;
+      const versions = this.#options.protocolVersions?.[name];
+      const features = this.#options.features?.get(name);
+      const node: Node = createNode({
+        ...ports,
+        disk: durability === 'none' ? undefined : ports.disk,
+        config: this.#config(name, host ?? name, advertised ?? host ?? name),
+        redis: this.#options.redis === true ? simRedis(ports, host ?? name) : undefined,
+        keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
+        part: this.#options.partOf?.(name),
+        keyAgreement: simKeyAgreement(() => {
+          this.keyPairs++;
+          ports.compute(this.#options.handshakeMs ?? 0);
+        }),
+        ...(versions === undefined ? {} : { protocolVersions: versions }),
+        ...(features === undefined ? {} : { features }),
+        onFatal: (error) => this.#end(name, error),
+        onDeparted: (departure) => {
+          this.departed.set(name, departure);
+          node.drain((error) => {
+            // The disk may fail during the drain.
+            if (error !== undefined && this.#options.isExpectedEnd?.(error, name) !== true) throw error;
+            if (this.#nodes.get(name) === node && this.world.isRunning(name)) this.stop(name);
+          });
+        },
+      });
+      this.#nodes.set(name, node);
+      // As in the real server, an uncaught exception ends the process. Any cause but damage or a fault fails the test.
+      ports.onUncaught((error) => {
+        const isDamage = error instanceof StorageError && error.code === 'damaged-memory';
+        if (!(error instanceof Error) || !(isDamage || this.#options.isExpectedEnd?.(error, name) === true))
+          throw error;
+        this.#end(name, error);
+      });
+      node.start((error) => {
+        if (error !== undefined) throw new Error(`${name} did not start: ${error.message}`, { cause: error });
+      });
+      const { dropMs } = this.#options;
+      if (dropMs !== undefined && node.store !== undefined) slowDrops(node.store, ports.timers, dropMs);
+      // `start` reads the log synchronously.
+      this.#options.onRecovered?.(name, node);
+    }
+  }
+
+  /** A node ends itself, as a real process would with exit code 70. */
+  #end(name: string, error: Error): void {
+    if (this.#options.isExpectedEnd?.(error, name) !== true) this.fatal.set(name, error);
+    if (this.world.isRunning(name)) this.crash(name, { powerLoss: false });
+  }
+
+  /** Starts a node. If an injected fault prevents that, returns the error and leaves the node down. */
+  tryStart(name: string): Error | undefined {
+    try {
+      this.start([name]);
+      return undefined;
+    } catch (error) {
+      const reason = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+      if (!(reason instanceof Error) || this.#options.isExpectedRefusal?.(reason) !== true) throw error;
+      if (this.world.isRunning(name)) this.world.crash(name, { powerLoss: false });
+      return reason;
+    }
+  }
+
+  /**
+   * Runs until the named nodes (default: all members) serve, share one epoch and reach each other. Throws after 30
+   * virtual seconds.
+   */
+  awaitReady(names?: readonly string[]): void {
+    // The set of members may change during the wait.
+    if (this.world.runUntil(() => this.#areReady(names ?? this.#expected), this.world.nowMs + 30_000)) return;
+    const awaited = names ?? this.#expected;
+    const states = awaited.map((name) => {
+      const node = this.node(name);
+      return `${name}: ${node.ready() ?? 'ready'} in epoch ${node.topology?.epoch ?? 0}`;
+    });
+    throw new Error(`the cluster is not ready after 30 s: ${states.join('; ')}\n${this.log(awaited)}`);
+  }
+
+  #areReady(names: readonly string[]): boolean {
+    const epoch = Math.max(...names.map((name) => this.node(name).topology?.epoch ?? 0));
+    return names.every((name) => {
+      const node = this.node(name);
+      const { membership, topology } = node;
+      if (node.ready() !== undefined || membership === undefined || topology?.epoch !== epoch) return false;
+      const others = topology.nodes.filter((member) =>
+        names.some((other) => this.#nodes.get(other)?.uuid === member.uuid),
+      );
+      return others.every((member) => membership.reachable(member.number));
+    });
+  }
+
+  /** Empties the disk of a node that is down. It comes back as a new node that waits to be admitted. */
+  wipe(name: string): void {
+    this.world.disk(name).wipe();
+    this.#wiped.add(name);
+  }
+
+  crash(name: string, options?: SimCrashOptions): void {
+    this.#options.onEnd?.(name, this.node(name));
+    this.world.crash(name, options);
+  }
+
+  /** Ends the process of a node that has drained. */
+  stop(name: string): void {
+    this.#options.onEnd?.(name, this.node(name));
+    this.world.stop(name);
+  }
+
+  /** Shuts a node down gracefully, as SIGTERM does. */
+  shutDown(name: string): void {
+    let done = false;
+    this.node(name).drain((error) => {
+      if (error !== undefined) throw error;
+      done = true;
+    });
+    if (!this.world.runUntil(() => done, this.world.nowMs + 10_000)) throw new Error(`${name} did not stop`);
+    this.stop(name);
+  }
+
+  /** One message for each node that ended without a fault to explain it. */
+  fatalTexts(): string[] {
+    return [...this.fatal].map(([name, error]) => `${name} ended: ${error.stack ?? error.message}`);
+  }
+
+  /** The last lines that nodes logged, for messages of failed tests. */
+  log(names: readonly string[] = this.names): string {
+    return names
+      .filter((name) => this.#ports.has(name))
+      .flatMap((name) =>
+        (this.#ports.get(name)?.telemetry.lines ?? []).slice(-8).map((line) => `${name} ${JSON.stringify(line)}`),
+      )
+      .join('\n');
+  }
+
+  /** Makes a node reload its configuration from the current options. */
+  reload(name: string): void {
+    this.node(name).reload(this.#config(name, name, name));
+  }
+
+  /** The nodes that `awaitReady` waits for: the founders, or the members once there is an epoch. */
+  get #expected(): readonly string[] {
+    const { members, names } = this;
+    const founders = names.slice(0, this.#options.founders ?? names.length);
+    return this.topology === undefined ? founders : members;
+  }
+
+  #config(name: string, host: string, advertised: string): NodeConfig {
+    const options = this.#options;
+    const founders = options.founders ?? options.nodes;
+    const known = options.seeds ?? this.names;
+    const seeds = this.#wiped.has(name) ? [...known.filter((seed) => seed !== name), name] : known;
+    return {
+      node: {
+        listen: { host, port: SIM_PORT },
+        advertise: { host: advertised, port: SIM_PORT },
+        http: undefined,
+        zone: '',
+        host: name,
+        weight: 1,
+      },
+      cluster: {
+        name: options.name ?? 'sim',
+        seeds: seeds.map((seed) => ({ host: seed, port: SIM_PORT })),
+        founders,
+        replicationFactor: options.replicationFactor ?? 3,
+        partitions: options.partitions ?? 16,
+        format: options.formats?.get(name) ?? 'auto',
+      },
+      storage: {
+        durability: this.durability,
+        syncIntervalMs: 100,
+        segmentBytes: options.segmentBytes ?? 1024 * 1024,
+        memoryBytesMax: options.memoryBytesMax ?? 0,
+        entriesMax: options.entriesMax ?? 0,
+        eviction: options.eviction ?? 'reject',
+        compression: options.compression === true ? 'on' : 'off',
+      },
+      limits: {
+        keyBytesMax: options.keyBytesMax ?? 4096,
+        valueBytesMax: options.valueBytesMax ?? 256 * 1024,
+        connectionsMax: 1000,
+        inflightMax: 8192,
+        requestTimeoutMs: 2000,
+        ...(options.serialOperationsMax === undefined ? {} : { serialOperationsMax: options.serialOperationsMax }),
+        ...(options.watchLimits === undefined ? {} : { watch: options.watchLimits }),
+        ...(options.purgePace === undefined ? {} : { purge: options.purgePace }),
+      },
+    };
+  }
+}

@@ -1,0 +1,53 @@
+import type { RedisOptions } from '../../../../src/node/options.js';
+import { readLua } from '../../../../src/platform/lua-file.js';
+import { compileLua } from '../../../../src/redis/lua/lua-program.js';
+import type { Lua } from '../../../../src/redis/lua/script.js';
+import { ScriptMachine } from '../../../../src/redis/lua/script-machine.js';
+import { STEPS_AT_ONCE, STEPS_UNLIMITED } from '../../../../src/redis/lua/steps.js';
+import { TEST_KEYS } from '../../support/test-keys.js';
+import type { SimPorts } from './sim-world.js';
+
+export const SIM_REDIS_PORT = 6379;
+
+/** Times that a script may take in the thread. The longer ones let other commands change its key meanwhile. */
+const SCRIPT_MS = [0.05, 0.05, 1, 10];
+/** About what a short script needs. */
+const FEW_STEPS = 3000;
+
+/** One machine serves the threads of all nodes and worlds, since a script leaves nothing behind in it. */
+let machine: ScriptMachine | undefined;
+
+/** The Redis endpoint of a simulated node. */
+export function simRedis(ports: SimPorts, host: string): RedisOptions {
+  const { transport } = ports;
+  return {
+    listen: { host, port: SIM_REDIS_PORT },
+    transport,
+    clientKeys: () => [TEST_KEYS.client],
+    lua: simLua(ports),
+  };
+}
+
+/** The real Lua machine, on virtual time. Half of all attempts have so few steps that they may be abandoned anywhere. */
+function simLua({ timers, random }: SimPorts): Lua {
+  return {
+    read: readLua,
+    get stepsAtOnce() {
+      return random.uint32() % 2 === 0 ? STEPS_AT_ONCE : random.uint32() % FEW_STEPS;
+    },
+    startThread: (events) => {
+      let hasEnded = false;
+      timers.start(0, () => hasEnded || events.onReady());
+      return {
+        post: (request) => {
+          machine ??= new ScriptMachine(compileLua(readLua()));
+          const result = structuredClone(machine.run(structuredClone(request), events.onQuestion, STEPS_UNLIMITED));
+          timers.start(SCRIPT_MS[random.uint32() % SCRIPT_MS.length], () => hasEnded || events.onReply(result));
+        },
+        end: () => {
+          hasEnded = true;
+        },
+      };
+    },
+  };
+}

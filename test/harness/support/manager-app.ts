@@ -1,0 +1,177 @@
+import { setMaxListeners } from 'node:events';
+import type { Client } from '@memdb/client';
+import { createApp } from '@memdb/clustermanager/parts/api/app.js';
+import type { ApiContext } from '@memdb/clustermanager/parts/api/context.js';
+import { type DataContext, dataContextOf } from '@memdb/clustermanager/parts/api/data/data-context.js';
+import { IdempotentAnswers } from '@memdb/clustermanager/parts/api/idempotency.js';
+import { AuditLog } from '@memdb/clustermanager/parts/audit-log.js';
+import { sourcesOf, Tokens } from '@memdb/clustermanager/parts/auth/tokens.js';
+import type { NodeView } from '@memdb/clustermanager/parts/cluster/node-view.js';
+import { Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
+import { EventLog } from '@memdb/clustermanager/parts/live/event-log.js';
+import type { LogFields, ManagerOptions } from '@memdb/clustermanager/parts/options.js';
+import { StaticFiles } from '@memdb/clustermanager/parts/platform/static-files.js';
+import { HttpCommands } from '../../../src/daemon/http-commands.js';
+import type { Scripts } from '../../../src/redis/commands/scripts.js';
+
+/** Longest value of the tests. */
+export const VALUE_BYTES_MAX: number = 1024 * 1024;
+export const TOKEN = 'a-token-that-the-tests-have-configured';
+/** Opens data alone. */
+export const DATA_TOKEN = 'a-token-for-data-that-the-tests-have-configured';
+const noScript = (): never => {
+  throw new Error('no test runs a script here');
+};
+const NO_SCRIPTS = {
+  add: noScript,
+  find: noScript,
+  forgetAll: noScript,
+  isPaused: false,
+  isValid: noScript,
+  compile: noScript,
+  run: noScript,
+};
+const ADMIN_SECRET = new Uint8Array(32).fill(7);
+const CLIENT_SECRET = new Uint8Array(32).fill(8);
+
+/** What a test configures. */
+export interface ManagerAppOptions {
+  readonly corsOrigins?: readonly string[];
+  /** `TOKEN` when absent. */
+  readonly token?: string;
+  /** Whether the manager has a client key; it does when absent. */
+  readonly hasClientKey?: boolean;
+  /** No script may run when absent. */
+  readonly scripts?: Scripts;
+}
+
+export interface ManagerApp {
+  /** What its routes work with. */
+  readonly context: ApiContext;
+  /** What data is served with, over HTTP and over gRPC. */
+  readonly data: DataContext;
+  /** The manager begins to stop. */
+  stop(): void;
+  /** Sends a request to the app, without a network. */
+  send(request: Request, environment?: object): Promise<Response>;
+  /** As a script does: with the token, and a body that is an object. */
+  call(method: string, path: string, body?: object, headers?: Record<string, string>): Promise<Response>;
+  /** As a program does that uses data: with its token, a path from the root, and a body as it is. */
+  ask(method: string, path: string, body?: string, headers?: Record<string, string>): Promise<Response>;
+  readonly adminKey: string;
+  readonly clientKey: string;
+  /** What was written to the log as `audit`. */
+  readonly audit: readonly LogFields[];
+  /** Monotonic milliseconds of the app. */
+  nowMs: number;
+}
+
+/** The REST API of a manager in front of a client that the test writes, and of nodes 1 to 3. */
+export function managerApp(
+  client: object,
+  { corsOrigins = [], token = TOKEN, hasClientKey = true, scripts = NO_SCRIPTS }: ManagerAppOptions = {},
+): ManagerApp {
+  const audit: LogFields[] = [];
+  const clock = { nowMs: 0 };
+  const options: ManagerOptions = {
+    clusterName: 'test',
+    version: '1.2.3',
+    seeds: [],
+    adminKeys: [{ id: 'ops', secret: ADMIN_SECRET }],
+    clientKeys: hasClientKey ? [{ id: 'app', secret: CLIENT_SECRET }] : [],
+    listen: { host: '127.0.0.1', port: 0 },
+    grpcListen: undefined,
+    token,
+    dataToken: DATA_TOKEN,
+    valueBytesMax: VALUE_BYTES_MAX,
+    commands: (db, keyCount) => new HttpCommands(db, { nowMs: () => world.wallMs(), scripts, keyCount }),
+    sessionMs: 60_000,
+    corsOrigins,
+    tls: undefined,
+    nodeTls: undefined,
+    telemetry: {
+      log: (_level, event, fields = {}) => void (event === 'audit' && audit.push(fields)),
+      counter: () => ({ value: 0 }),
+      gauge: () => {},
+      metricsText: async () => '',
+    },
+  };
+  const world = {
+    wallMs: () => 1_800_000_000_000 + clock.nowMs,
+    monotonicMs: () => clock.nowMs,
+    after: (delayMs: number, callback: () => void) => {
+      clock.nowMs += delayMs;
+      setImmediate(callback);
+      return () => {};
+    },
+    nonce: () => '0123456789abcdef',
+  };
+  const nodes = [1, 2, 3].map(nodeView);
+  const watcher = {
+    nodes,
+    node: (name: string) => nodes.find(({ number, id }) => String(number) === name || id === name),
+    topology: undefined,
+    rates: new Rates(),
+  };
+  const link = { open: client as Client, client: client as Client, lastError: 'none', hasKey: true };
+  const stop = new AbortController();
+  setMaxListeners(0, stop.signal);
+  const events = new EventLog('run', () => world.wallMs());
+  const context = {
+    ...{ options, world, events, watcher, link },
+    data: hasClientKey ? link : { hasKey: false },
+    readiness: { reason: () => 'no node has answered yet' },
+    stopping: stop.signal,
+    tokens: new Tokens(sourcesOf(options)),
+    audit: new AuditLog(options.telemetry, events),
+    idempotent: new IdempotentAnswers(() => clock.nowMs),
+  } as unknown as ApiContext;
+  const data = dataContextOf(context);
+  const app = createApp(context, data, new StaticFiles('/nonexistent'));
+  const send = async (request: Request, environment?: object): Promise<Response> =>
+    await app.fetch(request, environment);
+  return {
+    context,
+    data,
+    stop: () => stop.abort(),
+    send,
+    call: (method, path, body, headers = {}) => {
+      const all = { Authorization: `Bearer ${token}`, ...headers };
+      const init = { method, headers: body === undefined ? all : { ...all, 'Content-Type': 'application/json' } };
+      const url = `http://manager/api/v1${path}`;
+      return send(new Request(url, body === undefined ? init : { ...init, body: JSON.stringify(body) }));
+    },
+    ask: (method, path, body, headers = {}) => {
+      const length = body === undefined ? {} : { 'Content-Length': `${Buffer.byteLength(body)}` };
+      const all = { Authorization: `Bearer ${DATA_TOKEN}`, ...length, ...headers };
+      const init = body === undefined ? { method, headers: all } : { method, headers: all, body };
+      return send(new Request(`http://manager${path}`, init));
+    },
+    adminKey: Buffer.from(ADMIN_SECRET).toString('base64url'),
+    clientKey: Buffer.from(CLIENT_SECRET).toString('base64url'),
+    audit,
+    get nowMs() {
+      return clock.nowMs;
+    },
+    set nowMs(value) {
+      clock.nowMs = value;
+    },
+  };
+}
+
+function nodeView(number: number): NodeView {
+  return {
+    number,
+    id: `a1000000-0000-4000-8000-00000000000${number}`,
+    ...{ address: 'h:1', http: '', zone: '', host: 'h', weight: 1, standing: 'member', state: 'up' },
+    ...{
+      sinceMs: 0,
+      isSinceKnown: true,
+      reason: undefined,
+      status: undefined,
+      metrics: undefined,
+      heardAtMs: undefined,
+      unheardBy: [],
+    },
+  };
+}

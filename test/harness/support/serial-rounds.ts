@@ -1,0 +1,62 @@
+import { Namespace, type OperationId, SERIAL_OPERATIONS_MIN, type SerialState } from '@memdb/protocol';
+import { Condition, Effect, Expiry, Tells } from '../../../src/model/change.js';
+import { FORMAT_SERIAL_STREAMS } from '../../../src/model/cluster-format.js';
+import { LamportClock } from '../../../src/model/lamport-clock.js';
+import { Memory } from '../../../src/serial/memory.js';
+import { OperationList, SerialOperation, type SerialTask } from '../../../src/serial/operation.js';
+import { setOperationId } from '../../../src/serial/operation-codec.js';
+import { Proposer, type ProposerOptions } from '../../../src/serial/proposer.js';
+import type { Round } from '../../../src/serial/round.js';
+
+export function operationOf(task: SerialTask, id?: OperationId, namespace: number = Namespace.key): SerialOperation {
+  const operation = new SerialOperation().reset(task, namespace);
+  operation.key.pointToAll(Buffer.from('k'));
+  if (id !== undefined) setOperationId(operation, id);
+  return operation;
+}
+
+/** A set, or without a value a delete; with `expected` a cas. */
+export function writeOf(value: Uint8Array | undefined, id?: OperationId, expected?: Uint8Array): SerialOperation {
+  const operation = operationOf('change', id);
+  const { change } = operation;
+  const effect = value === undefined ? Effect.remove : Effect.put;
+  change.reset(expected === undefined ? Condition.none : Condition.value, effect, Expiry.never, Tells.nothing);
+  if (value !== undefined) change.value.pointToAll(value);
+  if (expected !== undefined) change.compared.pointToAll(expected);
+  return operation;
+}
+
+/** A node's proposer without the node. Its keys remember as few operations as they may. */
+export class LoneProposer {
+  readonly #lamport: LamportClock = new LamportClock({ start: 0, lease: (_, done) => done() });
+  readonly #proposer: Proposer;
+
+  constructor(format: number = FORMAT_SERIAL_STREAMS) {
+    const options = {
+      self: 1,
+      generation: 1,
+      sets: { format },
+      store: { found: { head: {} } },
+      lamport: this.#lamport,
+      turn: { wallMs: 0 },
+    };
+    this.#lamport.extend();
+    this.#proposer = new Proposer(options as unknown as ProposerOptions, new Memory(SERIAL_OPERATIONS_MIN));
+  }
+
+  /** The proposal after a Prepare that found `base`, with floors that have `forgotten`. Sets the operation's result. */
+  propose(base: SerialState, operation: SerialOperation, forgotten: number = 0): SerialState {
+    // Who applies an operation, or cancels one, has a clock above its id.
+    const counter = Math.max(base.promised.counter, base.stamp.counter, operation.sequence) + 1;
+    this.#lamport.current = counter;
+    const round = {
+      namespace: Namespace.key,
+      set: { selfIndex: -1 },
+      waiting: new OperationList(),
+      batch: new OperationList(),
+    };
+    round.waiting.push(operation);
+    this.#proposer.makePrepared(round as Round, { counter, node: 1, generation: 1 }, base, forgotten);
+    return this.#proposer.draft.toState();
+  }
+}

@@ -1,0 +1,135 @@
+import {
+  compareStamps,
+  FRESH_SERIAL_STATE,
+  NO_BALLOT,
+  partitionOfHash,
+  SerialContent,
+  type SerialState,
+} from '@memdb/protocol';
+import { type Floor, NO_FLOOR } from '../../../src/storage/index/floors.js';
+
+/** What a store should hold of one name: the state of a key or register, or the sum of an entry. */
+export interface Held {
+  readonly lsn: number;
+  /** Of a plain version it is one that promised nothing; undefined: nothing is held. */
+  readonly state: SerialState | undefined;
+}
+
+interface KeptFloor {
+  readonly lsn: number;
+  readonly floor: Floor;
+}
+
+const NOTHING: Held = { lsn: 0, state: undefined };
+
+/**
+ * The slow, obvious store: of each name all that it ever held, with the LSN that made it so. A crash cuts every such list
+ * at the LSN where the log ends, and what is left of it is exactly what the store must hold.
+ */
+export class StorageMixModel {
+  readonly #partitions: number;
+  readonly #names: Map<string, { readonly partition: number; history: Held[] }> = new Map();
+  readonly #floors: KeptFloor[][];
+
+  constructor(partitions: number) {
+    this.#partitions = partitions;
+    this.#floors = Array.from({ length: partitions }, () => []);
+  }
+
+  know(name: string, hash: number): void {
+    if (!this.#names.has(name)) {
+      this.#names.set(name, { partition: partitionOfHash(hash, this.#partitions), history: [] });
+    }
+  }
+
+  names(): string[] {
+    return [...this.#names.keys()];
+  }
+
+  partitionOf(name: string): number {
+    return this.#names.get(name)?.partition ?? 0;
+  }
+
+  held(name: string): Held {
+    return this.#names.get(name)?.history.at(-1) ?? NOTHING;
+  }
+
+  floor(partition: number): Floor {
+    return this.#floors[partition].at(-1)?.floor ?? NO_FLOOR;
+  }
+
+  set(name: string, held: Held): void {
+    this.#names.get(name)?.history.push(held);
+  }
+
+  /** A plain version arrives: says whether it is the newest. */
+  takes(name: string, version: SerialState): boolean {
+    const { state } = this.held(name);
+    const { counter, node } = version.stamp;
+    if (state === undefined) {
+      const floor = this.floor(this.partitionOf(name));
+      return compareStamps(counter, node, floor.counter, floor.node) > 0;
+    }
+    if (state.promised.counter !== 0) return false;
+    const order = compareStamps(counter, node, state.stamp.counter, state.stamp.node);
+    const isEviction = version.content === SerialContent.tombstone && state.content === SerialContent.value;
+    return order > 0 || (order === 0 && isEviction);
+  }
+
+  /** The partition was purged up to an LSN; returns how many versions that erases. */
+  purge(partition: number, floor: Floor, purgedLsn: number, lsn: number): number {
+    let erased = 0;
+    for (const name of this.in(partition)) {
+      const held = this.held(name);
+      if (!name.startsWith('k') || held.state === undefined || held.lsn > purgedLsn || !isPurgedBy(floor, held.state))
+        continue;
+      this.set(name, { lsn, state: undefined });
+      erased++;
+    }
+    this.#floors[partition].push({ lsn, floor });
+    return erased;
+  }
+
+  drop(partition: number, lsn: number): void {
+    for (const name of this.in(partition)) this.set(name, { lsn, state: undefined });
+    this.#floors[partition].push({ lsn, floor: NO_FLOOR });
+  }
+
+  in(partition: number): string[] {
+    return this.names().filter((name) => this.partitionOf(name) === partition);
+  }
+
+  /** A crash: what came after this LSN is gone. */
+  cut(lastLsn: number): void {
+    for (const entry of this.#names.values()) entry.history = entry.history.filter(({ lsn }) => lsn <= lastLsn);
+    for (const [partition, floors] of this.#floors.entries()) {
+      this.#floors[partition] = floors.filter(({ lsn }) => lsn <= lastLsn);
+    }
+  }
+}
+
+/** Whether a floor lets go of a plain version, or of a serial state that remembers no operation. */
+export function isPurgedBy(floor: Floor, state: SerialState): boolean {
+  const { stamp, promised, content, expiresAtMs } = state;
+  const isBelow =
+    promised.counter === 0
+      ? compareStamps(stamp.counter, stamp.node, floor.counter, floor.node) <= 0
+      : Math.max(promised.counter, stamp.counter) < (floor.serial?.counter ?? 0);
+  return isBelow && (content !== SerialContent.value || (expiresAtMs !== 0 && expiresAtMs <= floor.cutoffMs));
+}
+
+export function plainState(
+  value: Uint8Array | undefined,
+  counter: number,
+  node: number,
+  expiresAtMs: number,
+): SerialState {
+  return {
+    ...FRESH_SERIAL_STATE,
+    accepted: NO_BALLOT,
+    content: value === undefined ? SerialContent.tombstone : SerialContent.value,
+    stamp: { counter, node },
+    expiresAtMs: value === undefined ? 0 : expiresAtMs,
+    value: value ?? FRESH_SERIAL_STATE.value,
+  };
+}

@@ -1,0 +1,24 @@
+import { KeyRing, keyRoles } from '../../../src/config/key-ring.js';
+import type { NodeKeys } from '../../../src/node/options.js';
+
+/** The shared keys of test clusters. */
+export const TEST_KEYS: Readonly<Record<'client' | 'node' | 'admin', { id: string; secret: Uint8Array }>> = {
+  client: { id: 'app', secret: new Uint8Array(32).fill(1) },
+  node: { id: 'peers', secret: new Uint8Array(32).fill(2) },
+  admin: { id: 'ops', secret: new Uint8Array(32).fill(3) },
+};
+
+export const TEST_NODE_KEYS: NodeKeys = {
+  secret: (role, id) => (TEST_KEYS[role].id === id ? TEST_KEYS[role].secret : undefined),
+  preferred: (role) => TEST_KEYS[role],
+};
+
+/** The same keys as a keys file holds them. */
+export function testKeyRing(): KeyRing {
+  return new KeyRing(keyRoles.map((role) => ({ ...TEST_KEYS[role], role })));
+}
+
+/** The UUID of a node that is a server of its own, another one for each number. */
+export function testUuid(server: number): string {
+  return `00000000-0000-4000-8000-${String(server).padStart(12, '0')}`;
+}

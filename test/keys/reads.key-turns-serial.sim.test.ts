@@ -1,0 +1,50 @@
+import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
+import test from 'ava';
+import type { BareReply } from '../harness/simulator/actors/bare-client.js';
+import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { hashOf } from '../harness/simulator/world/sim-audit.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+/**
+ * A `quorumGet` brings replicas up to date behind its answer. Where the node that drives it was behind itself, and had
+ * promised a round on the key since it voted, the read went on as a serial one and was answered as a plain one as well:
+ * twice. The client hung up on the second answer, and two later reads got one slot, so that one of them was never answered.
+ */
+test('a quorumGet is answered once when its key turns serial while it waits', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 3 });
+  cluster.start();
+  cluster.awaitReady();
+  const session = new SimSession(cluster);
+  const [one, two, three] = cluster.names.map((name) => session.to(name));
+  world.run(world.nowMs + 2000);
+  const sets = cluster.node('n1').replication?.sets;
+  const order = ['n3', 'n1', 'n2'].map((name) => cluster.node(name).number).join();
+  const key = Array.from({ length: 100 }, (_, index) => `key-${index}`).find(
+    (name) => [...(sets?.preferenceOfHash(hashOf(cluster, name)) ?? [])].join() === order,
+  );
+  if (key === undefined) throw new Error('no key is preferred in that order');
+  // n1 hears nothing of what n2 writes.
+  world.cut('n2', 'n1', { oneWay: true });
+  two.set(key, 'v', LEVEL.quorum, () => {});
+  world.run(world.nowMs + 20);
+  const replies: BareReply[] = [];
+  one.quorumGet(key, 1, (reply) => replies.push(reply));
+  world.run(world.nowMs + 20);
+  t.is(replies.length, 0);
+  const id = clientOperationId(++three.counter, 1, 2);
+  const request = { namespace: Namespace.key, key: Buffer.from(key), ttlMs: 0, id, isRepeated: false };
+  three.serial(Opcode.cas, { ...request, expected: Buffer.from('v'), value: Buffer.from('w') }, () => {});
+  world.run(world.nowMs + 1000);
+  t.is(replies.length, 1);
+  t.is(replies[0].value, 'w');
+  // Two reads that come after it do not get in each other's way.
+  const later: (string | undefined)[] = [];
+  one.get(key, LEVEL.quorum, ({ value }) => later.push(value));
+  one.get(key, LEVEL.quorum, ({ value }) => later.push(value));
+  world.run(world.nowMs + 1000);
+  t.deepEqual(later, ['w', 'w']);
+  t.deepEqual([...cluster.fatal], []);
+});

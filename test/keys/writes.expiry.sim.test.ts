@@ -1,0 +1,169 @@
+import type { Client } from '@memdb/client';
+import {
+  clientOperationId,
+  DEADLINE_MS_MAX,
+  encodeSerialRequest,
+  FEATURES_KNOWN,
+  Feature,
+  Namespace,
+  Opcode,
+  OutgoingBuffer,
+  writeCounter,
+  writeFrame,
+  writeSetManyRequest,
+  writeSetRequest,
+} from '@memdb/protocol';
+import test from 'ava';
+import { BareClient, type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { libraryClient } from '../harness/simulator/actors/connections.js';
+import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
+import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+const HOUR = 3_600_000;
+/** What each message of the client and of n1 takes, so that a deadline which travels as a time to live moves. */
+const DETOUR_MS = 20;
+const OLDER = FEATURES_KNOWN & ~Feature.expiresAt;
+
+const WRITES: Readonly<Record<string, (db: Client, key: string, expiresAt: Date) => Promise<unknown>>> = {
+  set: (db, key, expiresAt) => db.set(key, 'v', { expiresAt }),
+  setMany: async (db, key, expiresAt) => {
+    const [{ error }] = await db.setMany([[key, 'v']], { expiresAt });
+    if (error !== undefined) throw error;
+  },
+  'serial set': (db, key, expiresAt) => db.set(key, 'v', { expiresAt, consistency: 'serial' }),
+  cas: (db, key, expiresAt) => db.cas(key, undefined, 'v', { expiresAt }),
+  'set of a serial key': async (db, key, expiresAt) => {
+    await db.cas(key, undefined, 'old');
+    await db.set(key, 'v', { expiresAt });
+  },
+};
+
+/** Five nodes, and a client that reaches only n1, which has to forward most keys. */
+async function throughOneNode(older: readonly string[]) {
+  const world = new SimWorld(6);
+  const features = new Map(older.map((name) => [name, OLDER]));
+  const hangUps: string[] = [];
+  const cluster = new SimCluster(world, {
+    nodes: 5,
+    redis: true,
+    features,
+    onLine: (name, { event }) => event === 'session-malformed' && hangUps.push(name),
+  });
+  cluster.start();
+  cluster.awaitReady();
+  const settle = <Result>(promise: Promise<Result>): Promise<Result> => world.settle(promise, world.nowMs + 30_000);
+  const ports = world.createPorts('client');
+  world.network.link('client', 'n1').detour(DETOUR_MS);
+  for (const name of cluster.names.slice(1)) {
+    world.network.link('n1', name).detour(DETOUR_MS);
+    world.cut('client', name);
+  }
+  const db = libraryClient(cluster, ports, {});
+  const judge = libraryClient(cluster, world.createPorts('judge'), {});
+  const redis = new RedisConnection(ports, 'n1');
+  await settle(Promise.all([db.ready(), judge.ready()]));
+  await world.play(world.nowMs + 1000);
+  const ask = (...words: string[]) => settle(new Promise((done) => redis.send([words], (_, reply) => done(reply))));
+  const deadlineOf = async (key: string): Promise<number> => Number((await settle(judge.getVersion(key))).expiresAt);
+  const nearMs = Math.round(ports.clock.wallMs()) + HOUR;
+  return { db, judge, settle, ask, deadlineOf, nearMs, hangUps };
+}
+
+/** Enough keys for n1 to be the first owner of some, another owner of some, and no owner of others. */
+function keysFor(label: string): string[] {
+  return Array.from({ length: 8 }, (_, index) => `${label} ${index}`);
+}
+
+test('every write stores its deadline to the millisecond, also by way of another node', async (t) => {
+  const { db, judge, settle, ask, deadlineOf, nearMs } = await throughOneNode([]);
+  for (const deadlineMs of [nearMs, DEADLINE_MS_MAX]) {
+    for (const [name, write] of Object.entries(WRITES)) {
+      for (const key of keysFor(`${name} ${deadlineMs}`)) {
+        await settle(write(db, key, new Date(deadlineMs)));
+        t.is(await deadlineOf(key), deadlineMs, key);
+      }
+    }
+    for (const key of keysFor(`redis ${deadlineMs}`)) {
+      t.is(await ask('SET', key, 'v', 'PXAT', `${deadlineMs}`), '+OK\r\n');
+      t.is(await deadlineOf(key), deadlineMs, key);
+      t.false((await settle(judge.explain(key))).isSerial, key);
+    }
+  }
+});
+
+test('a write whose deadline has passed leaves the key absent', async (t) => {
+  const { db, settle } = await throughOneNode([]);
+  for (const [name, write] of Object.entries(WRITES)) {
+    if (name.startsWith('set') && !name.includes('serial')) await settle(db.set(name, 'old'));
+    await settle(write(db, name, new Date(1)));
+    t.is(await settle(db.get(name)), undefined, name);
+  }
+});
+
+for (const older of [['n1'], ['n2', 'n3', 'n4', 'n5']]) {
+  test(`nodes of an older release (${older}) get the time that is left until a deadline`, async (t) => {
+    const { db, settle, deadlineOf, nearMs, hangUps } = await throughOneNode(older);
+    for (const [name, write] of Object.entries(WRITES)) {
+      const outcomes = new Set<string>();
+      for (const key of keysFor(name)) {
+        await settle(write(db, key, new Date(nearMs)));
+        const laterMs = (await deadlineOf(key)) - nearMs;
+        t.true(laterMs >= 0 && laterMs < 10 * DETOUR_MS, `${key}: ${laterMs} ms`);
+        const far = write(db, `far ${key}`, new Date(DEADLINE_MS_MAX));
+        const refusal = await settle(far.then(() => undefined).catch((error) => error));
+        outcomes.add(`${refusal?.code} ${refusal?.outcome}`);
+        t.is(await deadlineOf(`far ${key}`), refusal === undefined ? DEADLINE_MS_MAX : Number.NaN);
+      }
+      t.true(outcomes.has('bad-request not-applied'), name);
+    }
+    t.deepEqual(hangUps, []);
+  });
+}
+
+test('a far deadline of a Redis command is exact among nodes of an older release too', async (t) => {
+  const { ask, deadlineOf } = await throughOneNode(['n2', 'n3', 'n4', 'n5']);
+  for (const key of keysFor('redis')) {
+    t.is(await ask('SET', key, 'v', 'EXAT', '4102444800'), '+OK\r\n');
+    t.is(await deadlineOf(key), 4102444800000);
+  }
+});
+
+test('a node refuses a deadline outside the calendar, and one that it did not agree to take', (t) => {
+  const header = { flags: 0, correlation: 1000, deadlineMs: 0, counter: 1, epoch: 0 };
+  const key = { bytes: Uint8Array.of(107), view: new DataView(Uint8Array.of(107).buffer), length: 1 };
+  const serial = { namespace: Namespace.key, key: key.bytes, ttlMs: 0, expiresAtMs: 1, isRepeated: false };
+  const body = encodeSerialRequest(
+    { ...serial, id: clientOperationId(1, 1, 1), expected: undefined, value: key.bytes },
+    false,
+  );
+  /** Each writes a frame, and has its deadline at this offset. */
+  const frames: [(out: OutgoingBuffer) => void, number][] = [
+    [(out) => writeSetRequest(out, { ...header, opcode: Opcode.set }, LEVEL.quorum, key, 'v', 0, 1), 33],
+    [(out) => writeSetManyRequest(out, { ...header, opcode: Opcode.setMany }, LEVEL.quorum, [['k', 'v']], 0, 1), 32],
+    [(out) => writeFrame(out, { ...header, opcode: Opcode.set }, body), 33],
+  ];
+  for (const [features, deadlines, code] of [
+    [FEATURES_KNOWN, [0, DEADLINE_MS_MAX + 1], 'bad-request'],
+    [OLDER, [DEADLINE_MS_MAX], 'not-supported'],
+  ] as const) {
+    const world = new SimWorld(5);
+    const cluster = new SimCluster(world, { nodes: 1, features: new Map([['n1', features]]) });
+    cluster.start();
+    cluster.awaitReady();
+    const client = new BareClient(world.createPorts('client'), { host: 'n1', port: SIM_PORT });
+    world.runUntil(() => client.ready, world.nowMs + 5000);
+    for (const [write, at] of frames) {
+      for (const deadlineMs of deadlines) {
+        const out = new OutgoingBuffer();
+        write(out);
+        writeCounter(out.view, at, deadlineMs);
+        const replies: BareReply[] = [];
+        client.expectRaw(header.correlation, (reply) => replies.push(reply));
+        client.sendRaw(out.bytes.slice(0, out.end));
+        world.runUntil(() => replies.length > 0, world.nowMs + 5000);
+        t.like(replies[0].error, { code, outcome: 'not-applied' });
+      }
+    }
+  }
+});

@@ -1,0 +1,54 @@
+import test from 'ava';
+import { managerApp } from '../harness/support/manager-app.js';
+
+/** A client whose key has a value until `expiresAt`, and that notes what it is told to store. */
+function holding(expiresAt: Date | undefined): { readonly stored: unknown[]; readonly client: object } {
+  const stored: unknown[] = [];
+  const client = {
+    getVersion: async () => ({ value: 'old', expiresAt }),
+    set: async (_key: Uint8Array, _value: Uint8Array, options: object) => void stored.push(options),
+    compareAndSet: async (_key: Uint8Array, _change: object, options: object) => {
+      stored.push(options);
+      return { applied: true, actualBytes: undefined, stamp: { counter: 1, node: 1 } };
+    },
+    explain: async () => ({ bytes: Buffer.from('old'), expiresAt, stamp: { counter: 1, node: 1 }, owners: [] }),
+  };
+  return { stored, client };
+}
+
+test('an edited value expires when the one before would have, if that is asked for', async (t) => {
+  const { stored, client } = holding(new Date(1_800_000_090_000));
+  const app = managerApp(client);
+  const put = (body: object): Promise<Response> => app.call('PUT', '/keys/k', { value: 'new', ...body });
+  t.is((await put({ keepExpiry: true })).status, 200);
+  t.is((await put({})).status, 200);
+  t.is((await put({ ttlMs: 5 })).status, 200);
+  t.deepEqual(stored, [{ expiresAt: new Date(1_800_000_090_000) }, {}, { ttlMs: 5 }]);
+  t.is((await put({ keepExpiry: true, ttlMs: 5 })).status, 400);
+  app.nowMs = 90_000;
+  const late = await put({ keepExpiry: true });
+  t.is(late.status, 409);
+  t.regex(((await late.json()) as { detail: string }).detail, /expired meanwhile; nothing was stored/);
+  t.is(stored.length, 3);
+});
+
+test('a value that is set because it was unchanged may keep its time, too', async (t) => {
+  const { stored, client } = holding(new Date(1_800_000_090_000));
+  const change = { expected: { value: 'old' }, next: { value: 'new' } };
+  const compare = async (more: object): Promise<number> =>
+    (await managerApp(client).call('POST', '/keys/k/cas', { ...change, ...more })).status;
+  t.deepEqual([await compare({ keepExpiry: true }), await compare({ ttlMs: 5 }), await compare({})], [200, 200, 200]);
+  t.deepEqual(stored, [{ expiresAt: new Date(1_800_000_090_000) }, { ttlMs: 5 }, {}]);
+  t.is(await compare({ keepExpiry: true, ttlMs: 5 }), 400);
+});
+
+test('a value that stays does so when it is edited, and a key tells when its value expires', async (t) => {
+  const { stored, client } = holding(undefined);
+  const app = managerApp(client);
+  t.is((await app.call('PUT', '/keys/k', { value: 'new', keepExpiry: true })).status, 200);
+  t.deepEqual(stored, [{}]);
+  const told = async (app: ReturnType<typeof managerApp>): Promise<unknown> =>
+    ((await (await app.call('GET', '/keys/k')).json()) as { expiresAt: unknown }).expiresAt;
+  t.is(await told(app), null);
+  t.is(await told(managerApp(holding(new Date(1_800_000_090_000)).client)), '2027-01-15T08:01:30.000Z');
+});

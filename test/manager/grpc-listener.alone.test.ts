@@ -1,0 +1,226 @@
+import { EventEmitter, once } from 'node:events';
+import { type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { Code, ConnectError, createClient, type Interceptor, type Transport } from '@connectrpc/connect';
+import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node';
+import { MemDbError } from '@memdb/client';
+import {
+  Health,
+  HealthCheckResponse_ServingStatus as Status,
+} from '@memdb/clustermanager/parts/grpc/generated/grpc/health/v1/health_pb.js';
+import {
+  Consistency,
+  type Failure,
+  FailureSchema,
+  KeyValue,
+  Outcome,
+} from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
+import { BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX, ROOM_BYTES_MAX } from '@memdb/clustermanager/parts/limits.js';
+import { ErrorCode, type ErrorCodeName } from '@memdb/protocol';
+import test from 'ava';
+import { grpcServer } from '../harness/support/grpc-server.js';
+import { DATA_TOKEN, TOKEN, VALUE_BYTES_MAX } from '../harness/support/manager-app.js';
+import { makeTlsPair } from '../harness/support/tls-pair.js';
+
+const key: Uint8Array = Buffer.from('k');
+const stamp = { counter: 7, node: 2 };
+
+function withToken(token: string): Interceptor {
+  return (next) => (request) => {
+    request.header.set('Authorization', `Bearer ${token}`);
+    return next(request);
+  };
+}
+
+function transportTo(port: number, token: string = DATA_TOKEN): Transport {
+  return createGrpcTransport({ baseUrl: `http://127.0.0.1:${port}`, interceptors: [withToken(token)] });
+}
+
+/** How a call failed: its code, and the detail that comes with it. */
+async function failureOf(call: Promise<unknown>): Promise<{ readonly code: Code; readonly failure: Failure }> {
+  const error = await call.then(
+    () => undefined,
+    (reason: unknown) => reason,
+  );
+  if (!(error instanceof ConnectError)) throw new Error(`the call did not fail as it should: ${error}`);
+  const [failure] = error.findDetails(FailureSchema);
+  if (failure === undefined) throw new Error(`no detail: ${error.message}`);
+  return { code: error.code, failure };
+}
+
+test('no failure whose outcome is unknown has the code that clients repeat, and each says what became of the call', async (t) => {
+  let failure = new MemDbError('timeout', 'late');
+  const set = (): Promise<void> => Promise.reject(failure);
+  const { port } = await grpcServer(t, { set });
+  const db = createClient(KeyValue, transportTo(port));
+  const names = Object.keys(ErrorCode) as ErrorCodeName[];
+  t.true(names.length > 25);
+  for (const name of names) {
+    for (const outcome of ['unknown', 'not-applied'] as const) {
+      failure = new MemDbError(name, 'why', { outcome });
+      const { code, failure: told } = await failureOf(db.set({ key }));
+      const expected = outcome === 'unknown' ? Outcome.UNKNOWN : Outcome.NOT_APPLIED;
+      t.deepEqual([told.code, told.outcome, told.message], [name, expected, 'why']);
+      if (outcome === 'unknown') t.is(code, Code.DeadlineExceeded, name);
+      else t.false([Code.DeadlineExceeded, Code.Internal, Code.Unknown].includes(code), `${name}: ${Code[code]}`);
+    }
+  }
+  failure = new TypeError('a defect') as unknown as MemDbError;
+  const { code, failure: told } = await failureOf(db.set({ key }));
+  t.deepEqual([code, told.code, told.outcome], [Code.Internal, 'internal', Outcome.UNKNOWN]);
+  const { results } = await db.setMany({ entries: [{ key }] });
+  t.is(results[0]?.failure?.code, 'internal');
+});
+
+test('data wants a token; health and reflection do not', async (t) => {
+  const { port } = await grpcServer(t, { getVersion: async () => ({ bytes: key, stamp }) });
+  for (const token of ['', 'wrong']) {
+    const db = createClient(KeyValue, transportTo(port, token));
+    const calls = [db.get({ key }), db.set({ key }), db.scan({}), db.getMany({ keys: [key] }), db.add({ key })];
+    for (const call of calls) {
+      const { code, failure } = await failureOf(call);
+      t.deepEqual([code, failure.code], [Code.Unauthenticated, 'not-authenticated']);
+    }
+  }
+  for (const token of [DATA_TOKEN, TOKEN]) {
+    const { value, stamp: told } = await createClient(KeyValue, transportTo(port, token)).get({ key });
+    t.deepEqual([value, told?.counter, told?.node], [new Uint8Array(key), 7n, 2]);
+  }
+  t.is((await createClient(Health, transportTo(port, '')).check({})).status, Status.NOT_SERVING);
+});
+
+test('a deadline bounds the operation, and consistency and time to live reach it', async (t) => {
+  const given: object[] = [];
+  const set = async (_key: unknown, _value: unknown, options: object): Promise<void> => void given.push(options);
+  const { port } = await grpcServer(t, { set });
+  const db = createClient(KeyValue, transportTo(port));
+  await db.set({ key, consistency: Consistency.ALL, ttl: { seconds: 1n, nanos: 500_000_000 } });
+  t.deepEqual(given, [{ consistency: 'all', ttlMs: 1500 }]);
+  await db.set({ key }, { timeoutMs: 20_000 });
+  const { timeoutMs } = given[1] as { readonly timeoutMs: number };
+  t.true(timeoutMs > 0 && timeoutMs <= 20_000);
+  await db.set({ key }, { timeoutMs: 3_600_000 });
+  t.like(given[2], { consistency: 'quorum', timeoutMs: CALL_TIMEOUT_MS_MAX });
+  await db.set({ key }, { headers: { 'grpc-timeout': '99999999H' } });
+  t.like(given[3], { timeoutMs: CALL_TIMEOUT_MS_MAX });
+  const { code } = await failureOf(db.set({ key, consistency: 9 as Consistency }));
+  t.is(code, Code.InvalidArgument);
+});
+
+test('requests have the limits of those over HTTP', async (t) => {
+  const { port } = await grpcServer(t, { set: async () => {} });
+  const db = createClient(KeyValue, transportTo(port));
+  const keys = Array.from({ length: BATCH_OPERATIONS_MAX + 1 }, () => key);
+  t.is((await failureOf(db.getMany({ keys }))).code, Code.InvalidArgument);
+  await db.set({ key, value: new Uint8Array(VALUE_BYTES_MAX) });
+  const tooLong = await failureOf(db.set({ key, value: new Uint8Array(4 * VALUE_BYTES_MAX) }));
+  t.deepEqual([tooLong.code, tooLong.failure.code], [Code.InvalidArgument, 'body-too-large']);
+});
+
+test('long values share their room with those over HTTP', async (t) => {
+  const long = new Uint8Array(VALUE_BYTES_MAX);
+  const { port, app } = await grpcServer(t, { getVersion: async () => ({ bytes: long, stamp }), set: async () => {} });
+  const db = createClient(KeyValue, transportTo(port));
+  const other = Object.assign(new EventEmitter(), { destroy: () => {} });
+  app.data.room.take(other, ROOM_BYTES_MAX - VALUE_BYTES_MAX / 2);
+  for (const call of [db.get({ key }), db.set({ key, value: long })]) {
+    const { code, failure } = await failureOf(call);
+    t.deepEqual([code, failure.code, failure.outcome], [Code.Unavailable, 'overloaded', Outcome.NOT_APPLIED]);
+  }
+  other.emit('close');
+  t.is((await db.get({ key })).value?.length, VALUE_BYTES_MAX);
+});
+
+test('an add with an idempotency key counts once, and the key is not for another one', async (t) => {
+  let sum = 0n;
+  const change = async (_key: unknown, { then }: { then: { add: bigint } }) => {
+    sum += then.add;
+    return { sum };
+  };
+  const { port } = await grpcServer(t, { change });
+  const db = createClient(KeyValue, transportTo(port));
+  t.is((await db.add({ key })).sum, 1n);
+  t.is((await db.add({ key, amount: -3n })).sum, -2n);
+  const once = { key, amount: 10n, idempotencyKey: 'order-17' };
+  t.deepEqual([(await db.add(once)).sum, (await db.add(once)).sum, sum], [8n, 8n, 8n]);
+  const { code, failure } = await failureOf(db.add({ ...once, amount: 11n }));
+  t.deepEqual([code, failure.code], [Code.InvalidArgument, 'idempotency-key-reused']);
+});
+
+test('health follows the cluster, and its watch ends with the manager', async (t) => {
+  const { port, app } = await grpcServer(t, {});
+  const health = createClient(Health, transportTo(port, ''));
+  const seen: Status[] = [];
+  for await (const { status } of health.watch({ service: KeyValue.typeName })) {
+    seen.push(status);
+    if (seen.length === 1) Object.assign(app.context.readiness, { reason: () => undefined });
+    else app.stop();
+  }
+  t.deepEqual(seen, [Status.NOT_SERVING, Status.SERVING]);
+});
+
+test('a call that is under way ends before the manager does', async (t) => {
+  let finish = (): void => {};
+  let began = (): void => {};
+  const hasBegun = new Promise<void>((resolve) => {
+    began = resolve;
+  });
+  const set = (): Promise<void> =>
+    new Promise((resolve) => {
+      finish = resolve;
+      began();
+    });
+  const { port, listener } = await grpcServer(t, { set });
+  const call = createClient(KeyValue, transportTo(port)).set({ key });
+  await hasBegun;
+  const closed = listener.close();
+  finish();
+  await t.notThrowsAsync(call);
+  await closed;
+});
+
+test('a call ends whose request does not go on, whose response nobody takes, or which was refused before its end', async (t) => {
+  const long = new Uint8Array(VALUE_BYTES_MAX);
+  const { port } = await grpcServer(t, { getVersion: async () => ({ bytes: long, stamp }) });
+  // Takes less than a value has.
+  const session = connect(`http://127.0.0.1:${port}`, { settings: { initialWindowSize: 1000 } });
+  t.teardown(() => session.destroy());
+  const call = (token: string): ClientHttp2Stream => {
+    const headers = { ':method': 'POST', ':path': '/memdb.v1.KeyValue/Get', 'content-type': 'application/grpc' };
+    return session
+      .request({ ...headers, authorization: `Bearer ${token}` }, { endStream: false })
+      .on('error', () => {});
+  };
+  const [standing, untaken, refused] = [call(DATA_TOKEN), call(DATA_TOKEN), call('wrong')];
+  standing.write(Buffer.from([0, 0, 0]));
+  untaken.end(Buffer.from([0, 0, 0, 0, 3, 10, 1, 107]));
+  refused.write(Buffer.from([0, 0, 0]));
+  const trailers = once(refused, 'trailers');
+  refused.resume();
+  t.is((await trailers)[0]['grpc-status'], `${Code.Unauthenticated}`);
+  await once(refused, 'close');
+  t.is(refused.rstCode, constants.NGHTTP2_NO_ERROR);
+  await Promise.all([standing, untaken].map((stream) => once(stream, 'close')));
+  t.deepEqual([standing.rstCode, untaken.rstCode], [constants.NGHTTP2_CANCEL, constants.NGHTTP2_CANCEL]);
+});
+
+test('with TLS the port speaks HTTP/2 and HTTP/1.1, in every protocol, and takes a new certificate', async (t) => {
+  const [first, second] = [await makeTlsPair('first'), await makeTlsPair('second')];
+  if (first === undefined || second === undefined) {
+    t.log('skipped: there is no openssl to make a certificate');
+    t.pass();
+    return;
+  }
+  const { port, listener } = await grpcServer(t, { getVersion: async () => ({ bytes: key, stamp }) }, first);
+  const get = async (kind: typeof createConnectTransport, httpVersion: '1.1' | '2', ca: string): Promise<string> => {
+    const nodeOptions = { ca };
+    const baseUrl = `https://127.0.0.1:${port}`;
+    const transport = kind({ baseUrl, httpVersion, nodeOptions, interceptors: [withToken(DATA_TOKEN)] });
+    return Buffer.from((await createClient(KeyValue, transport).get({ key })).value ?? []).toString();
+  };
+  for (const kind of [createConnectTransport, createGrpcWebTransport]) {
+    for (const httpVersion of ['1.1', '2'] as const) t.is(await get(kind, httpVersion, first.cert), 'k');
+  }
+  t.is(await get(createGrpcTransport as typeof createConnectTransport, '2', first.cert), 'k');
+  listener.setTls(second);
+  t.is(await get(createConnectTransport, '2', second.cert), 'k');
+});

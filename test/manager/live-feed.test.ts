@@ -1,0 +1,214 @@
+import { randomBytes } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { setImmediate as turn } from 'node:timers/promises';
+import { VIEWER_BYTES_MAX, VIEWER_SILENCE_MS, VIEWERS_MAX } from '@memdb/clustermanager/parts/limits.js';
+import test, { type ExecutionContext } from 'ava';
+import { WebSocket } from 'ws';
+import { TOKEN } from '../harness/support/manager-app.js';
+import { type ManagerServer, managerServer, untilEnded, upgradeRequest } from '../harness/support/manager-server.js';
+import { makeTlsPair, type Pair } from '../harness/support/tls-pair.js';
+
+/** Far beyond what the system buffers of one connection. */
+const TOLD_BYTES_MAX = 64 * 1024 * 1024;
+const MESSAGE_BYTES = 64 * 1024;
+
+/** Tells things until a viewer was dropped; how many bytes that took. Fails when it takes all there is to tell. */
+async function tellUntilDropped(t: ExecutionContext, { app, feed }: ManagerServer): Promise<number> {
+  const viewers = feed.viewers;
+  for (let told = MESSAGE_BYTES; told <= TOLD_BYTES_MAX; told += MESSAGE_BYTES) {
+    app.context.events.add('told', 'info', 'x'.repeat(MESSAGE_BYTES));
+    // Sockets have their turn.
+    await turn();
+    await turn();
+    if (feed.viewers < viewers) return told;
+  }
+  t.fail(`${TOLD_BYTES_MAX} bytes were told and the viewer that reads none of them is still there`);
+  return TOLD_BYTES_MAX;
+}
+
+/** A program that reads all it is told. */
+function reader({ url }: ManagerServer, tls: Pair | undefined, after = ''): { socket: WebSocket; bytes: () => number } {
+  let bytes = 0;
+  const target = `${url.replace(/^http/, 'ws')}/live${after}`;
+  const socket = new WebSocket(target, ['memdb.live.v1', `token.${TOKEN}`], tls === undefined ? {} : { ca: tls.cert });
+  socket.on('message', (data: Buffer) => {
+    bytes += data.length;
+  });
+  return { socket, bytes: () => bytes };
+}
+
+function opened(socket: WebSocket): Promise<void> {
+  return new Promise((resolve, reject) => {
+    socket.once('open', resolve);
+    socket.once('error', reject);
+  });
+}
+
+for (const scheme of ['ws', 'wss'] as const) {
+  test(`a viewer that does not read is dropped, and one beside it misses nothing: ${scheme}`, async (t) => {
+    const tls = scheme === 'wss' ? await makeTlsPair('live') : undefined;
+    if (scheme === 'wss' && tls === undefined) {
+      t.log('skipped: there is no openssl to make a certificate');
+      t.pass();
+      return;
+    }
+    const server = await managerServer(t, tls === undefined ? {} : { tls });
+    const { app, feed } = server;
+    const fast = reader(server, tls);
+    await opened(fast.socket);
+    const slow = await server.openLive();
+    t.is(feed.viewers, 2);
+    const told = await tellUntilDropped(t, server);
+    t.true(told > VIEWER_BYTES_MAX, 'not before the bound');
+    t.is(feed.viewers, 1);
+    slow.destroy();
+    while (fast.bytes() < told) await turn();
+    t.is(fast.socket.readyState, WebSocket.OPEN);
+
+    // It comes back with its cursor, is given what it missed, and does not read that either.
+    const seen = app.context.events.recent.at(-4)?.cursor;
+    const again = await server.openLive(seen);
+    t.is(feed.viewers, 2);
+    await tellUntilDropped(t, server);
+    t.is(feed.viewers, 1);
+    again.destroy();
+    const last = app.context.events.recent.slice(-3);
+    const resumed = reader(server, tls, `?after=${app.context.events.recent.at(-4)?.cursor}`);
+    const hello = new Promise<string>((resolve) => resumed.socket.once('message', (data) => resolve(String(data))));
+    const { complete, events } = JSON.parse(await hello) as { complete: boolean; events: { cursor: string }[] };
+    t.true(complete);
+    t.deepEqual(
+      events.map(({ cursor }) => cursor),
+      last.map(({ cursor }) => cursor),
+    );
+    fast.socket.terminate();
+    resumed.socket.terminate();
+  });
+}
+
+test('a viewer that is silent is gone after its time, and one whose token expires is told to log in again', async (t) => {
+  const server = await managerServer(t);
+  const { app, feed } = server;
+  const dumb = await server.openLive();
+  const { token } = (await (await app.call('POST', '/login', { adminKey: app.adminKey })).json()) as { token: string };
+  const guest = new WebSocket(`${server.url.replace(/^http/, 'ws')}/live`, ['memdb.live.v1', `token.${token}`]);
+  await opened(guest);
+  const code = new Promise((resolve) => guest.once('close', resolve));
+  t.is(feed.viewers, 2);
+  app.nowMs += VIEWER_SILENCE_MS + 1;
+  guest.send('here');
+  guest.ping();
+  // Once that is answered, what was sent before it was heard.
+  await new Promise((resolve) => guest.once('pong', resolve));
+  feed.tick();
+  while (feed.viewers > 1) await turn();
+  t.is(feed.viewers, 1, 'the one that answered');
+  dumb.destroy();
+  app.nowMs += 60_000;
+  feed.tick();
+  t.is(await code, 4401);
+});
+
+test('viewers have a bound', async (t) => {
+  const server = await managerServer(t);
+  const viewers = await Promise.all(Array.from({ length: VIEWERS_MAX }, () => server.openLive()));
+  await t.throwsAsync(server.openLive(), { message: /503/ });
+  viewers[0]?.destroy();
+  while (server.feed.viewers === VIEWERS_MAX) await turn();
+  await t.notThrowsAsync(server.openLive());
+});
+
+test('the page opens the feed behind a proxy that changes the host; a stranger has no token, and gets none in', async (t) => {
+  const server = await managerServer(t);
+  const ask = async (origin: string, token?: string): Promise<string> => {
+    const socket = await server.open();
+    socket.write(upgradeRequest({ more: [`Origin: ${origin}`], ...(token === undefined ? {} : { token }) }));
+    const [first = ''] = await new Promise<string[]>((resolve) => {
+      socket.once('data', (data: Buffer) => resolve(data.toString('latin1').split('\r\n')));
+    });
+    return first;
+  };
+  for (const origin of ['http://manager', 'https://manager', 'https://ops.example:8443', 'null'])
+    t.regex(await ask(origin), /^HTTP\/1\.1 101 /, origin);
+  t.regex(await ask('http://evil.example', ''), /^HTTP\/1\.1 401 /);
+});
+
+test('every token that may be configured opens the API and the feed, in the header and in a subprotocol', async (t) => {
+  const tokens = [
+    'b'.repeat(64),
+    `${randomBytes(32).toString('base64').slice(0, 40)}+/=`,
+    'correct horse battery staple, and more',
+    'Zwölf große Bäume stehen vor dem Haus',
+  ];
+  for (const token of tokens) {
+    const server = await managerServer(t, { token });
+    // As a program sends it: UTF-8.
+    const authorization = `Bearer ${Buffer.from(token).toString('latin1')}`;
+    const answer = await fetch(`${server.url}/api/v1/events`, { headers: { Authorization: authorization } });
+    t.is(answer.status, 200, token);
+    const url = `${server.url.replace(/^http/, 'ws')}/live`;
+    const encoded = `token.${Buffer.from(token).toString('base64url')}`;
+    for (const [protocols, headers] of [
+      [['memdb.live.v1'], { Authorization: authorization }],
+      [['memdb.live.v1', encoded], {}],
+    ] as const) {
+      const socket = new WebSocket(url, [...protocols], { headers });
+      await t.notThrowsAsync(opened(socket), token);
+      t.is(socket.protocol, 'memdb.live.v1');
+      socket.terminate();
+    }
+  }
+});
+
+test('every 401 says how to authenticate', async (t) => {
+  const server = await managerServer(t);
+  const login = { method: 'POST', body: '{"adminKey":"wrong"}', headers: { 'Content-Type': 'application/json' } };
+  const refused = [await fetch(`${server.url}/api/v1/login`, login), await fetch(`${server.url}/api/v1/nodes`)];
+  for (const { status, headers, url } of refused)
+    t.deepEqual([status, headers.get('www-authenticate')], [401, 'Bearer'], url);
+  const socket = await server.open();
+  const ended = untilEnded(socket);
+  socket.write(upgradeRequest({ token: 'wrong' }));
+  t.regex(await ended, /^HTTP\/1\.1 401 .*\r\nWWW-Authenticate: Bearer\r\n/s);
+});
+
+/** Whether the other side has given up the connection, and not only its own half: then what is sent to it comes back. */
+async function isLetGo(socket: Socket): Promise<boolean> {
+  for (let attempt = 0; attempt < 10_000 && !socket.closed; attempt++) {
+    socket.write('x');
+    await turn();
+  }
+  return socket.closed;
+}
+
+test('whatever asks to become a feed and is none is refused, and its connection ends though it does not end it', async (t) => {
+  const server = await managerServer(t);
+  for (const [request, status] of [
+    [upgradeRequest({ token: '' }), 401],
+    [upgradeRequest({ token: 'wrong' }), 401],
+    [upgradeRequest({ path: '/other' }), 404],
+    [upgradeRequest({ path: '//' }), 400],
+    [upgradeRequest({ path: '/live?after=%' }), 101],
+    [upgradeRequest().replace('Version: 13', 'Version: 7'), 400],
+  ] as const) {
+    const socket = await server.open();
+    const ended = untilEnded(socket);
+    socket.write(request);
+    if (status === 101) socket.destroy();
+    else {
+      t.regex(await ended, new RegExp(`^HTTP/1\\.1 ${status} `), request);
+      t.true(await isLetGo(socket), request);
+    }
+  }
+});
+
+test('a connection that is reset while it is refused harms nobody', async (t) => {
+  const server = await managerServer(t);
+  for (let attempt = 0; attempt < 50; attempt++) {
+    const socket = await server.open();
+    socket.write(upgradeRequest({ token: 'wrong' }));
+    if (attempt % 2 === 0) await turn();
+    socket.resetAndDestroy();
+  }
+  t.is((await fetch(`${server.url}/livez`)).status, 200);
+});

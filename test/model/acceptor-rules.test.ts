@@ -1,0 +1,98 @@
+import { FRESH_SERIAL_STATE, SerialContent, type SerialState } from '@memdb/protocol';
+import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
+import test from 'ava';
+import { accept, outranks, promise, relay, takesOpening } from '../../src/model/acceptor-rules.js';
+import type { SurveyReply } from '../../src/replicas/purge/messages.js';
+import { PurgeRound } from '../../src/replicas/purge/purge-round.js';
+import { Ballots } from '../../src/serial/ballots.js';
+import { baseOf, decidedState } from '../../src/serial/quorum-states.js';
+import { NO_FLOOR } from '../../src/storage/index/floors.js';
+import { AUDIT_TABLE_WORDS } from '../../src/storage/index/partition-digests.js';
+
+const { value: VALUE, tombstone: TOMBSTONE } = SerialContent;
+const ballot = (counter: number) => ({ counter, node: 1, generation: 1 });
+const plain = (counter: number): SerialState => ({
+  ...FRESH_SERIAL_STATE,
+  content: VALUE,
+  stamp: { counter, node: 1 },
+});
+const firm = (counter: number, content: number = VALUE): SerialState => {
+  return { ...plain(counter), content, accepted: ballot(counter), promised: ballot(counter + 1), isVote: true };
+};
+const OPENING: SerialState = { ...firm(90), base: { stamp: plain(20).stamp, content: VALUE } };
+const FLOOR = { counter: 50, node: 0, cutoffMs: 1000, serial: { counter: 50, forgotten: 7 } };
+const answers = (...states: SerialState[]) => states.map((state) => ({ kind: 'state', state }) as const);
+
+test('an opening ranks above its base, and below a newer plain version and any firm state', (t) => {
+  t.deepEqual(
+    [plain(20), plain(21), firm(5)].map((other) => outranks(OPENING, other)),
+    [true, false, false],
+  );
+  t.deepEqual(
+    [plain(20), plain(21), firm(5)].map((other) => outranks(other, OPENING)),
+    [false, true, true],
+  );
+});
+
+test('an owner takes an opening unless it has a newer version or a promise', (t) => {
+  const held = [FRESH_SERIAL_STATE, plain(20), plain(21), { ...plain(20), promised: ballot(1) }];
+  t.deepEqual(
+    held.map((state) => takesOpening(state, OPENING.base ?? t.fail())),
+    [true, true, false, false],
+  );
+});
+
+test('an opening is neither read from a majority nor copied, as a firm state is', (t) => {
+  t.deepEqual([decidedState(answers(OPENING, OPENING), 1), relay(plain(20), OPENING)], [undefined, undefined]);
+  t.like(
+    [decidedState(answers(firm(90), firm(90)), 1), relay(plain(20), firm(90))],
+    Array(2).fill({ accepted: ballot(90) }),
+  );
+});
+
+test('a key without a promise has promised the floor', (t) => {
+  const taken = (counter: number) => [
+    promise(FRESH_SERIAL_STATE, ballot(counter), 50) !== undefined,
+    accept(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
+    relay(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
+  ];
+  t.deepEqual([taken(49), taken(50)], [Array(3).fill(false), Array(3).fill(true)]);
+});
+
+test('a round passes over a state that one of its acceptors has purged, and inherits the forgotten ids', (t) => {
+  const base = (state: SerialState) => baseOf([...answers(state), { kind: 'state', state: plain(60), floor: FLOOR }]);
+  for (const purged of [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }]) {
+    t.deepEqual(base(purged), { state: plain(60), forgotten: 7 });
+  }
+  for (const kept of [firm(30), { ...firm(30), expiresAtMs: 1001 }, firm(50, TOMBSTONE)]) t.is(base(kept).state, kept);
+});
+
+test('a survey closes the ballots below it, except on values that stay', (t) => {
+  const ballots = new Ballots(1, 0);
+  ballots.close(0, 50, 1000);
+  const states = [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }, firm(30), firm(49, TOMBSTONE)];
+  const closed = states.map((state) =>
+    ballots.isClosed(0, state.promised.counter, fillSerialHead(new SerialHead(), state)),
+  );
+  t.deepEqual(closed, [true, true, false, false]);
+});
+
+test('owners agree on the lowest of their limits, once their digests and restart counts are equal', (t) => {
+  const table = new Int32Array(AUDIT_TABLE_WORDS);
+  const reply: SurveyReply = {
+    table,
+    limit: 80,
+    erasable: 1,
+    forgotten: 3,
+    floor: NO_FLOOR,
+    starts: 3,
+    lsn: 9,
+    cutoffMs: 500,
+  };
+  const round = new PurgeRound(0, 80, NO_FLOOR);
+  t.is(new PurgeRound(0, 80, NO_FLOOR).take([reply, reply, { ...reply, starts: 4 }]), 'over');
+  t.is(round.take([reply, reply, { ...reply, table: table.with(0, 1), limit: 70 }]), 'again');
+  t.deepEqual(round.request.buckets, { low: 1, high: 0 });
+  t.is(round.take([reply, { ...reply, cutoffMs: 400, forgotten: 5 }, reply]), 'agreed');
+  t.deepEqual(round.agreed, { counter: 70, node: 0, cutoffMs: 400, serial: { counter: 70, forgotten: 5 } });
+});

@@ -1,0 +1,34 @@
+import { FEATURES_KNOWN } from '@memdb/protocol';
+import { FORMAT_SETTING, featuresOfFormat, formatOfFeatures } from '@memdb/protocol/internal';
+import test from 'ava';
+import { withSetting } from '../../src/cluster/changes/epoch-change.js';
+import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
+import { ReplicaSets } from '../../src/cluster/epochs/replica-sets.js';
+import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
+
+const founder = {
+  uuid: '00000000-0000-4000-8000-000000000001',
+  address: 'h:1',
+  http: '',
+  zone: '',
+  host: 'h',
+  weight: 1,
+};
+const first = composeFirstEpoch(new Uint8Array(16), [founder], { partitions: 8, replicationFactor: 3 }, 5);
+
+test('the replica sets have the format of their epoch, and an epoch that names none has the first', (t) => {
+  const sets = new ReplicaSets(first, 1);
+  t.is(sets.format, FORMAT_FIRST);
+  sets.update(withSetting(first, FORMAT_SETTING, String(FORMAT_HIGHEST)));
+  t.is(sets.format, FORMAT_HIGHEST);
+});
+
+test('the feature bits that two nodes agree on give the lower of their formats', (t) => {
+  t.is(formatOfFeatures(FEATURES_KNOWN), FORMAT_FIRST);
+  t.is(formatOfFeatures(featuresOfFormat(FORMAT_HIGHEST)), FORMAT_HIGHEST);
+  for (let one = 1; one <= 9; one++) {
+    for (let other = 1; other <= 9; other++) {
+      t.is(formatOfFeatures(featuresOfFormat(one) & featuresOfFormat(other)), Math.min(one, other));
+    }
+  }
+});

@@ -1,0 +1,28 @@
+import test from 'ava';
+import { simulateMemory } from '../harness/simulator/run/simulate-memory.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+test('nodes without a disk die one after the other: nothing acknowledged is lost, and serial keys stay linearizable', async (t) => {
+  for (const seed of [1, 2, 3]) {
+    const { broken, done } = await simulateMemory({ seed });
+    t.deepEqual([...broken], [], `seed ${seed}`);
+    t.true(done > 300, `seed ${seed}`);
+  }
+});
+
+test('a cluster without disks that has lost its majority begins anew once all of its nodes were stopped', (t) => {
+  const world = new SimWorld(4);
+  const cluster = new SimCluster(world, { nodes: 3, durability: 'none' });
+  cluster.start();
+  cluster.awaitReady();
+  new SimSession(cluster).set('n1', 'k', 'v');
+  for (const name of cluster.names) cluster.crash(name);
+  cluster.start();
+  cluster.awaitReady();
+  const session = new SimSession(cluster, 'other');
+  t.true(session.get('n1', 'k').absent);
+  session.set('n1', 'k', 'w');
+  t.is(session.get('n2', 'k').value, 'w');
+});

@@ -1,0 +1,35 @@
+import test from 'ava';
+import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+/** Room for the small files that a start writes, and not for a file of the log. */
+const START_BYTES = 40_000;
+
+test('a node that crashed starts though there is no room for its log: it reads, refuses to write, and resumes', (t) => {
+  for (let seed = 0; seed < 4; seed++) {
+    const world = new SimWorld(seed);
+    const cluster = new SimCluster(world, { nodes: 1 });
+    cluster.start();
+    cluster.awaitReady();
+    const [name = ''] = cluster.names;
+    const { behaviour } = world.disk(name);
+    behaviour.capacityBytes = world.disk(name).usedBytes();
+    const before = new SimSession(cluster);
+    t.is(before.set(name, 'key', 'value').error, undefined);
+    let full = false;
+    while (!full) full = before.set(name, 'large', 'x'.repeat(20_000)).error?.code === 'storage-full';
+    cluster.crash(name, { powerLoss: true });
+    behaviour.capacityBytes = world.disk(name).usedBytes() + START_BYTES;
+    cluster.start();
+    cluster.awaitReady();
+    const session = new SimSession(cluster, 'later');
+    t.is(session.get(name, 'key', LEVEL.one).value, 'value');
+    t.is(session.set(name, 'key', 'other').error?.code, 'storage-full');
+    behaviour.capacityBytes = Number.POSITIVE_INFINITY;
+    world.run(world.nowMs + 5000);
+    t.is(session.set(name, 'key', 'other').error, undefined);
+    t.is(session.get(name, 'key').value, 'other');
+  }
+});

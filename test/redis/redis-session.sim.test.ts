@@ -1,0 +1,158 @@
+import test from 'ava';
+import { keyWithOwners } from '../harness/simulator/checks/hashed-key.js';
+import { OK, PEEK, SWAP } from '../harness/simulator/checks/redis-model.js';
+import { RedisStage } from '../harness/simulator/world/redis-stage.js';
+import { SimChange } from '../harness/simulator/world/sim-change.js';
+
+const NIL = '$-1\r\n';
+const MiB = 2 ** 20;
+
+test('forwarded reads and serial commands leave a frozen owner within a second', async (t) => {
+  const stage = new RedisStage({ nodes: 4 });
+  const { world, cluster } = stage;
+  const [plain, serial] = ['plain', 'serial'].map((prefix) => {
+    return keyWithOwners(cluster, (owners) => owners[0] === 'n4' && !owners.includes('n1'), prefix).key;
+  });
+  const shared = keyWithOwners(cluster, (owners) => owners[0] === 'n4' && owners.includes('n1'), 'shared').key;
+  await stage.call('n1', ['SET', plain, 'value'], ['INCR', serial], ['INCR', shared]);
+  world.pause('n4');
+  const frozenMs = world.nowMs;
+  const replies = await stage.call('n1', ['GET', plain], ['INCR', serial], ['INCR', shared], ['INCR', serial]);
+  t.deepEqual(replies, ['$5\r\nvalue\r\n', ':2\r\n', ':2\r\n', ':3\r\n']);
+  t.true(world.nowMs - frozenMs < 1000, `${world.nowMs - frozenMs} ms`);
+  world.resume('n4');
+  await world.play(world.nowMs + 1000);
+  t.deepEqual(await stage.call('n1', ['GET', serial], ['GET', shared]), ['$1\r\n3\r\n', '$1\r\n2\r\n']);
+});
+
+test('a lock holds to its end at a node that was cut off', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { world, cluster } = stage;
+  const { key } = keyWithOwners(cluster, ([first]) => first === 'n1');
+  await world.play(world.nowMs + 2000);
+  const endMs = world.nowMs + 5500;
+  t.deepEqual(await stage.call('n2', ['SET', key, 'holder', 'NX', 'PX', '5500']), [OK]);
+  for (const name of ['n2', 'n3']) world.cut('n1', name);
+  await world.play(world.nowMs + 3300);
+  world.heal();
+  while ((await stage.call('n1', ['SET', key, 'rival', 'NX']))[0] !== OK) await world.play(world.nowMs + 20);
+  t.true(world.nowMs >= endMs && world.nowMs < endMs + 100, `${world.nowMs - endMs} ms after the end`);
+  t.false(cluster.ports('n1').telemetry.lines.some(({ event }) => event === 'clock-wrong'));
+});
+
+test('a read follows the write before it while its partition moves and the own disk is slow', async (t) => {
+  const stage = new RedisStage({ nodes: 4 });
+  const { world, cluster } = stage;
+  const change = new SimChange(cluster);
+  change.begin('n1', [change.leaveOf('n4')], cluster.names);
+  Object.assign(world.disk('n1').behaviour, { syncMsMin: 100, syncMsMax: 100 });
+  for (let index = 0; index < 8; index++) {
+    const { key } = keyWithOwners(cluster, (owners) => owners[0] === 'n1' && owners.includes('n4'), `${index}`);
+    t.deepEqual(await stage.call(`n${1 + (index % 4)}`, ['SET', key, 'v'], ['GET', key]), [OK, '$1\r\nv\r\n']);
+  }
+});
+
+test('a round that is repeated in a new epoch keeps the order of a refused write and the next one', async (t) => {
+  const stage = new RedisStage({ nodes: 4 });
+  const { world, cluster } = stage;
+  const change = new SimChange(cluster);
+  const hashed = keyWithOwners(cluster, ([first]) => first === 'n4');
+  change.begin('n1', [change.leaveOf('n4')], cluster.names);
+  change.awaitComplete(cluster.names);
+  const replies = stage.send('n4', [
+    ['GETDEL', hashed.key],
+    ['INCR', hashed.key],
+  ]);
+  await stage.until(() => stage.valueAt('n1', hashed) === '1');
+  // No answer reaches n4 before it has learnt that it is no owner any more.
+  for (const name of ['n1', 'n2', 'n3']) world.cut(name, 'n4', { oneWay: true });
+  change.commit('n1', ['n1', 'n2', 'n3']);
+  for (const name of ['n1', 'n2', 'n3']) world.reset(name, 'n4');
+  world.heal();
+  await stage.until(() => replies.length === 2);
+  t.deepEqual([...replies, ...(await stage.call('n1', ['GET', hashed.key]))], [NIL, ':1\r\n', '$1\r\n1\r\n']);
+});
+
+test('a refused write whose answer is lost with its owner is not applied after the next one', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { world, cluster } = stage;
+  const hashed = keyWithOwners(cluster, ([first]) => first === 'n3');
+  // This makes n3 the key's proposer.
+  await stage.call('n3', ['SET', hashed.key, 'v', 'NX'], ['DEL', hashed.key]);
+  await world.play(world.nowMs + 50);
+  const replies = stage.send('n1', [
+    ['GETDEL', hashed.key],
+    ['INCR', hashed.key],
+  ]);
+  await stage.until(() => stage.valueAt('n1', hashed) === '1');
+  cluster.crash('n3');
+  await stage.until(() => replies.length === 2);
+  t.regex(replies[0] ?? '', /^-TRYAGAIN not applied/);
+  t.is(replies[1], ':1\r\n');
+  await world.play(world.nowMs + 100);
+  t.deepEqual(await stage.call('n1', ['GET', hashed.key]), ['$1\r\n1\r\n']);
+});
+
+test('WATCH of an absent key notices a set and a delete that were purged since', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { world, cluster } = stage;
+  t.deepEqual(await stage.call('n1', ['WATCH', 'key']), [OK]);
+  await stage.call('n2', ['SET', 'key', 'v', 'NX'], ['DEL', 'key']);
+  const isPurged = () => cluster.names.every((name) => cluster.node(name).store?.serial.keys === 0);
+  t.true(world.runUntil(isPurged, world.nowMs + 60_000));
+  t.deepEqual(await stage.call('n3', ['WATCH', 'key']), [OK]);
+  t.is((await stage.call('n1', ['MULTI'], ['SET', 'key', 'late'], ['EXEC']))[2], '*-1\r\n');
+  t.is((await stage.call('n3', ['MULTI'], ['SET', 'key', 'new'], ['EXEC']))[2], `*1\r\n${OK}`);
+});
+
+test('a script sees what the script before it on its connection wrote, whenever it arrives', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  for (let step = 0; step < 40; step++) {
+    stage.send('n1', [['EVAL', SWAP, '1', `key-${step}`, 'v']]);
+    await stage.world.play(stage.world.nowMs + step / 3);
+    t.deepEqual(await stage.call('n1', ['EVAL', PEEK, '1', `key-${step}`]), ['$1\r\nv\r\n']);
+  }
+});
+
+test('a script does not begin while an earlier read of its connection is unanswered', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { world, cluster } = stage;
+  await stage.call('n1', ['SET', 'key', 'before']);
+  for (const name of ['n2', 'n3']) world.pause(name);
+  const replies = stage.send('n1', [
+    ['GET', 'key'],
+    ['EVAL', SWAP, '1', 'key', 'after'],
+  ]);
+  await world.play(world.nowMs + 20);
+  t.is(cluster.node('n1').replication?.reads.pending, 1);
+  for (const name of ['n2', 'n3']) world.resume(name);
+  await stage.until(() => replies.length === 2);
+  t.deepEqual(replies, ['$6\r\nbefore\r\n', '$6\r\nbefore\r\n']);
+});
+
+for (const nodes of [1, 3]) {
+  test(`writes wait for eviction to make room, on ${nodes} nodes`, async (t) => {
+    const limits = { memoryBytesMax: 4 * MiB, eviction: 'lru', segmentBytes: MiB / 2, valueBytesMax: 65_536 } as const;
+    const stage = new RedisStage({ nodes, replicationFactor: nodes, durability: 'none', ...limits });
+    const value = 'x'.repeat(32_768);
+    const replies = new Set<string | undefined>();
+    for (let at = 0; at < 400; at += 20) {
+      const commands = Array.from({ length: 20 }, (_, index) => ['SET', `key-${at + index}`, value]);
+      for (const reply of await stage.call('n1', ...commands, ['SET', `lock-${at}`, 'held', 'NX'])) replies.add(reply);
+    }
+    t.deepEqual([...replies], [OK]);
+  });
+}
+
+test('a write gets OOM at once when nothing can be evicted', async (t) => {
+  const limits = { memoryBytesMax: 2 * MiB, eviction: 'lru', segmentBytes: MiB / 2, valueBytesMax: 65_536 } as const;
+  const stage = new RedisStage({ nodes: 1, replicationFactor: 1, ...limits });
+  for (let index = 0; ; index++) {
+    const beganMs = stage.world.nowMs;
+    const [reply] = await stage.call('n1', ['SET', `lock-${index}`, 'x'.repeat(32_768), 'NX']);
+    if (reply === OK) continue;
+    t.regex(reply ?? '', /^-OOM /);
+    t.true(stage.world.nowMs - beganMs < 10);
+    break;
+  }
+});

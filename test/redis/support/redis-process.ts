@@ -1,0 +1,28 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { temporaryDirectory } from '../../system/e2e/memdb-process.js';
+import type { Teardown } from '../../system/e2e/teardown.js';
+
+/** Any server of the kind can be named; without a path it is the one that the system has. */
+const PROGRAM = process.env.REDIS_SERVER ?? 'redis-server';
+
+/** Why no Redis can run here; undefined: one can. */
+export function whyNoRedis(): string | undefined {
+  return spawnSync(PROGRAM, ['--version']).status === 0 ? undefined : `${PROGRAM} is not installed`;
+}
+
+/** Starts a Redis that keeps nothing; the path of its socket. It ends with the test. */
+export async function startRedis(t: Teardown, password: string): Promise<string> {
+  const path = join(temporaryDirectory(t), 'redis.sock');
+  const words = ['--port', '0', '--unixsocket', path, '--save', '', '--requirepass', password];
+  const server = spawn(PROGRAM, words, { stdio: ['ignore', 'pipe', 'inherit'] });
+  t.teardown(() => {
+    server.kill('SIGKILL');
+  });
+  let said = '';
+  for await (const chunk of server.stdout) {
+    said += chunk;
+    if (/ready to accept/i.test(said)) return path;
+  }
+  throw new Error(`${PROGRAM} did not start: ${said}`);
+}

@@ -1,0 +1,59 @@
+import test from 'ava';
+import fc from 'fast-check';
+import { PASSWORD, startNodeClient } from './support/node-client.js';
+import { conversations, type Known, NEW_COMMANDS } from './support/random-commands.js';
+import { partsOf, RawRedis, type Words } from './support/raw-redis.js';
+import { startRedis, whyNoRedis } from './support/redis-process.js';
+import { firstDifference } from './support/same-reply.js';
+
+const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 2000);
+/** In a conversation, about. */
+const COMMANDS_EACH = 35;
+
+/** Sends commands in one piece, or one after the other. */
+async function ask(server: RawRedis, commands: readonly Words[], isPipelined: boolean): Promise<readonly string[]> {
+  if (isPipelined) return server.send(commands);
+  const replies: string[] = [];
+  for (const command of commands) replies.push(...(await server.send([command])));
+  return replies;
+}
+
+/** Which of the newer commands a server has. */
+async function knownCommands(redis: RawRedis): Promise<Known> {
+  const [, reply] = await redis.send([
+    ['auth', PASSWORD],
+    ['command', 'info', ...NEW_COMMANDS],
+  ]);
+  return new Set(partsOf(reply).flatMap((part, at) => (partsOf(part).length === 0 ? [] : [NEW_COMMANDS[at]])));
+}
+
+test('MemDB answers random commands as Redis does', async (t) => {
+  const why = whyNoRedis();
+  if (why !== undefined) {
+    t.log(`skipped: ${why}`);
+    t.pass();
+    return;
+  }
+  const redis = await RawRedis.connect({ path: await startRedis(t, PASSWORD) });
+  t.teardown(() => redis.close());
+  const servers = [await startNodeClient(t), redis];
+  const known = await knownCommands(redis);
+  let sent = 0;
+  const property = fc.asyncProperty(
+    fc.constantFrom('2', '3'),
+    fc.boolean(),
+    conversations(known),
+    async (version, isPipelined, conversation) => {
+      const begin = [['reset'], ['hello', version, 'auth', 'default', PASSWORD], ['flushall']];
+      await Promise.all(servers.map((server) => ask(server, begin, false)));
+      const commands = conversation.flat();
+      const [ours, theirs] = await Promise.all(servers.map((server) => ask(server, commands, isPipelined)));
+      const difference = firstDifference(commands, ours, theirs, known.size > 0);
+      if (difference !== undefined) throw new Error(JSON.stringify(difference));
+      sent += commands.length;
+    },
+  );
+  await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH), includeErrorInReport: true });
+  t.log(`${sent} commands`);
+  t.pass();
+});

@@ -1,0 +1,99 @@
+import test from 'ava';
+import { Redis } from 'ioredis';
+import { CROSS_SLOT } from '../../src/redis/commands/key-view.js';
+import { startNode, startNodeClient } from './support/node-client.js';
+
+const ABORTED = 'EXECABORT Transaction discarded because of previous errors.';
+const NO_NUMBER = 'ERR value is not an integer or out of range';
+
+/** What one connection says, and the last reply. Each is that of Redis 7.0.15 where no comment says more. */
+const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
+  ['SET a 1, MULTI, INCR a, GET a, EXEC', [2, '2']],
+  ['MULTI, EXEC', []],
+  ['MULTI, PING, TIME, EXEC, ECHO ok', 'ok'],
+  ['EXEC', 'ERR EXEC without MULTI'],
+  ['DISCARD', 'ERR DISCARD without MULTI'],
+  // What is refused before EXEC keeps all from running.
+  ['SET a 1, MULTI, NOPE, SET a 5, EXEC', ABORTED],
+  ['SET a 1, MULTI, SET a, SET a 5, EXEC, GET a', '1'],
+  ['MULTI, NOPE, EXEC, MULTI, GET a, EXEC', ['1']],
+  // What fails at EXEC keeps no other from running.
+  ['SET a x, MULTI, INCR a, SET a b FOO, SET a 2, GET a, EXEC', [NO_NUMBER, 'ERR syntax error', 'OK', '2']],
+  // A MULTI or WATCH in its midst is refused, and harms nothing.
+  ['MULTI, MULTI, SET a 1, EXEC', ['OK']],
+  ['MULTI, WATCH a, SET a 1, EXEC', ['OK']],
+  ['SET a 1, MULTI, SET a 5, DISCARD, GET a', '1'],
+  ['MULTI, SET a 5, RESET', 'RESET'],
+  // So have commands that change nothing, which some clients add by themselves.
+  ['MULTI, SET a 1, SELECT 0, UNWATCH, EXEC', ['OK', 'OK', 'OK']],
+  ['SELECT 3, MULTI, SELECT 3, SET a 3, EXEC, SELECT 0, GET a', '1'],
+  ['WATCH a, SET a 9, MULTI, UNWATCH, SET a 10, EXEC', null],
+  ['MULTI, CONFIG GET databases, WAIT 0 0, INFO none, EXEC', [['databases', '16'], 0, '']],
+  ['WATCH a, SELECT 1, SELECT 0, MULTI, SET a 1, EXEC', ['OK']],
+  // Not as Redis: a key of the same name in another database is a second key.
+  ['WATCH new, SET new 1, SELECT 1, MULTI, SET new 2, EXEC', CROSS_SLOT],
+  // Not as Redis: what else is not about single keys has no place in one step.
+  ['MULTI, SCAN 0, EXEC', ABORTED],
+  ['MULTI, SELECT 1, EXEC', ABORTED],
+  // WATCH holds until EXEC, DISCARD or UNWATCH, whatever they answer.
+  ['WATCH a, MULTI, SET a 2, EXEC, GET a', '2'],
+  ['WATCH a, SET a 9, MULTI, SET a 10, EXEC', null],
+  ['WATCH a, SET a 9, MULTI, SET a 10, EXEC, GET a', '9'],
+  ['SET a 1, WATCH a, GETEX a PERSIST, MULTI, SET a 10, EXEC', ['OK']],
+  ['WATCH a, SET a 9, MULTI, SET a 10, EXEC, MULTI, SET a 10, EXEC', ['OK']],
+  ['WATCH a, SET a 9, MULTI, DISCARD, MULTI, SET a 10, EXEC', ['OK']],
+  ['WATCH a, SET a 9, UNWATCH, MULTI, SET a 10, EXEC', ['OK']],
+  ['WATCH a, SET a 9, MULTI, NOPE, EXEC, MULTI, GET a, EXEC', ['9']],
+  ['WATCH a, SET a 9, EXEC, MULTI, GET a, EXEC', null],
+  // An absent key has changed if it was there meanwhile, and only then.
+  ['DEL a, WATCH a, SET a 9, DEL a, MULTI, SET a 10, EXEC', null],
+  ['WATCH new, SET new 9, GETDEL new, MULTI, SET new 10, EXEC', null],
+  ['WATCH absent, SET absent 9 XX, DEL absent, MULTI, SET absent 10, EXEC', ['OK']],
+  // Scripts have their place among the commands.
+  ['MULTI, SET a 5, EVAL return{redis.call("incr",KEYS[1])} 1 a, GET a, EVAL return(7) 0, EXEC', ['OK', [6], '6', 7]],
+  ['WATCH a, SET a 1, MULTI, EVAL return(redis.call("incr",KEYS[1])) 1 a, EXEC, GET a', '1'],
+];
+
+test('MULTI, EXEC, WATCH and DISCARD do as in Redis', async (t) => {
+  const url = await startNode(t);
+  for (const [lines, last] of TALKS) {
+    const redis = new Redis(url);
+    let reply: unknown;
+    for (const line of lines.split(', ')) {
+      const [name = '', ...given] = line.split(' ');
+      reply = shown(await redis.call(name, ...given).catch((error: Error) => error));
+    }
+    t.deepEqual(reply, last, lines);
+    redis.disconnect();
+  }
+});
+
+test('keys that are only written may be many in a transaction, others are refused', async (t) => {
+  const redis = new Redis(await startNode(t));
+  t.teardown(() => redis.disconnect());
+  const replies = (await redis.multi().set('a', 1).set('b', 2).expire('b', 100).exec()) ?? [];
+  t.deepEqual(replies.map(shown), [
+    [null, 'OK'],
+    [null, 'OK'],
+    [null, 1],
+  ]);
+  await t.throwsAsync(redis.multi().incr('a').set('b', 3).exec(), { message: /^CROSSSLOT / });
+  await t.throwsAsync(redis.watch('a', 'b'), { message: /^CROSSSLOT / });
+  t.deepEqual(await redis.mget('a', 'b'), ['1', '2']);
+});
+
+test('a WATCH that has failed makes EXEC answer nil, until another WATCH takes its place', async (t) => {
+  const client = await startNodeClient(t);
+  const ask = async (...words: string[]): Promise<string> => (await client.send([words]))[0];
+  const exec = async (): Promise<string> => (await client.send([['MULTI'], ['SET', 'a', '1'], ['EXEC']]))[2];
+  t.regex(await ask('WATCH', ''), /^-ERR /);
+  t.is(await ask('WATCH', 'a'), '+OK\r\n');
+  t.is(await exec(), '*1\r\n+OK\r\n');
+  await ask('WATCH', '');
+  t.is(await exec(), '*-1\r\n');
+});
+
+function shown(reply: unknown): unknown {
+  if (reply instanceof Error) return reply.message;
+  return Array.isArray(reply) ? reply.map(shown) : reply;
+}

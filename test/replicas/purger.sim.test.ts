@@ -1,0 +1,197 @@
+import test from 'ava';
+import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import {
+  keysBeside,
+  metricSum,
+  partitionOf,
+  runUntilQuiet,
+  smuggle,
+  storeOf,
+  tombstones,
+} from '../harness/simulator/world/sim-audit.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+/** A few cycles of comparison and a purge. */
+const PURGED_WITHIN_MS = 30_000;
+
+interface Running {
+  readonly cluster: SimCluster;
+  readonly world: SimWorld;
+  readonly session: SimSession;
+}
+
+function running(seed: number, partitions = 16): Running {
+  const world = new SimWorld(seed);
+  const cluster = new SimCluster(world, { nodes: 3, partitions });
+  cluster.start();
+  cluster.awaitReady();
+  return { cluster, world, session: new SimSession(cluster) };
+}
+
+function floorAt({ cluster }: Running, name: string, key: string): number {
+  return storeOf(cluster, name).audit.floorOf(partitionOf(cluster, key)).counter;
+}
+
+/** The owners of a key, the one that runs its purges first. */
+function ownersOf({ cluster }: Running, key: string): string[] {
+  const members = cluster.node('n1').replication?.sets.preference(partitionOf(cluster, key)) ?? [];
+  return [...members].map((member) => cluster.nameOf(member) ?? '');
+}
+
+/** Heals the link between two nodes, and waits until each reaches the other. */
+function meet({ world, cluster }: Running, one: string, other: string): void {
+  const reaches = (from: string, to: string): boolean =>
+    cluster.node(from).membership?.reachable(cluster.node(to).number) === true;
+  world.heal(one, other);
+  if (!world.runUntil(() => reaches(one, other) && reaches(other, one), world.nowMs + 20_000)) {
+    throw new Error(`${one} and ${other} do not meet`);
+  }
+}
+
+function isolate({ world, cluster }: Running, name: string): void {
+  for (const other of cluster.names) if (other !== name) world.cut(name, other);
+}
+
+test('deleted keys are purged on every node once all hold the deletions, and stay deleted', (t) => {
+  const run = running(1);
+  const { cluster, session, world } = run;
+  for (let index = 0; index < 60; index++) session.set('n1', `key-${index}`, `value-${index}`);
+  for (let index = 0; index < 60; index += 2) session.delete('n2', `key-${index}`);
+  t.true(tombstones(cluster) > 0);
+  t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+  t.is(metricSum(cluster, 'audit_purged_total'), 90);
+  for (let index = 0; index < 60; index++) {
+    for (const name of cluster.names) {
+      t.is(session.get(name, `key-${index}`).value, index % 2 === 0 ? undefined : `value-${index}`);
+    }
+  }
+  // Absent keys are absent: nobody writes tombstones back for floors that differ.
+  world.run(world.nowMs + 5000);
+  t.is(tombstones(cluster), 0);
+  t.deepEqual([...cluster.fatal], []);
+});
+
+test('a purged key can be written and deleted again, and every write is stamped above the floor', (t) => {
+  const run = running(2);
+  const { cluster, session, world } = run;
+  session.set('n1', 'k', '1');
+  session.delete('n1', 'k');
+  t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+  const absent = session.get('n3', 'k');
+  t.true(absent.absent);
+  t.is(absent.counter, floorAt(run, 'n3', 'k'));
+  const written = session.set('n3', 'k', '2');
+  t.true(written.counter > floorAt(run, 'n1', 'k'));
+  for (const name of cluster.names) t.is(session.get(name, 'k').value, '2');
+});
+
+test('deletions in many partitions are purged again and again, though the owners purge at different times', (t) => {
+  const { cluster, session, world } = running(5, 64);
+  for (let round = 1; round <= 3; round++) {
+    for (let index = 0; index < 200; index++) session.set('n1', `key-${index}`, 'x');
+    for (let index = 0; index < 200; index++) session.delete('n2', `key-${index}`);
+    t.true(
+      runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS),
+      `round ${round}`,
+    );
+  }
+});
+
+test('a node that is away blocks purging, a metric says which, and its return ends that', (t) => {
+  const run = running(3);
+  const { cluster, session, world } = run;
+  cluster.crash('n3');
+  world.run(world.nowMs + 3000);
+  session.set('n1', 'k', 'x');
+  session.delete('n1', 'k');
+  world.run(world.nowMs + PURGED_WITHIN_MS);
+  t.is(storeOf(cluster, 'n1').stats().tombstones, 1);
+  const blocked = (member: number): number | undefined =>
+    cluster.ports('n1').telemetry.metric('purge_blocked_partitions', { member });
+  t.is(blocked(3), 1);
+  t.is(blocked(2), 0);
+  t.true((cluster.ports('n1').telemetry.metric('purge_oldest_seconds') ?? 0) > 20);
+  cluster.start(['n3']);
+  cluster.awaitReady();
+  t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+  t.is(blocked(3), 0);
+});
+
+test('a node that slept through a deletion does not bring the key back', (t) => {
+  const { cluster, session, world } = running(4);
+  session.set('n1', 'k', 'x', LEVEL.all);
+  cluster.crash('n3');
+  world.run(world.nowMs + 3000);
+  session.delete('n1', 'k');
+  // The dead node owns a copy of "x": nothing is purged while it cannot be asked.
+  world.run(world.nowMs + PURGED_WITHIN_MS);
+  cluster.start(['n3']);
+  cluster.awaitReady();
+  t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+  for (const name of cluster.names) t.true(session.get(name, 'k', LEVEL.one).absent);
+});
+
+test('no resurrection: purged keys stay away through power losses of all nodes and catch-up from old cursors', (t) => {
+  for (let seed = 10; seed < 18; seed++) {
+    const { cluster, session, world } = running(seed);
+    for (let index = 0; index < 40; index++) session.set('n1', `key-${index}`, 'dead');
+    for (let index = 0; index < 40; index++) session.delete('n2', `key-${index}`);
+    const purgedEnough = (): boolean => tombstones(cluster) < 60;
+    t.true(runUntilQuiet(world, purgedEnough, PURGED_WITHIN_MS));
+    for (const name of cluster.names) cluster.crash(name, { powerLoss: true });
+    cluster.start();
+    cluster.awaitReady();
+    t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+    for (const name of cluster.names) {
+      for (let index = 0; index < 40; index++) {
+        t.true(session.get(name, `key-${index}`, LEVEL.one).absent, `seed ${seed}: key-${index} at ${name}`);
+      }
+    }
+    t.deepEqual([...cluster.fatal], []);
+  }
+});
+
+test('a node whose peer purged does not drop its own copy, and an acknowledged write is read', (t) => {
+  const run = running(20);
+  const { cluster, session, world } = run;
+  session.delete('n1', 'd', LEVEL.all);
+  const [key] = keysBeside(cluster, 'd', 'r', 1);
+  const [first, second, third] = ownersOf(run, 'd');
+  // The first owner purges, and is cut off before it tells the others.
+  t.true(world.runUntil(() => floorAt(run, first, 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
+  isolate(run, first);
+  for (const other of [second, third]) world.reset(first, other);
+  t.is(session.set(third, key, 'r').error, undefined);
+  world.run(world.nowMs + 10_000);
+  t.is(floorAt(run, second, 'd'), 0);
+  // It comes back with a floor that nobody else has; the third owner leaves before the first hears of r.
+  isolate(run, third);
+  meet(run, first, second);
+  t.is(session.get(first, key).value, 'r');
+  world.run(world.nowMs + PURGED_WITHIN_MS);
+  for (const name of [first, second]) t.is(session.get(name, key).value, 'r');
+  t.is(floorAt(run, second, 'd'), 0, 'a floor is not taken over from a peer');
+  world.heal();
+  t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+  for (const name of cluster.names) t.is(session.get(name, key, LEVEL.one).value, 'r');
+});
+
+test('no floor passes an acknowledged write that one owner lacks', (t) => {
+  for (const lacking of [0, 1, 2]) {
+    const run = running(21);
+    const { cluster, session, world } = run;
+    const deletion = session.delete('n1', 'd', LEVEL.all);
+    const [key] = keysBeside(cluster, 'd', 'r', 1);
+    const owners = ownersOf(run, 'd');
+    // It comes just before the purge would, so that anti-entropy has not repaired it by then.
+    const trial = running(21);
+    trial.session.delete('n1', 'd', LEVEL.all);
+    t.true(trial.world.runUntil(() => floorAt(trial, owners[0], 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
+    world.run(trial.world.nowMs - 50);
+    for (const name of owners) if (name !== owners[lacking]) smuggle(cluster, name, key, 'r', deletion.counter - 1);
+    t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+    for (const name of owners) t.is(session.get(name, key, LEVEL.one).value, 'r', name);
+  }
+});

@@ -1,0 +1,59 @@
+import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
+import test from 'ava';
+import { hashOf } from '../harness/simulator/world/sim-audit.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+/**
+ * Serial writes of one connection to one key, sent to the replica that drives the key, come back when that one is lost. Each
+ * was refused as long as any behind it had not come back yet, so that of five the last alone was done.
+ */
+for (const [where, nodes] of [
+  ['an owner', 3],
+  ['a node that holds no replica', 5],
+] as const) {
+  test(`serial writes that a lost node had not answered are all done by another, in their order (sent to ${where})`, (t) => {
+    const world = new SimWorld(1);
+    const cluster = new SimCluster(world, { nodes });
+    cluster.start();
+    cluster.awaitReady();
+    const key = keyAt(cluster, nodes === 3);
+    const session = new SimSession(cluster);
+    const line = session.to('n1');
+    // The first write makes n2 the key's proposer.
+    const fields = {
+      namespace: Namespace.key,
+      key: Buffer.from(key),
+      ttlMs: 0,
+      isRepeated: false,
+      expected: undefined,
+    };
+    const first = session.to('n2');
+    first.serial(Opcode.set, { ...fields, id: clientOperationId(++first.counter, 3, 4), value: fields.key }, () => {});
+    world.run(world.nowMs + 100);
+    world.cut('n1', 'n2');
+    const answers: string[] = [];
+    for (let count = 1; count <= 5; count++) {
+      line.counter++;
+      const request = { ...fields, id: clientOperationId(line.counter, 1, 2), value: Buffer.from(`value-${count}`) };
+      line.serial(Opcode.set, request, ({ error }) => answers.push(`${count} ${error?.code ?? 'done'}`), 20_000);
+    }
+    world.run(world.nowMs + 100);
+    t.deepEqual(answers, []);
+    cluster.crash('n2');
+    t.true(world.runUntil(() => answers.length === 5, world.nowMs + 20_000));
+    t.deepEqual(answers, ['1 done', '2 done', '3 done', '4 done', '5 done']);
+    t.is(session.get('n3', key).value, 'value-5');
+  });
+}
+
+/** A key whose rounds n2 drives, and of which n1 is another owner, or none. */
+function keyAt(cluster: SimCluster, isOwned: boolean): string {
+  const [first, second] = ['n1', 'n2'].map((name) => cluster.node(name).number);
+  for (let index = 0; ; index++) {
+    const key = `key-${index}`;
+    const owners = cluster.node('n1').replication?.sets.preferenceOfHash(hashOf(cluster, key));
+    if (owners?.[0] === second && owners.includes(first) === isOwned) return key;
+  }
+}

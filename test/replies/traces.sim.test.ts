@@ -1,0 +1,164 @@
+import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
+import test from 'ava';
+import { type BareClient, LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import type { RecordedLine } from '../harness/simulator/world/sim-telemetry.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+/** One operation in so many is followed. */
+const SAMPLED = 64;
+
+interface Followed {
+  readonly world: SimWorld;
+  readonly cluster: SimCluster;
+  readonly session: SimSession;
+  /** The lines of a node about operations. */
+  readonly lines: (name: string) => RecordedLine[];
+}
+
+function running(nodes: number, seed = 1): Followed {
+  const world = new SimWorld(seed);
+  const cluster = new SimCluster(world, { nodes });
+  cluster.start();
+  cluster.awaitReady();
+  const isAbout = ({ event }: RecordedLine): boolean => event === 'operation' || event === 'slow-operation';
+  const lines = (name: string): RecordedLine[] => cluster.ports(name).telemetry.lines.filter(isAbout);
+  return { world, cluster, session: new SimSession(cluster), lines };
+}
+
+/** What the nodes say of the one operation that `n1` followed. */
+function told({ world, cluster, lines }: Followed): { own: RecordedLine; others: RecordedLine[] } {
+  world.run(world.nowMs + 1000);
+  const [own, ...more] = lines('n1').filter(({ fields }) => fields.path !== 'replica');
+  if (own === undefined || more.length !== 0) throw new Error(`n1 logged ${more.length} operations\n${cluster.log()}`);
+  const others = cluster.names.flatMap((name) => (name === 'n1' ? [] : lines(name)));
+  return { own, others: others.filter(({ fields }) => fields.requestId === own.fields.requestId) };
+}
+
+test('a write that is followed has its stages in the log, and each replica its part under the same id', (t) => {
+  const followed = running(3);
+  for (let at = 0; at < SAMPLED; at++) followed.session.set('n1', `key-${at}`, 'value', LEVEL.all);
+  const { own, others } = told(followed);
+  t.regex(String(own.fields.requestId), /^0001[0-9a-f]{12}$/);
+  t.deepEqual([own.fields.operation, own.fields.consistency, own.fields.path], ['set', 'all', 'coordinated']);
+  for (const stage of [/log \d+/, /node 2 \d+/, /node 3 \d+/]) t.regex(String(own.fields.stages), stage);
+  t.is(others.length, 2);
+  for (const { fields } of others) {
+    t.deepEqual([fields.path, fields.from, fields.keyHash], ['replica', 1, own.fields.keyHash]);
+  }
+});
+
+test('a read, and a round of a serial key, are followed too', (t) => {
+  const reads = running(3, 2);
+  for (let at = 0; at < SAMPLED; at++) reads.session.get('n1', `key-${at}`);
+  const read = told(reads);
+  t.regex(String(read.own.fields.stages), /node [23] \d+.*quorum \d+/);
+  t.is(read.others.length, 1);
+
+  const rounds = running(3, 3);
+  const client = rounds.session.to('n1');
+  for (let at = 0; at < SAMPLED; at++) {
+    let isDone = false;
+    const request = {
+      namespace: Namespace.key,
+      key: Buffer.from(`key-${at}`),
+      ttlMs: 0,
+      id: undefined,
+      isRepeated: false,
+    };
+    client.serial(Opcode.get, { ...request, expected: undefined, value: undefined }, () => {
+      isDone = true;
+    });
+    rounds.world.runUntil(() => isDone, rounds.world.nowMs + 5000);
+  }
+  const { own, others } = told(rounds);
+  t.is(own.fields.consistency, 'serial');
+  t.true(others.length >= 1);
+});
+
+/** Asks `SAMPLED` times, each once the one before is answered: the last is followed. */
+function askOften({ world, session }: Followed, ask: (client: BareClient, at: number, done: () => void) => void): void {
+  for (let at = 0; at < SAMPLED; at++) {
+    let isDone = false;
+    const client = session.to('n1');
+    ask(client, at, () => {
+      isDone = true;
+    });
+    if (!world.runUntil(() => isDone, world.nowMs + 5000)) throw new Error(`no answer to request ${at}`);
+  }
+}
+
+test('adds to counters and their reads are counted, timed and followed, by kind and consistency', (t) => {
+  const adds = running(3, 6);
+  askOften(adds, (client, at, done) =>
+    client.counterAdd(`counter-${at}`, LEVEL.all, 1n, ({ error }) => {
+      t.is(error, undefined);
+      done();
+    }),
+  );
+  const add = told(adds);
+  t.deepEqual([add.own.fields.operation, add.own.fields.path], ['counterAdd', 'coordinated']);
+  for (const stage of [/log \d+/, /node 2 \d+/, /node 3 \d+/]) t.regex(String(add.own.fields.stages), stage);
+  t.is(add.others.length, 2);
+
+  const reads = running(3, 7);
+  askOften(reads, (client, at, done) => client.counterGet(`counter-${at}`, LEVEL.quorum, done));
+  const read = told(reads);
+  t.is(read.own.fields.operation, 'counterGet');
+  t.regex(String(read.own.fields.stages), /node [23] \d+.*quorum \d+/);
+  t.is(read.others.length, 1);
+
+  const rounds = running(3, 8);
+  askOften(rounds, (client, at, done) => {
+    const name = Buffer.from(`counter-${at}`);
+    const id = clientOperationId(++client.counter, 1, 2);
+    client.serialAdd({ name, amount: 1n, id, isRepeated: false }, (reply) => {
+      t.is(reply.number, 1n);
+      done();
+    });
+  });
+  const round = told(rounds);
+  t.deepEqual([round.own.fields.consistency, round.own.fields.path], ['serial', 'serial']);
+  t.true(round.others.length >= 1);
+  // Another node may have driven it.
+  const stages = [round.own, ...round.others].map(({ fields }) => fields.stages).join('; ');
+  t.regex(stages, /preparing \d+.*accepting \d+/);
+
+  for (const [followed, operation, consistency] of [
+    [adds, 'counterAdd', 'all'],
+    [reads, 'counterGet', 'quorum'],
+    [rounds, 'counterAdd', 'serial'],
+  ] as const) {
+    const { telemetry } = followed.cluster.ports('n1');
+    t.is(telemetry.metric('operation_seconds', { operation, consistency }), 1);
+    t.is(telemetry.metric('operations_total', { operation, consistency }), SAMPLED);
+  }
+});
+
+test('a request that is forwarded keeps its id at the node that drives it', (t) => {
+  const followed = running(6, 4);
+  for (let at = 0; at < 12 * SAMPLED; at++) followed.session.set('n1', `key-${at}`, 'value');
+  const { world, cluster, lines } = followed;
+  world.run(world.nowMs + 1000);
+  const forwarded = lines('n1').filter(({ fields }) => fields.path === 'forwarded');
+  t.true(forwarded.length > 0);
+  for (const { fields } of forwarded) {
+    t.regex(String(fields.stages), /sent to node \d 0/);
+    const elsewhere = cluster.names.flatMap((name) => (name === 'n1' ? [] : lines(name)));
+    const same = elsewhere.filter((line) => line.fields.requestId === fields.requestId);
+    t.is(same.filter((line) => line.fields.path === 'coordinated').length, 1);
+    t.is(same.filter((line) => line.fields.path === 'replica').length, 2);
+  }
+});
+
+test('what is slow at one replica shows there, and in the stages of its coordinator', (t) => {
+  const followed = running(3, 5);
+  for (let at = 0; at < SAMPLED - 1; at++) followed.session.set('n1', `key-${at}`, 'value', LEVEL.all);
+  Object.assign(followed.world.disk('n3').behaviour, { slowChance: 1, slowMs: 300 });
+  followed.session.set('n1', 'slow', 'value', LEVEL.all);
+  const { own, others } = told(followed);
+  t.is(own.event, 'slow-operation');
+  t.regex(String(own.fields.stages), /node 2 \d{1,2}, node 3 3\d\d/);
+  t.deepEqual(others.map(({ event }) => event).sort(), ['operation', 'slow-operation']);
+});

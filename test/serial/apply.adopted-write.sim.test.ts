@@ -1,0 +1,62 @@
+import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
+import test from 'ava';
+import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+/** One that n3 drives the rounds of. */
+const KEY = 'k0';
+
+/**
+ * Found by thinking through what a model of three acceptors leaves out: with five copies a plain write that one owner
+ * superseded is stamped again while its first copy still spreads. A compare-and-set took over that copy, and was itself
+ * overwritten when the write became a round under its second stamp.
+ */
+test('a plain write that a compare-and-set has replaced does not come back under another stamp', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 5, replicationFactor: 5 });
+  cluster.start();
+  cluster.awaitReady();
+  const session = new SimSession(cluster);
+  const [first, second, third] = [session.to('n1'), session.to('n2'), session.to('n3')];
+  const others = ['n3', 'n4', 'n5'];
+  world.run(world.nowMs + 2000);
+  // n2 has a newer version, of which n1 hears only when it is told why its own is refused.
+  for (const name of ['n1', ...others]) world.cut('n2', name, { oneWay: true });
+  second.counter = 10_000;
+  second.set(KEY, 'newer', LEVEL.one, () => {});
+  world.run(world.nowMs + 50);
+  // All others have the first copy, and one of them can say so.
+  for (const name of ['n4', 'n5']) world.cut(name, 'n1', { oneWay: true });
+  let plain: BareReply | undefined;
+  first.set(KEY, 'plain', LEVEL.quorum, (reply) => {
+    plain = reply;
+  });
+  world.run(world.nowMs + 50);
+  for (const name of others) world.cut('n1', name, { oneWay: true });
+  world.heal('n2', 'n1');
+  world.run(world.nowMs + 50);
+  let compared: BareReply | undefined;
+  third.counter = 5;
+  const request = {
+    namespace: Namespace.key,
+    key: Buffer.from(KEY),
+    ttlMs: 0,
+    id: clientOperationId(5, 1, 1),
+    isRepeated: false,
+    expected: Buffer.from('plain'),
+    value: Buffer.from('compared'),
+  };
+  third.serial(Opcode.cas, request, (reply) => {
+    compared = reply;
+  });
+  world.run(world.nowMs + 200);
+  t.is(compared?.error, undefined);
+  t.is(session.get('n3', KEY).value, 'compared');
+  t.is(plain, undefined);
+  world.heal();
+  world.run(world.nowMs + 3000);
+  t.is(session.get('n3', KEY).value, 'compared');
+  t.is((plain as BareReply | undefined)?.error?.outcome, 'unknown');
+});

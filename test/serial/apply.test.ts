@@ -1,0 +1,67 @@
+import { Namespace, Opcode, SerialContent } from '@memdb/protocol';
+import { NO_BASE } from '@memdb/protocol/internal';
+import test from 'ava';
+import { Condition, Effect, Expiry, Tells } from '../../src/model/change.js';
+import type { LamportClock } from '../../src/model/lamport-clock.js';
+import { RecordKind } from '../../src/model/record.js';
+import { apply } from '../../src/serial/apply.js';
+import { SerialDraft } from '../../src/serial/draft.js';
+import { SerialOperation } from '../../src/serial/operation.js';
+import type { FoundRecord } from '../../src/storage/index/found-record.js';
+
+const STAMPER = { self: 1, lamport: { next: () => 100 } as unknown as LamportClock };
+
+/** An opening on the plain value that node 2 has stamped 50. */
+function opening(): SerialDraft {
+  const bytes = Buffer.from('base');
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const found = {
+    kind: RecordKind.value,
+    counter: 50,
+    node: 2,
+    expiresAtMs: 0,
+    bytes,
+    view,
+    valueStart: 0,
+    valueLength: 4,
+  };
+  const draft = new SerialDraft();
+  draft.loadPlain(true, found as unknown as FoundRecord, 1);
+  return draft;
+}
+
+/** Whether a plain delete with this stamp, which has become a round, deletes the value. */
+function deletes(draft: SerialDraft, sequence: number, node: number): boolean {
+  const id = { sequence, sessionLow: node, sessionHigh: 0, isRepeated: true, isElsewhere: true, opcode: Opcode.delete };
+  apply(draft, Object.assign(new SerialOperation().resetToWrite(Opcode.delete, 0), id), STAMPER);
+  return draft.head.content !== SerialContent.value;
+}
+
+test('a plain write does not pass a later one of its coordinator that the first round has adopted', (t) => {
+  for (const isFirm of [false, true]) {
+    const outcomes = [
+      [49, 2],
+      [50, 2],
+      [51, 2],
+      [49, 3],
+    ].map(([counter, node]) => {
+      const draft = opening();
+      if (isFirm) draft.makeFirm();
+      return deletes(draft, counter, node);
+    });
+    t.deepEqual(outcomes, [false, false, true, true]);
+  }
+});
+
+test('the adopted write is remembered by its id, also if a failed operation has named its version', (t) => {
+  const draft = opening();
+  const failed = Object.assign(new SerialOperation().reset('change', Namespace.key), {
+    sequence: 7,
+    sessionHigh: -1,
+    isElsewhere: true,
+  });
+  failed.change.reset(Condition.absent, Effect.remove, Expiry.keep, Tells.nothing);
+  apply(draft, failed, STAMPER);
+  draft.makeFirm();
+  t.deepEqual([draft.remembered.count, draft.head.baseContent, deletes(draft, 50, 2)], [2, NO_BASE, false]);
+});

@@ -1,0 +1,80 @@
+import { clientOperationId, encodeTopology, Namespace, Opcode } from '@memdb/protocol';
+import test from 'ava';
+import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
+import type { BareReply } from '../harness/simulator/actors/bare-client.js';
+import { type HashedKey, hashedKey } from '../harness/simulator/checks/hashed-key.js';
+import { SimChange } from '../harness/simulator/world/sim-change.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+/**
+ * Seeds 253085380, 253085492, 253085531 and 253085557 of the load `serial-moves`: a node proposed an operation, owned its
+ * key no more in the next epoch, and reached no owner. It answered not applied, while its proposal was decided.
+ */
+test('a serial write that was proposed before its owners changed is not refused as not applied', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 4 });
+  cluster.start();
+  cluster.awaitReady();
+  const others = ['n2', 'n3', 'n4'];
+  const change = new SimChange(cluster);
+  change.begin('n2', [change.leaveOf('n1')], cluster.names);
+  change.awaitComplete(cluster.names);
+  const moving = movingKey(cluster);
+  const client = new SimSession(cluster).to('n1');
+  client.counter = 1000;
+  let reply: BareReply | undefined;
+  const write = {
+    namespace: Namespace.key,
+    key: moving.bytes,
+    ttlMs: 0,
+    id: clientOperationId(1000, 1, 2),
+    isRepeated: false,
+    expected: undefined,
+    value: Buffer.from('written'),
+  };
+  client.serial(
+    Opcode.set,
+    write,
+    (given) => {
+      reply = given;
+    },
+    20_000,
+  );
+  const isAccepted = (): boolean => others.some((name) => acceptedBy(cluster, name, moving) === 'written');
+  t.true(world.runUntil(isAccepted, world.nowMs + 1000));
+  // What they answer stays on the way, and so does all that n1 sends from now on.
+  for (const name of others) world.cut('n1', name);
+  change.commit('n2', others);
+  const { membership } = cluster.node('n1');
+  t.true(
+    world.runUntil(
+      () => !others.some((name) => membership?.reachable(cluster.node(name).number)),
+      world.nowMs + 10_000,
+    ),
+  );
+  t.is(reply, undefined);
+  const { topology } = cluster.node('n2');
+  if (topology === undefined) throw new Error('n2 has no topology');
+  cluster.node('n1').epochs?.learn(encodeTopology(topology));
+  t.true(world.runUntil(() => reply !== undefined, world.nowMs + 20_000));
+  t.not(reply?.error, undefined);
+  t.is(reply?.error?.outcome, 'unknown', `${reply?.error?.code} ${reply?.error?.message}`);
+});
+
+function acceptedBy(cluster: SimCluster, name: string, { hash, bytes, view }: HashedKey): string | undefined {
+  const state = cluster.node(name).store?.serial.read(Namespace.key, hash, view, 0, bytes.length);
+  return state === undefined ? undefined : Buffer.from(state.value).toString();
+}
+
+/** A key of which n1 is the first owner, and will be none. */
+function movingKey(cluster: SimCluster): HashedKey {
+  const { topology } = cluster;
+  if (topology === undefined) throw new Error('there is no topology');
+  for (let index = 0; index < 1000; index++) {
+    const hashed = hashedKey(`key-${index}`, topology);
+    if (rowOf(topology.owners, topology.replicas, hashed.partition)[0] === cluster.node('n1').number) return hashed;
+  }
+  throw new Error('no such key');
+}

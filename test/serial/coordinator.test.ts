@@ -1,0 +1,43 @@
+import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
+import test from 'ava';
+import { SERIAL_COPIES_MS, SERIAL_REMEMBERED, SERIAL_REMEMBERED_PER_WAITING } from '../../src/model/limits.js';
+import { NODE_REMOVED } from '../../src/replies/write-errors.js';
+import { SerialCoordinator, type SerialCoordinatorOptions } from '../../src/serial/coordinator.js';
+import { Memory } from '../../src/serial/memory.js';
+import { operationOf } from '../harness/support/serial-rounds.js';
+
+const USUAL = SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING;
+
+test('while copies are expected keys remember more, as long as all rounds together do not write many times as much', (t) => {
+  const memory = new Memory(SERIAL_OPERATIONS_MAX);
+  const remembered = (held: number): number => memory.most(1, held);
+  t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'nothing is expected');
+  memory.expectRetries(0);
+  for (let round = 0; round < 1000; round++) t.is(remembered(USUAL), SERIAL_OPERATIONS_MAX, 'none carries more yet');
+  for (let sweep = 0; sweep < 3; sweep++) {
+    const rounds = Array.from({ length: 100 }, () => remembered(SERIAL_OPERATIONS_MAX));
+    const long = rounds.filter((most) => most === SERIAL_OPERATIONS_MAX).length;
+    t.true(long >= 20 && long <= 30, `${long} of 100 rounds between two sweeps carry all`);
+    t.is(rounds.at(-1), USUAL);
+    memory.sweep(0, 1);
+  }
+  memory.sweep(SERIAL_COPIES_MS, 1);
+  t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'all is over');
+});
+
+test('an operation that changes nothing fails as not applied, whatever the error says about writes', (t) => {
+  const outcomes: string[] = [];
+  const coordinator = new SerialCoordinator({
+    sets: { sets: [] },
+    store: { lastLsn: 0 },
+    ballots: { doubtAll: () => {} },
+    telemetry: { counter: () => ({ value: 0 }) },
+    replies: {
+      error: (_target: object, _opcode: number, _correlation: number, { outcome }: { outcome: string }) =>
+        outcomes.push(outcome),
+    },
+  } as unknown as SerialCoordinatorOptions);
+  for (const task of ['sum', 'add'] as const)
+    coordinator.fail(Object.assign(operationOf(task), { target: {}, isSent: true }), NODE_REMOVED);
+  t.deepEqual(outcomes, ['not-applied', 'unknown']);
+});

@@ -1,0 +1,42 @@
+import { createClient } from '@memdb/client';
+import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
+import test from 'ava';
+import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+import { TEST_KEYS } from '../harness/support/test-keys.js';
+
+/**
+ * `cas(key, expected, undefined, { ttlMs })` made a deletion with a deadline, which no node can read: the one that drove the
+ * round kept it in its log and ended, at every start anew, and the client sent the operation to the next.
+ */
+test('a comparison that deletes and names a time to live deletes the key, and ends no node', async (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 3 });
+  cluster.start();
+  cluster.awaitReady();
+  const session = new SimSession(cluster);
+  session.set('n1', 'lock', 'mine');
+  const db = createClient({
+    ports: world.createPorts('program', true),
+    seeds: cluster.names.map((host) => ({ host, port: SIM_PORT })),
+    key: TEST_KEYS.client,
+  });
+  t.true(await world.settle(db.cas('lock', 'mine', undefined, { ttlMs: 5000 }), world.nowMs + 5000));
+  t.true(await world.settle(db.cas('lock', undefined, 'again'), world.nowMs + 5000));
+  // The protocol lets a deletion name one too.
+  const line = session.to('n2');
+  line.counter = db.session.token + 1;
+  const id = clientOperationId(line.counter, 1, 2);
+  const request = { namespace: Namespace.key, key: Buffer.from('lock'), ttlMs: 5000, id, isRepeated: false };
+  let isAnswered = false;
+  line.serial(Opcode.delete, { ...request, expected: undefined, value: undefined }, ({ error }) => {
+    isAnswered = error === undefined;
+  });
+  t.true(world.runUntil(() => isAnswered, world.nowMs + 5000));
+  for (const name of cluster.names) cluster.crash(name);
+  cluster.start();
+  cluster.awaitReady();
+  for (const name of cluster.names) t.true(session.get(name, 'lock').absent);
+  t.is(cluster.fatal.size, 0);
+});

@@ -1,0 +1,15 @@
+import { findOperation, operationIdOfStamp } from '@memdb/protocol';
+import test from 'ava';
+import { LoneProposer, operationOf } from '../harness/support/serial-rounds.js';
+import { plainState } from '../harness/support/storage-mix-model.js';
+import { bytesOf } from '../harness/support/storage-world.js';
+
+test('a round that adopts a plain value or deletion remembers its write, so that a retry is not applied again', (t) => {
+  for (const format of [1, 2]) {
+    for (const value of [bytesOf('Ada'), undefined]) {
+      const plain = plainState(value, 40, 2, 0);
+      const { operations } = new LoneProposer(format).propose(plain, operationOf('settle'));
+      t.is(findOperation(operations, operationIdOfStamp(plain.stamp)), 0);
+    }
+  }
+});

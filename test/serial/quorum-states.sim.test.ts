@@ -1,0 +1,106 @@
+import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
+import test from 'ava';
+import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
+import {
+  keysBeside,
+  metricSum,
+  partitionOf,
+  runUntilQuiet,
+  storeOf,
+  tombstones,
+} from '../harness/simulator/world/sim-audit.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+const KEYS = Array.from({ length: 20 }, (_, index) => `key-${index}`);
+
+interface Running {
+  readonly cluster: SimCluster;
+  readonly world: SimWorld;
+  readonly session: SimSession;
+}
+
+function running(seed: number): Running {
+  const world = new SimWorld(seed);
+  const cluster = new SimCluster(world, { nodes: 3 });
+  cluster.start();
+  cluster.awaitReady();
+  return { cluster, world, session: new SimSession(cluster) };
+}
+
+/** Keys that are serial, at all nodes together. */
+function serialKeys(cluster: SimCluster): number {
+  return cluster.names.reduce((sum, name) => sum + storeOf(cluster, name).serial.keys, 0);
+}
+
+test('serial reads of plain keys whose values expire leave them plain, before the deadline and after', (t) => {
+  const { cluster, world, session } = running(1);
+  for (const key of KEYS) t.is(session.set('n1', key, 'v', LEVEL.all, 10_000).error, undefined);
+  for (const key of KEYS) for (const name of cluster.names) t.is(session.get(name, key, LEVEL.serial).value, 'v');
+  world.run(world.nowMs + 11_000);
+  for (const key of KEYS) for (const name of cluster.names) t.true(session.get(name, key, LEVEL.serial).absent);
+  t.is(serialKeys(cluster), 0);
+  // So they are purged like any other.
+  t.true(runUntilQuiet(world, () => metricSum(cluster, 'audit_purged_total') === 3 * KEYS.length, 150_000));
+});
+
+test('owners whose clocks differ give expired values one end: once a serial read finds one gone, it is gone', (t) => {
+  const { cluster, world, session } = running(2);
+  world.jumpWallClock('n1', -20_000);
+  for (const key of KEYS) t.is(session.set('n1', key, 'v', LEVEL.all, 5_000).error, undefined);
+  const gone = new Set<string>();
+  for (let step = 0; step < 40; step++) {
+    for (const key of KEYS) {
+      const { value } = session.get(world.random.pick(cluster.names), key, LEVEL.serial);
+      if (gone.has(key)) t.is(value, undefined);
+      if (value === undefined) gone.add(key);
+    }
+    world.run(world.nowMs + 1000);
+  }
+  t.is(gone.size, KEYS.length);
+});
+
+test('nor does a comparison find it, driven by an owner whose clock is behind', (t) => {
+  const { cluster, world, session } = running(4);
+  world.jumpWallClock('n1', -60_000);
+  for (const key of KEYS) t.is(session.set('n1', key, 'v', LEVEL.all, 30_000).error, undefined);
+  for (const name of ['n2', 'n3']) world.cut('n1', name);
+  // Others drive its keys then, and find them gone. It goes by its own clock, since it reaches nobody.
+  world.run(world.nowMs + 35_000);
+  for (const key of KEYS) t.true(session.get('n2', key, LEVEL.serial).absent);
+  t.is(serialKeys(cluster), 0);
+  world.heal();
+  t.true(world.runUntil(() => cluster.node('n1').membership?.reachable(2) === true, world.nowMs + 10_000));
+  const client = session.to('n1');
+  for (const key of KEYS) {
+    const id = clientOperationId(++client.counter, 1, 2);
+    const [expected, value] = [Buffer.from('v'), Buffer.from('w')];
+    const replies: BareReply[] = [];
+    const request = { namespace: Namespace.key, key: Buffer.from(key), ttlMs: 0, id, isRepeated: false };
+    client.serial(Opcode.cas, { ...request, expected, value }, (reply) => replies.push(reply));
+    world.runUntil(() => replies.length > 0, world.nowMs + 10_000);
+    t.like(replies[0].cas, { applied: false, actual: undefined });
+  }
+});
+
+test('serial reads of keys that are not there create nothing while their owners purge, each when it can', (t) => {
+  const { cluster, world, session } = running(3);
+  const [deleted, ...never] = keysBeside(cluster, 'k', 'beside', 400);
+  const partition = partitionOf(cluster, 'k');
+  const floors = (): number =>
+    new Set(cluster.names.map((name) => storeOf(cluster, name).audit.floorOf(partition).counter)).size;
+  for (let round = 0; round < 5; round++) {
+    session.set('n1', deleted, 'v', LEVEL.all);
+    session.delete('n1', deleted, LEVEL.all);
+    // One of them has purged the deletion, and another one has not.
+    t.true(world.runUntil(() => floors() > 1, world.nowMs + 40_000));
+    while (floors() > 1) {
+      for (const key of [deleted, never.pop() ?? 'k']) {
+        for (const name of cluster.names) t.true(session.get(name, key, LEVEL.serial).absent);
+      }
+    }
+    t.true(world.runUntil(() => tombstones(cluster) === 0, world.nowMs + 40_000));
+  }
+  t.is(serialKeys(cluster), 0);
+});

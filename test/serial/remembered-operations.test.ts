@@ -1,0 +1,152 @@
+import {
+  type AppliedOperation,
+  clientOperationId,
+  listOperations,
+  type OperationId,
+  packOperations,
+  SerialVerdict,
+  viewOf,
+} from '@memdb/protocol';
+import { SerialHead } from '@memdb/protocol/internal';
+import test from 'ava';
+import { RememberedOperations } from '../../src/serial/remembered-operations.js';
+import { operationOf } from '../harness/support/serial-rounds.js';
+
+/** The operation of a client that made the version with this counter. */
+function operation(counter: number, verdict: number = SerialVerdict.applied): AppliedOperation {
+  return { id: clientOperationId(counter - 1, 1, 2), stamp: { counter, node: 1 }, verdict };
+}
+
+function remembering(operations: readonly AppliedOperation[], hasNumbers = false): RememberedOperations {
+  const bytes = packOperations(operations);
+  const remembered = new RememberedOperations();
+  remembered.load(bytes, viewOf(bytes), 0, operations.length, hasNumbers);
+  return remembered;
+}
+
+function countersOf({ span }: RememberedOperations): number[] {
+  return listOperations(span.copy()).map(({ stamp }) => stamp.counter);
+}
+
+/** The heads of a state of format 1, and of format 2. */
+function heads(): SerialHead[] {
+  return [false, true].map((isCompact) => Object.assign(new SerialHead(), { isCompact }));
+}
+
+/** 10, 20, … */
+const hundred: readonly number[] = Array.from({ length: 100 }, (_, index) => 10 * (index + 1));
+
+test('the oldest are forgotten down to what is to be kept, four for each that comes', (t) => {
+  for (const head of heads()) {
+    const remembered = remembering(hundred.map((counter) => operation(counter)));
+    for (const counter of [1001, 1002]) {
+      remembered.add(operationOf('change', operation(counter).id), SerialVerdict.applied, counter, 1);
+    }
+    remembered.forget(head, 1000, 0, 2);
+    t.deepEqual(countersOf(remembered), [...hundred, 1001, 1002]);
+    t.deepEqual([head.forgotten, head.forgottenRetries, remembered.impliedBound(head)], [0, 0, 0]);
+    remembered.forget(head, 63, 0, 2);
+    t.deepEqual(countersOf(remembered), [...hundred.slice(8), 1001, 1002]);
+    if (head.isCompact) t.deepEqual([head.forgotten, head.forgottenRetries], [0, 80]);
+    else t.is(remembered.impliedBound(head), 90, 'what is not remembered was applied before the oldest that is');
+    remembered.forget(head, 92, 0, 2);
+    t.is(remembered.count, 92);
+  }
+});
+
+test('of those that are old the last eight are remembered, and all that are not', (t) => {
+  for (const head of heads()) {
+    const remembered = remembering(hundred.map((counter) => operation(counter)));
+    remembered.forget(head, 1000, 305, 100);
+    t.deepEqual(countersOf(remembered), hundred.slice(30));
+    remembered.forget(head, 1000, 5000, 100);
+    t.deepEqual(countersOf(remembered), hundred.slice(92));
+    remembered.forget(head, 1000, 5000, 100);
+    t.is(remembered.count, 8);
+  }
+});
+
+test('the old operations of nodes are all forgotten in format 2, since nobody resolves them', (t) => {
+  const id = (sequence: number): OperationId => ({ sequence, sessionLow: 2, sessionHigh: 1 });
+  const left = heads().map((head) => {
+    const remembered = remembering(hundred.map((counter) => ({ ...operation(counter), id: id(counter - 1) })));
+    remembered.forget(head, 1000, 5000, 100);
+    return remembered.count;
+  });
+  t.deepEqual(left, [8, 0]);
+});
+
+test('what had no effect is as old as its name, however old the version is that it met', (t) => {
+  for (const [verdict, counter] of [
+    [SerialVerdict.failed, 5],
+    [SerialVerdict.cancelled, 0],
+  ]) {
+    for (const head of heads()) {
+      const remembered = remembering(
+        hundred.map((sequence) => ({ id: clientOperationId(sequence, 1, 2), stamp: { counter, node: 1 }, verdict })),
+      );
+      remembered.forget(head, 1000, 10, 100);
+      t.is(head.forgotten, 0);
+      remembered.forget(head, 1000, 305, 100);
+      t.deepEqual([head.forgotten, head.forgottenRetries], [300, 300]);
+    }
+  }
+});
+
+test('of a forgotten operation whose first copy may still come its sequence is kept', (t) => {
+  for (const head of heads()) {
+    remembering(hundred.map((counter) => operation(counter, SerialVerdict.repeated))).forget(head, 10, 0, 5);
+    t.is(head.forgotten, 199);
+  }
+});
+
+test('a register remembers what each operation led to, and forgets it with it', (t) => {
+  const remembered = remembering([], true);
+  const named = (counter: number) => operationOf('add', operation(counter).id);
+  for (let count = 1; count <= 20; count++) {
+    remembered.numbers[remembered.add(named(10 * count), SerialVerdict.applied, 10 * count, 1)] = BigInt(count);
+  }
+  remembered.forget(new SerialHead(), 12, 0, 20);
+  t.is(remembered.find(named(80)), -1);
+  t.is(remembered.numbers[remembered.find(named(90))], 9n);
+  t.is(remembered.numbers[remembered.find(named(200))], 20n);
+  t.is(remembered.count, 12);
+});
+
+test('a key drops exactly the operations that their own sender has reported as answered at their only attempt', (t) => {
+  const { applied, repeated, failed, cancelled } = SerialVerdict;
+  const client = 2 ** 31 + 5;
+  // Sequence, the halves of the session, verdict, and who may drop it.
+  const rows = [
+    [10, 2, 1, applied, 'nobody'],
+    [11, 2, 1, applied, 'node'],
+    [12, 2, 7, applied, 'node'],
+    [13, 3, 1, applied, 'nobody'],
+    [14, 2, 0, applied, 'nobody'],
+    [15, 2, client, applied, 'client'],
+    [16, 2, client + 1, applied, 'nobody'],
+    [17, 2, 1, repeated, 'nobody'],
+    [18, 2, 1, failed, 'nobody'],
+    [19, 2, client, cancelled, 'nobody'],
+    [20, 2, 1, applied, 'node'],
+    [21, 2, 1, applied, 'nobody'],
+  ] as const;
+  for (const [sender, sessionHigh] of [
+    ['node', 1],
+    ['client', client],
+  ] as const) {
+    const remembered = remembering(
+      rows.map(([sequence, sessionLow, high, verdict]) => ({
+        ...operation(sequence, verdict),
+        id: { sequence, sessionLow, sessionHigh: high },
+      })),
+      true,
+    );
+    remembered.numbers.set(rows.map(([sequence]) => BigInt(sequence)));
+    const reporting = operationOf('change', { sequence: 30, sessionLow: 2, sessionHigh });
+    remembered.dropAnswered(Object.assign(reporting, { answeredAbove: 10, answeredUpTo: 20 }));
+    const kept = rows.filter((row) => row[4] !== sender).map(([sequence]) => sequence);
+    t.deepEqual(countersOf(remembered), kept, sender);
+    t.deepEqual([...remembered.numbers.subarray(0, remembered.count)].map(Number), kept, sender);
+  }
+});

@@ -1,0 +1,103 @@
+import { Consistency, FRESH_SERIAL_STATE, Opcode, type SerialAnswer } from '@memdb/protocol';
+import test from 'ava';
+import { quorumOf } from '../../src/cluster/epochs/quorum.js';
+import type { Question } from '../../src/replicas/questions.js';
+import type { ReplyError } from '../../src/replies/replies.js';
+import { RoundDriver, type SerialContext } from '../../src/serial/round-driver.js';
+import { writeOf } from '../harness/support/serial-rounds.js';
+
+const SET = {
+  index: 0,
+  members: [1, 2, 3],
+  selfIndex: 0,
+  coordinates: true,
+  owners: 0b111,
+  next: 0,
+  majority: 2,
+  nextMajority: 0,
+};
+
+/** A key of three owners that the first of them drives; it promises at once what it is asked. */
+class Driven {
+  readonly asked: string[] = [];
+  readonly failed: ReplyError[] = [];
+  alive = 0b111;
+  readonly #timers: (() => void)[] = [];
+  readonly #driver: RoundDriver;
+
+  constructor() {
+    const promised: SerialAnswer = { kind: 'state', state: FRESH_SERIAL_STATE };
+    const context = {
+      options: {
+        self: 1,
+        generation: 1,
+        sets: { ofHash: () => SET },
+        lamport: { next: () => 10 },
+        store: { lastLsn: 0 },
+        ballots: { contend: () => {}, doubt: () => {} },
+        turn: { nowMs: 0, wallMs: 0, wake: () => {} },
+        random: { uint32: () => 0 },
+        timers: { start: (_: number, then: () => void) => this.#timers.push(then), stop: () => {} },
+        acceptor: {
+          prepare: (...args: unknown[]) => (args[4] as (answer: SerialAnswer) => void)(promised),
+          accept: () => this.asked.push('accept 1'),
+        },
+      },
+      reachable: () => this.alive,
+      begin: (question: Question) => {
+        question.clear();
+        question.id++;
+      },
+      forget: () => {},
+      proposer: { makeAtOnce: () => false, hasStamps: () => true, makePrepared: () => this.asked.push('proposal') },
+      majorityOf: () => quorumOf(SET, Consistency.quorum),
+      schedule: (driver: RoundDriver) => driver.step(),
+      release: () => {},
+      done: () => {},
+      fail: (_: unknown, error: ReplyError) => this.failed.push(error),
+      send: (_: unknown, member: number, opcode: number) => {
+        this.asked.push(`${opcode === Opcode.serialPrepare ? 'prepare' : 'accept'} ${member}`);
+        return true;
+      },
+    };
+    this.#driver = new RoundDriver(context as unknown as SerialContext);
+  }
+
+  write(): void {
+    const operation = writeOf(Uint8Array.of(7));
+    operation.deadlineMs = 5000;
+    this.#driver.start(operation);
+    this.#driver.add(operation);
+  }
+
+  answer(member: number, answer: SerialAnswer): void {
+    this.#driver.onAnswer(SET.members.indexOf(member), answer);
+  }
+
+  /** The time of waiting is over. */
+  goOn(): void {
+    for (const then of this.#timers.splice(0)) then();
+  }
+}
+
+test('nothing is proposed to fewer than it takes', (t) => {
+  const driven = new Driven();
+  driven.write();
+  t.deepEqual(driven.asked.splice(0), ['prepare 2', 'prepare 3']);
+  driven.alive = 0b001;
+  driven.answer(2, { kind: 'state', state: FRESH_SERIAL_STATE });
+  driven.goOn();
+  t.deepEqual(driven.asked, []);
+  t.like(driven.failed, [{ code: 'unavailable', outcome: 'not-applied' }]);
+});
+
+test('a round that too few can answer begins anew, without a wait for who was not asked', (t) => {
+  const driven = new Driven();
+  driven.alive = 0b011;
+  driven.write();
+  t.deepEqual(driven.asked.splice(0), ['prepare 2']);
+  driven.alive = 0b111;
+  driven.answer(2, { kind: 'refused', promised: { counter: 20, node: 3, generation: 1 } });
+  driven.goOn();
+  t.deepEqual(driven.asked, ['prepare 2', 'prepare 3']);
+});

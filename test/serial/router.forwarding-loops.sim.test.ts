@@ -1,0 +1,66 @@
+import { clientOperationId, keyHash, Namespace, Opcode, partitionOfHash } from '@memdb/protocol';
+import test from 'ava';
+import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { SimChange } from '../harness/simulator/world/sim-change.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+/** How long the disk of the new owner stands still. */
+const STALL_MS = 1000;
+
+/**
+ * The former owner sent it to the new one, and that, whose log had not taken the epoch yet, sent it back: to and fro, as fast
+ * as the network allows, with a place taken on both nodes each time, until no room for anything else was left there.
+ */
+test('a serial operation waits at a new owner that is still in the epoch before, and is not sent back', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 4, founders: 3 });
+  const founders = ['n1', 'n2', 'n3'];
+  cluster.start(founders);
+  cluster.awaitReady(founders);
+  for (const name of founders) cluster.node(name).changes?.stop();
+  cluster.start(['n4']);
+  const change = new SimChange(cluster);
+  change.begin('n1', [change.joinOf('n4'), change.leaveOf('n3')], cluster.names);
+  change.awaitComplete(['n1', 'n2', 'n4']);
+  const key = inheritedKey(cluster);
+  const client = new SimSession(cluster).to('n3');
+  const reader = new SimSession(cluster, 'reader').to('n3');
+  Object.assign(world.disk('n4').behaviour, { syncMsMin: STALL_MS, syncMsMax: STALL_MS });
+  change.commit('n1', founders);
+
+  const replies: BareReply[] = [];
+  // On a connection of its own, or the write would wait for it.
+  reader.get(key, LEVEL.serial, (reply) => replies.push(reply));
+  const request = { namespace: Namespace.key, key: Buffer.from(key), ttlMs: 0, isRepeated: false, expected: undefined };
+  const write = { ...request, id: clientOperationId(1, 1, 1), value: Buffer.from('value') };
+  client.counter = 1;
+  client.serial(Opcode.set, write, (reply) => replies.push(reply), 5 * STALL_MS);
+  world.run(world.nowMs + STALL_MS / 2);
+  const forwarded = cluster.names.map((name) => cluster.node(name).replication?.forwarder.pending);
+  t.deepEqual(forwarded, [0, 0, 2, 0]);
+  t.deepEqual(replies, []);
+  t.true(world.runUntil(() => replies.length === 2, world.nowMs + 5 * STALL_MS));
+  t.deepEqual(
+    replies.map(({ error }) => error),
+    [undefined, undefined],
+  );
+});
+
+/** A key of which n3 is the first owner, and n4 will be. */
+function inheritedKey(cluster: SimCluster): string {
+  const { topology } = cluster;
+  const pending = topology?.pending;
+  if (topology === undefined || pending === undefined) throw new Error('no change is pending');
+  for (let index = 0; index < 1000; index++) {
+    const bytes = new Uint8Array(Buffer.from(`key-${index}`));
+    const hash = keyHash(bytes, new DataView(bytes.buffer), 0, bytes.length, topology.hashSeed);
+    const partition = partitionOfHash(hash, topology.partitions);
+    const first = rowOf(topology.owners, topology.replicas, partition)[0];
+    const next = rowOf(pending.owners, pending.replicas, partition)[0];
+    if (first === cluster.node('n3').number && next === cluster.node('n4').number) return `key-${index}`;
+  }
+  throw new Error('no key moves from n3 to n4');
+}

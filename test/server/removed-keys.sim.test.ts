@@ -1,0 +1,106 @@
+import { Role } from '@memdb/protocol';
+import test from 'ava';
+import { KeyRing, type SharedKey } from '../../src/config/key-ring.js';
+import { BareClient, type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+import { TEST_KEYS, testKeyRing } from '../harness/support/test-keys.js';
+
+const PEERS: SharedKey = { ...TEST_KEYS.node, role: 'node' };
+const APP: SharedKey = { ...TEST_KEYS.client, role: 'client' };
+const OPS: SharedKey = { ...TEST_KEYS.admin, role: 'admin' };
+const OTHER_SECRET = new Uint8Array(32).fill(9);
+const NEW_PEERS: SharedKey = { id: 'new-peers', role: 'node', secret: OTHER_SECRET };
+
+function running(nodes: number, seed: number) {
+  const world = new SimWorld(seed);
+  const rings = new Map<string, KeyRing>();
+  const keysOf = (name: string): KeyRing => rings.set(name, rings.get(name) ?? testKeyRing()).get(name) as KeyRing;
+  const cluster = new SimCluster(world, { nodes, keysOf });
+  cluster.start();
+  cluster.awaitReady();
+  /** As a file that is read again, it has copies of the secrets. */
+  const writeKeys = (names: readonly string[], keys: readonly SharedKey[]): void => {
+    for (const name of names) {
+      keysOf(name).replaceWith(new KeyRing(keys.map((key) => ({ ...key, secret: key.secret.slice() }))));
+      cluster.reload(name);
+    }
+  };
+  const pass = (ms: number): void => void world.runUntil(() => false, world.nowMs + ms);
+  return { world, cluster, writeKeys, pass };
+}
+
+const CHANGES: Readonly<Record<string, (key: SharedKey) => SharedKey[]>> = {
+  'is removed': () => [],
+  'gets another secret': (key) => [{ ...key, secret: OTHER_SECRET }],
+  'gets another role': (key) => [{ ...key, role: key.role === 'admin' ? 'client' : 'admin' }],
+};
+
+for (const [what, change] of Object.entries(CHANGES)) {
+  test(`when the key of a client or an administrator ${what}, its connection is refused and closed, and others stay`, (t) => {
+    for (const [lost, kept] of [
+      [APP, OPS],
+      [OPS, APP],
+    ]) {
+      const { world, cluster, writeKeys, pass } = running(1, 1);
+      const ports = world.createPorts('client');
+      const [loser, keeper] = [lost, kept].map(
+        (key) => new BareClient(ports, { host: 'n1', port: SIM_PORT }, key, Role[key.role]),
+      );
+      t.true(world.runUntil(() => loser.ready && keeper.ready, world.nowMs + 1000));
+      writeKeys(['n1'], [PEERS, kept, ...change(lost)]);
+      pass(600);
+      let reply: BareReply | undefined;
+      loser.set('k', 'v', LEVEL.quorum, (answer) => {
+        reply = answer;
+      });
+      pass(1500);
+      t.like(reply?.error, { code: 'shutting-down', outcome: 'not-applied' });
+      t.deepEqual([loser.closed, keeper.closed], [true, false]);
+      const logged = cluster.ports('n1').telemetry.lines.filter(({ event }) => event === 'key-removed');
+      t.deepEqual(
+        logged.map(({ fields }) => [fields.key, fields.role]),
+        [[lost.id, lost.role]],
+      );
+    }
+  });
+}
+
+test('a rotation of the key of the nodes fails no write, and leaves no connection with the old key', (t) => {
+  const { cluster, writeKeys, pass } = running(3, 2);
+  const session = new SimSession(cluster);
+  const clients = cluster.names.map((name) => session.to(name));
+  const outcomes: string[] = [];
+  let sent = 0;
+  const write = (ms: number): void => {
+    for (let passed = 0; passed < ms; passed += 20) {
+      for (const client of clients) {
+        client.set(`k${sent++}`, 'v', LEVEL.quorum, ({ error }) => outcomes.push(error?.code ?? 'ok'));
+      }
+      pass(20);
+    }
+  };
+  for (const keys of [[PEERS, NEW_PEERS], [NEW_PEERS, PEERS], [NEW_PEERS]]) {
+    writeKeys(cluster.names, [...keys, APP]);
+    write(keys.length === 1 ? 4000 : 200);
+  }
+  pass(2500);
+  t.deepEqual([outcomes.length, [...new Set(outcomes)]], [sent, ['ok']]);
+  for (const name of cluster.names) {
+    const states = [...(cluster.node(name).server?.sessions ?? [])].map(({ state }) => state);
+    const keys = states.flatMap((state) => (state.kind === 'open' ? [state.peer.keyId] : []));
+    t.deepEqual([...new Set(keys)].sort(), [APP.id, NEW_PEERS.id]);
+  }
+});
+
+test('a node that has only a removed key can neither ask the others, nor gets their writes', (t) => {
+  const { cluster, writeKeys, pass } = running(3, 3);
+  const session = new SimSession(cluster);
+  writeKeys(['n1', 'n2'], [NEW_PEERS, APP]);
+  pass(4000);
+  t.is(session.set('n1', 'k', 'v').error, undefined);
+  t.is(session.get('n3', 'k').error?.code, 'unavailable');
+  pass(1000);
+  t.is(cluster.node('n3').store?.keys, 0);
+});

@@ -1,6 +1,0 @@
-import test from 'ava';
-import { simulateReconnects } from '../simulator/run/simulate-reconnects.js';
-
-test('all clients get back to a node that they dial at once, however long their handshakes take together', (t) => {
-  for (const seed of [1, 2]) t.deepEqual(simulateReconnects({ seed }).broken, [], `seed ${seed}`);
-});

@@ -1,0 +1,50 @@
+import test from 'ava';
+import { type Disk, DiskError } from '../../src/ports/disk.js';
+import { COPY_ID_FIRST, segmentPath } from '../../src/storage/log/segment-header.js';
+import { StorageWorld } from '../harness/support/storage-world.js';
+
+const FILLER = 'x'.repeat(1000);
+
+/** The disk never has room for the first copy, which is larger than those that follow. */
+function withoutFirstCopy(disk: Disk): Disk {
+  const replaceLater = disk.replaceLater.bind(disk);
+  disk.replaceLater = (path, bytes, done) => {
+    if (path !== segmentPath(COPY_ID_FIRST)) replaceLater(path, bytes, done);
+    else disk.readLater(path, 0, 0, () => done(new DiskError('full', path, 'no room')));
+  };
+  return disk;
+}
+
+/**
+ * An old value lay dead in a segment that was compacted, but whose copy was not on the disk yet, so that its file still
+ * counted. The purged tombstone that hides the value lay in another one, and was dropped with it.
+ */
+test('a purged tombstone outlives the files of older segments, not only their memory', (t) => {
+  const world = new StorageWorld(1, { partitions: 1 });
+  world.close();
+  world.wrapDisk = withoutFirstCopy;
+  world.open();
+  let counter = 1;
+  const put = (prefix: string, count: number): void => {
+    for (let index = 0; index < count; index++) world.set(`${prefix}-${index}`, FILLER, counter++);
+  };
+  world.set('k', FILLER, counter++);
+  put('first', 100);
+  put('stays', 170);
+  world.delete('k', counter++);
+  put('third', 80);
+  put('stays-too', 170);
+  world.settle();
+  t.is(world.purge(), 1);
+  for (const prefix of ['first', 'third']) {
+    put(prefix, 80);
+    world.settle();
+    world.run(3000);
+  }
+  t.is(world.metric('compaction_groups_total'), 2);
+  t.false(world.find('k'));
+  world.crash({ powerLoss: true });
+  world.open();
+  t.is(world.get('stays-5'), FILLER);
+  t.false(world.find('k'), 'a deleted value is back');
+});

@@ -1,0 +1,57 @@
+import test from 'ava';
+import { LOG_FILE_SHARE } from '../../src/model/limits.js';
+import { SMALL_SEGMENT_BYTES, StorageWorld } from '../harness/support/storage-world.js';
+
+const KEYS = 20_000;
+const TURN_WRITES = 1000;
+const VALUE = 'x'.repeat(100);
+
+test('compaction keeps up with long turns, in which a timer has one chance only', (t) => {
+  const world = new StorageWorld(1, { durability: 'none' });
+  let counter = 0;
+  let peakBytes = 0;
+  for (let turn = 0; turn < 200; turn++) {
+    for (let write = 0; write < TURN_WRITES; write++) {
+      counter++;
+
+      world.set(`key-${(Math.imul(counter, 0x9e3779b1) >>> 8) % KEYS}`, VALUE, counter);
+    }
+    world.store.commit();
+    world.run(1);
+    if (turn > 60) peakBytes = Math.max(peakBytes, world.store.stats().segmentBytes);
+  }
+  const { liveBytes } = world.store.stats();
+  // Twice what is live, and four segments: the active one, the copy, and its two victims.
+  t.true(peakBytes <= 2 * liveBytes + 4 * SMALL_SEGMENT_BYTES, `${peakBytes} bytes for ${liveBytes} live`);
+  for (let key = 0; key < KEYS; key++) t.is(world.get(`key-${key}`), VALUE);
+});
+
+test('a few megabytes that are overwritten over and over take less than twice as much once writers rest', (t) => {
+  const segmentBytes = 16 * 1024 * 1024;
+  const world = new StorageWorld(2, {
+    segmentBytes,
+    fileBytesMin: segmentBytes / LOG_FILE_SHARE,
+  });
+  const keys = 14_000;
+  const value = 'x'.repeat(1000);
+  world.untilRoom();
+  for (let counter = 1; counter <= 8 * keys; counter++) {
+    world.set(`key-${(Math.imul(counter, 0x9e3779b1) >>> 8) % keys}`, value, counter);
+    if (counter % 250 === 0) world.settle();
+  }
+  world.run(10_000);
+  const { liveBytes, logBytesOnDisk, accountedBytes } = world.store.stats();
+  t.true(logBytesOnDisk < 2 * liveBytes, `${logBytesOnDisk} bytes on disk for ${liveBytes} live`);
+  t.true(accountedBytes < 2 * liveBytes, `${accountedBytes} bytes in memory for ${liveBytes} live`);
+});
+
+test('segments that were filled when there was less data are not copied for being small', (t) => {
+  const world = new StorageWorld(3, { durability: 'none', segmentBytes: 16 * 1024 * 1024 });
+  // Enough for segments of eight times the first size.
+  const value = 'x'.repeat(100_000);
+  for (let key = 1; key <= 1100; key++) world.set(`key-${key}`, value, key);
+  world.store.commit();
+  const { segments } = world.store.stats();
+  world.run(2000);
+  t.is(world.store.stats().segments, segments);
+});

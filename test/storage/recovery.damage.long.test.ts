@@ -1,0 +1,18 @@
+import test from 'ava';
+import { damageSample } from '../harness/damage/damage-sample.js';
+import { SAMPLE_NAMES } from '../harness/damage/log-sample.js';
+import { SEED } from '../harness/support/seed.js';
+
+/** All damages are `npm run recovery-exhaustive`; here each 389th. */
+const PARTS = 389;
+const part = SEED % PARTS || PARTS;
+
+for (const name of SAMPLE_NAMES) {
+  const command = `npm run recovery-exhaustive -- --sample ${name} --part ${part} --parts ${PARTS}`;
+  test(`a damaged log is recovered exactly or refused with file and offset: ${name}`, (t) => {
+    const { tried, refused, recovered, wrong } = damageSample(name, { part, parts: PARTS });
+    t.deepEqual(wrong, [], command);
+    t.true(refused > 0 && recovered > 0);
+    t.log(`${tried} damages, ${refused} refused, ${recovered} recovered (${command})`);
+  });
+}

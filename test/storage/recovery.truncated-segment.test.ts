@@ -1,0 +1,34 @@
+import test from 'ava';
+import { StorageWorld } from '../harness/support/storage-world.js';
+
+const FILLER = 'x'.repeat(1000);
+
+/**
+ * A start cuts a segment at the proven point and copies what lies behind it. Tombstones that went along were still counted
+ * in what was left, which seemed to hold nothing dead any more: the purged tombstone of a value in it was dropped.
+ */
+test('a deleted value of a segment that a start has cut stays deleted', (t) => {
+  const world = new StorageWorld(1, { partitions: 1 });
+  let counter = 1;
+  world.set('k', FILLER, counter++);
+  for (let index = 0; index < 60; index++) world.set(`stays-${index}`, FILLER, counter++);
+  world.settle();
+  world.delete('k', counter++);
+  for (let round = 0; round < 300; round++) {
+    world.set('x', 'short', counter++);
+    world.delete('x', counter++);
+  }
+  world.settle();
+  world.crash({ powerLoss: false });
+  world.open();
+  t.is(world.purge(), 2);
+  const before = world.metric('compaction_groups_total');
+  world.settle();
+  world.run(3000);
+  t.true(world.metric('compaction_groups_total') > before);
+  t.false(world.find('k'));
+  world.crash({ powerLoss: true });
+  world.open();
+  t.is(world.get('stays-5'), FILLER);
+  t.false(world.find('k'), 'a deleted value is back');
+});

@@ -1,0 +1,48 @@
+import test from 'ava';
+import { COPY_ID_FIRST } from '../../src/storage/log/segment-header.js';
+import { StorageWorld } from '../harness/support/storage-world.js';
+
+/** The copies that the log consists of, by what a backup tells them apart by. */
+function copiesOf({ store }: StorageWorld): Map<string, Buffer> {
+  const snapshot = store.snapshot();
+  if (snapshot === undefined) throw new Error('there is no snapshot now');
+  const copies = snapshot.segments.filter(({ segment }) => segment.id >= COPY_ID_FIRST);
+  const contents = copies.map(
+    ({ segment: { id, generation, bytes }, bytes: end }) =>
+      [`${id}-${generation}`, Buffer.from(bytes.subarray(0, end))] as const,
+  );
+  snapshot.release();
+  return new Map(contents);
+}
+
+/**
+ * A backup does not read again what it has under the same id and generation. Ids of copies were counted from those that were
+ * there, so once all had gone a restart gave them again, and the generation was the id.
+ */
+test('no two copies have the same id and generation, whatever has gone before a restart', (t) => {
+  const world = new StorageWorld(1);
+  let counter = 1;
+  const write = (letter: string, step: number): void => {
+    for (let key = 0; key < 300; key += step) world.set(`key ${key}`, letter.repeat(1000), counter++);
+    world.settle();
+    world.run(3000);
+  };
+  const seen = new Map<string, Buffer>();
+  for (const letter of ['a', 'b', 'c']) {
+    write(letter, 1);
+    write(letter, 2);
+    const copies = copiesOf(world);
+    t.true(copies.size > 0);
+    for (const [name, content] of copies) {
+      t.true(content.equals(seen.get(name) ?? content), `${name} is something else now`);
+      seen.set(name, content);
+    }
+    // All is overwritten, and nothing is copied meanwhile.
+    world.store.awaitSnapshot();
+    write(letter, 1);
+    write(letter, 1);
+    t.is(copiesOf(world).size, 0);
+    t.is(world.close(), undefined);
+    world.open();
+  }
+});

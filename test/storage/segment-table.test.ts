@@ -1,0 +1,40 @@
+import test from 'ava';
+import { RecordKind, recordBytes } from '../../src/model/record.js';
+import { StorageWorld } from '../harness/support/storage-world.js';
+
+const MIB: number = 1024 * 1024;
+const VALUE = 'v'.repeat(200_000);
+const RECORD_BYTES: number = recordBytes(5, VALUE.length);
+
+/** All slots went to what was appended: there was none for a copy, and so nothing ever became free again. */
+test('a log that ran out of segments takes deletions, and writes again once it may be compacted', (t) => {
+  let readLsn = 0;
+  const options = { durability: 'none', segmentBytes: 128 * MIB, readLsn: () => readLsn } as const;
+  const world = new StorageWorld(1, options);
+  let counter = 1;
+  while (world.store.room(RECORD_BYTES, RecordKind.value) === 'ok') {
+    world.set(`key ${counter % 10}`, VALUE, counter++);
+    world.store.commit();
+  }
+  t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'memory-full');
+  t.is(world.store.room(recordBytes(5, 0), RecordKind.tombstone), 'ok');
+  world.delete('key 1', counter++);
+  world.store.commit();
+  readLsn = Number.POSITIVE_INFINITY;
+  world.run();
+  t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'ok');
+  t.is(world.roomCalls, 1);
+  t.is(world.get('key 2'), VALUE);
+  t.is(world.get('key 1'), undefined);
+});
+
+test('segments that may become large are few from the start, and hold as much', (t) => {
+  for (const segmentBytes of [256 * MIB, 1024 * MIB]) {
+    const world = new StorageWorld(2, { durability: 'none', segmentBytes });
+    for (let key = 0; key < 300; key++) {
+      t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'ok');
+      world.set(`k ${key}`, VALUE, key + 1);
+      world.store.commit();
+    }
+  }
+});

@@ -1,0 +1,105 @@
+import {
+  clientOperationId,
+  FEATURES_KNOWN,
+  Feature,
+  Namespace,
+  Opcode,
+  SerialContent,
+  type SerialState,
+} from '@memdb/protocol';
+import test from 'ava';
+import { isFirmState } from '../../src/model/acceptor-rules.js';
+import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { type HashedKey, keyWithOwners } from '../harness/simulator/checks/hashed-key.js';
+import { SimChange } from '../harness/simulator/world/sim-change.js';
+import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+const RELEASES = { 'this release': FEATURES_KNOWN, 'an older release': FEATURES_KNOWN & ~Feature.promises };
+
+for (const [release, features] of Object.entries(RELEASES)) {
+  test(`a lone Accept does not replace a write that new owners acknowledged, with a source of ${release}`, (t) => {
+    const world = new SimWorld(1);
+    const formats = new Map(features === FEATURES_KNOWN ? [] : [['n1', 1]]);
+    const cluster = new SimCluster(world, { nodes: 4, founders: 3, features: new Map([['n1', features]]), formats });
+    const founders = ['n1', 'n2', 'n3'];
+    cluster.start(founders);
+    cluster.awaitReady(founders);
+    for (const name of founders) cluster.node(name).changes?.stop();
+    cluster.start(['n4']);
+    const [session, change] = [new SimSession(cluster), new SimChange(cluster)];
+    const key = keyWithOwners(cluster, ([first]) => first === 'n3');
+    const client = session.to('n3');
+
+    // n3 has the promise of n1 alone, stores its own Accept, and restarts before n1 has that.
+    for (const name of ['n2', 'n4']) world.cut('n3', name);
+    const request = { namespace: Namespace.key, key: key.bytes, ttlMs: 0, isRepeated: false, expected: undefined };
+    const id = clientOperationId(++client.counter, 1, 2);
+    client.serial(Opcode.cas, { ...request, id, value: Buffer.from('lone') }, () => {});
+    t.true(world.runUntil(() => isFirmState(stateAt(cluster, 'n3', key)), world.nowMs + 2000));
+    world.cut('n3', 'n1');
+    world.run(world.nowMs + 100);
+    cluster.crash('n3');
+    for (const name of ['n1', 'n2']) world.reset('n3', name);
+    cluster.start(['n3']);
+
+    // n4 replaces n1, the only other owner that has promised.
+    change.begin('n1', [change.joinOf('n4'), change.leaveOf('n1')], ['n1', 'n2', 'n4']);
+    change.awaitComplete(['n2', 'n4']);
+    t.deepEqual(stateAt(cluster, 'n4', key).promised, stateAt(cluster, 'n3', key).accepted);
+    world.heal('n3', 'n1');
+    world.runUntil(() => cluster.node('n3').topology?.pending !== undefined, world.nowMs + 20_000);
+    change.awaitComplete(['n2', 'n3', 'n4']);
+    change.commit('n1', ['n1', 'n2', 'n4']);
+
+    // The first write makes n2 extend its lease.
+    session.set('n2', 'other', '');
+    world.run(world.nowMs + 100);
+    t.is(session.set('n2', key.key, 'acknowledged').error, undefined);
+    world.heal();
+    world.run(world.nowMs + 10_000);
+    t.is(session.get('n4', key.key).value, 'acknowledged');
+  });
+}
+
+test('votes that were no majority of five owners do not count as a decision of three', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 5, replicationFactor: 5 });
+  cluster.start();
+  cluster.awaitReady();
+  const change = new SimChange(cluster);
+  const key = keyWithOwners(cluster, ([first]) => first === 'n1');
+  const acceptorOf = (name: string) => cluster.node(name).replication?.serial.acceptor;
+  const propose = (counter: number, promisers: string[], voters: string[]): void => {
+    const ballot = { counter, node: cluster.node('n1').number, generation: 0 };
+    const state = { ...stateAt(cluster, 'n5', key), promised: ballot, accepted: ballot, isVote: true };
+    const proposal = { ...state, content: SerialContent.value, stamp: ballot, value: Buffer.from(`ballot ${counter}`) };
+    for (const name of promisers) acceptorOf(name)?.prepare(Namespace.key, key.hash, key.bytes, ballot, () => {});
+    for (const name of voters) acceptorOf(name)?.accept(Namespace.key, key.hash, key.bytes, proposal, () => {});
+  };
+  for (const name of cluster.names) cluster.node(name).lamport?.observe(1000);
+  // Anti-entropy would spread the proposals before the change does.
+  for (const name of cluster.names) cluster.node(name).replication?.audit.stop();
+  propose(100, ['n1', 'n2', 'n3'], ['n1', 'n2']);
+  propose(200, ['n3', 'n4', 'n5'], ['n3']);
+  for (const name of ['n1', 'n2']) world.cut('n3', name);
+  const smaller = [{ kind: 'replicate', replicationFactor: 3 } as const, change.leaveOf('n4'), change.leaveOf('n5')];
+  change.begin('n4', smaller, cluster.names);
+  change.awaitComplete(['n1', 'n2', 'n3']);
+  change.commit('n4', cluster.names);
+
+  const session = new SimSession(cluster);
+  const first = session.get('n1', key.key, LEVEL.serial).value;
+  world.heal();
+  world.cut('n3', 'n1');
+  world.run(world.nowMs + 3000);
+  t.not(first, undefined);
+  t.is(session.get('n3', key.key, LEVEL.serial).value, first);
+});
+
+function stateAt(cluster: SimCluster, name: string, { hash, view, bytes }: HashedKey): SerialState {
+  const { store } = cluster.node(name);
+  if (store === undefined) throw new Error(`${name} has no store`);
+  return store.serial.read(Namespace.key, hash, view, 0, bytes.length);
+}

@@ -1,0 +1,35 @@
+import test from 'ava';
+import { type SnapshotSession, SnapshotSessions } from '../../src/storage/snapshot-sessions.js';
+import { StorageWorld } from '../harness/support/storage-world.js';
+
+const KEYS = 2000;
+const VALUE = 'v'.repeat(2000);
+
+test('a snapshot is opened soon however much is overwritten, compacted and waiting for a slow disk', (t) => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const storage = new StorageWorld(seed);
+    storage.image.behaviour.syncMsMax = 40;
+    const { world } = storage;
+    const sessions = new SnapshotSessions(storage.store, world.createPorts('reader').timers, 0);
+    let write = 0;
+    const overwrite = (ms: number): void => {
+      for (const endMs = world.nowMs + ms; world.nowMs < endMs; storage.run(1)) {
+        for (let more = 0; more < 10; more++, write++) storage.next(`key ${(write * 7919) % KEYS}`, VALUE);
+        storage.store.commit();
+      }
+    };
+    overwrite(500);
+    for (let round = 0; round < 4; round++) {
+      let session: SnapshotSession | undefined | 'open' = 'open';
+      const begunMs = world.nowMs;
+      sessions.open((opened) => {
+        session = opened;
+      });
+      while (session === 'open') overwrite(10);
+      const { id } = session ?? { id: undefined };
+      t.true(id !== undefined && world.nowMs - begunMs < 250, `seed ${seed}: ${world.nowMs - begunMs} ms`);
+      if (id !== undefined) sessions.close(id);
+      overwrite(100);
+    }
+  }
+});

@@ -1,0 +1,55 @@
+import {
+  appendScanKey,
+  appendWatchedVersion,
+  Consistency,
+  encodeCasReply,
+  encodeChangeReply,
+  encodeResolveReply,
+  encodeScanReply,
+  encodeSerialAddReply,
+  Opcode,
+  OutgoingBuffer,
+  Resolution,
+  watchReplyHeadBytes,
+  writeWatchReplyHead,
+} from '@memdb/protocol';
+import type { FakeRequest } from '../../harness/support/fake-server.js';
+
+const STAMP = { counter: 2000, node: 1 };
+const OLD = Buffer.from('old');
+
+/** Answers as a node without a fault: the key held "old", a counter is 7, and the one key that exists is "one". */
+export function serve(request: FakeRequest): void {
+  const body = bodyFor(request);
+  if (body !== undefined) request.session.sendBody(request, body);
+  else if (request.opcode === Opcode.counterAdd) request.session.sendStamp(request, true);
+  else request.server.serve(request);
+}
+
+/** Undefined for requests that a fake server knows by itself. */
+function bodyFor({ opcode, body }: FakeRequest): Uint8Array | undefined {
+  const out = new OutgoingBuffer();
+  switch (opcode) {
+    case Opcode.cas:
+      return encodeCasReply({ stamp: STAMP, applied: true, actual: undefined });
+    case Opcode.change:
+      return encodeChangeReply({ stamp: STAMP, applied: true, expiresAtMs: 0, value: OLD });
+    case Opcode.resolve:
+      return encodeResolveReply({ resolution: Resolution.applied, stamp: STAMP });
+    case Opcode.counterAdd:
+      return body[0] === Consistency.serial ? encodeSerialAddReply({ stamp: STAMP, value: 7n }) : undefined;
+    case Opcode.counterGet:
+      return Uint8Array.of(7, 0, 0, 0, 0, 0, 0, 0);
+    case Opcode.scan:
+      appendScanKey(out, Buffer.from('one'));
+      return encodeScanReply(undefined, 1, out.bytes.slice(0, out.end));
+    case Opcode.watch: {
+      const head = { isGap: true, isListing: false, nowMs: 1, token: Uint8Array.of(1, 2, 3) };
+      writeWatchReplyHead(out, out.reserve(watchReplyHeadBytes(head)), head);
+      appendWatchedVersion(out, { key: Buffer.from('one'), value: OLD, stamp: STAMP, expiresAtMs: 0 });
+      return out.bytes.slice(0, out.end);
+    }
+    default:
+      return undefined;
+  }
+}

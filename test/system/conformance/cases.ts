@@ -1,0 +1,42 @@
+import { readFileSync } from 'node:fs';
+
+/** One line of cases.txt, which says what the fields mean. */
+export interface Case {
+  readonly line: string;
+  readonly operation: string;
+  readonly timeoutMs: number;
+  /** Its length, and so the path through the hash, differs from one operation to the next. */
+  readonly key: string;
+  readonly nodes: number;
+  readonly isOld: boolean;
+  readonly faults: readonly string[];
+  readonly result: string;
+  readonly requests: readonly string[];
+}
+
+const PATIENCE_MS = 60_000;
+
+export function readCases(): Case[] {
+  const text = readFileSync(new URL('../../../../test/system/conformance/cases.txt', import.meta.url), 'utf8');
+  return text
+    .split('\n')
+    .filter((line) => line !== '' && !line.startsWith('#'))
+    .map(caseOf);
+}
+
+function caseOf(line: string): Case {
+  const columns = line.split('|').map((column) => column.split(' ').filter((word) => word !== ''));
+  if (columns.length !== 5) throw new Error(`a case has five columns: ${line}`);
+  const [[operation, , within], [nodes, age], faults, result, requests] = columns;
+  return {
+    line: line.replace(/ +/g, ' '),
+    operation,
+    timeoutMs: within === undefined ? PATIENCE_MS : Number(within),
+    key: `${operation}/ü`,
+    nodes: Number(nodes),
+    isOld: age === 'old',
+    faults,
+    result: result.join(' '),
+    requests,
+  };
+}

@@ -1,0 +1,153 @@
+import {
+  Consistency,
+  counterHash,
+  decodeSerialAdd,
+  decodeSerialRequest,
+  ErrorCode,
+  type ErrorCodeName,
+  encodeCasReply,
+  errorDefaults,
+  keyHash,
+  MemDbError,
+  Opcode,
+  type OperationId,
+  partitionOfHash,
+  RequestOption,
+} from '@memdb/protocol';
+import type { FakeCluster, FakeRequest } from '../../harness/support/fake-server.js';
+import { serve } from './answers.js';
+import type { Case } from './cases.js';
+
+const FEATURES_OF_FIRST_RELEASE = 511;
+
+/** Gives the requests of one case their faults, and notes them as cases.txt names them. */
+export class FaultyNodes {
+  readonly requests: string[] = [];
+  /** Resolves when a node has got the first request. */
+  readonly asked: Promise<void>;
+  readonly #cluster: FakeCluster;
+  readonly #case: Case;
+  readonly #ids: string[] = [];
+  #firstOpcode: number | undefined = undefined;
+  /** A fault that waits for the next request. */
+  #late: (() => void) | undefined = undefined;
+
+  constructor(cluster: FakeCluster, one: Case) {
+    this.#cluster = cluster;
+    this.#case = one;
+    cluster.values.set(Buffer.from(one.key).toString('latin1'), Buffer.from('old'));
+    this.asked = new Promise((resolve) => {
+      for (const server of cluster.servers) {
+        if (one.isOld) server.features = FEATURES_OF_FIRST_RELEASE;
+        server.script = (request) => {
+          if (request.opcode === Opcode.topology || request.opcode === Opcode.ping) return undefined;
+          this.#take(request);
+          resolve();
+          return 'handled';
+        };
+      }
+    });
+  }
+
+  #take(request: FakeRequest): void {
+    const { faults, isOld } = this.#case;
+    const last = faults.at(-1);
+    const fault = faults[this.requests.length] ?? (last?.endsWith('*') === true ? last : undefined);
+    this.requests.push(this.#nameOf(request));
+    this.#late?.();
+    this.#late = undefined;
+    const asksDeadline = request.opcode === Opcode.quorumGet && (request.body[1] & RequestOption.deadline) !== 0;
+    if (isOld && asksDeadline) request.session.sendError(request, 'not-supported');
+    else if (fault === undefined) serve(request);
+    else this.#strike(request, fault.replace(/\*$/, ''));
+  }
+
+  #strike(request: FakeRequest, fault: string): void {
+    const { session } = request;
+    const [name, code = name] = fault.split(':');
+    switch (name) {
+      case 'silence':
+        return;
+      case 'serve':
+        serve(request);
+        return;
+      case 'mismatch':
+        session.sendBody(
+          request,
+          encodeCasReply({ stamp: { counter: 1, node: 1 }, applied: false, actual: undefined }),
+        );
+        return;
+      case 'drop':
+        session.connection.destroy();
+        return;
+      case 'cut-reply':
+        session.sendBody(request, new Uint8Array(3));
+        return;
+      case 'stray-reply':
+        session.sendStamp({ ...request, correlation: request.correlation ^ 0x4000 }, true);
+        return;
+      case 'other-opcode':
+        session.sendStamp({ ...request, opcode: Opcode.contains }, true);
+        return;
+      case 'goodbye-and-close':
+        session.sendGoodbye('shutting-down');
+        session.connection.end();
+        return;
+      case 'goodbye-and-serve':
+        session.sendGoodbye('shutting-down');
+        serve(request);
+        return;
+      case 'item':
+        session.sendBatch(request, () => ({ kind: 'error', error: refusalOf(code) }));
+        return;
+      case 'late':
+        this.#late = (): void => this.#strike(request, code);
+        return;
+      default: {
+        const refusal = refusalOf(code);
+        session.sendError(request, refusal.code, { outcome: refusal.outcome });
+      }
+    }
+  }
+
+  #nameOf(request: FakeRequest): string {
+    const { owners, replicas } = this.#cluster.topology();
+    const first = this.#partition(request) * replicas;
+    let name = 'abc'[owners.subarray(first, first + replicas).indexOf(request.server.number)];
+    const { id, isRepeated } = serialOf(request);
+    if (id !== undefined) {
+      const text = JSON.stringify(id);
+      if (!this.#ids.includes(text)) this.#ids.push(text);
+      name += `#${this.#ids.indexOf(text) + 1}${isRepeated ? '+' : ''}`;
+    }
+    this.#firstOpcode ??= request.opcode;
+    if (request.opcode === this.#firstOpcode) return name;
+    return `${name}:${Object.entries(Opcode).find(([, number]) => number === request.opcode)?.[0]}`;
+  }
+
+  /** The partition whose owners a client is to ask. */
+  #partition({ opcode, body }: FakeRequest): number {
+    const { hashSeed, partitions } = this.#cluster;
+    const key = new TextEncoder().encode(this.#case.key);
+    const view = new DataView(key.buffer);
+    if (opcode === Opcode.scan) return 0;
+    if (opcode === Opcode.watch) return keyHash(key, view, 0, key.length, 0) % partitions;
+    const resolvesAdd = opcode === Opcode.resolve && (body[1] & RequestOption.counter) !== 0;
+    const hash = opcode === Opcode.counterAdd || opcode === Opcode.counterGet || resolvesAdd ? counterHash : keyHash;
+    return partitionOfHash(hash(key, view, 0, key.length, hashSeed), partitions);
+  }
+}
+
+function refusalOf(fault: string): MemDbError {
+  const code = fault.replace(/!$/, '') as ErrorCodeName;
+  if (!(code in ErrorCode)) throw new Error(`there is no fault ${fault}`);
+  const isUnknown = (errorDefaults(code).outcome === 'unknown') !== fault.endsWith('!');
+  return new MemDbError(code, 'Refused.', { outcome: isUnknown ? 'unknown' : 'not-applied' });
+}
+
+function serialOf({ opcode, body }: FakeRequest): { id: OperationId | undefined; isRepeated: boolean } {
+  if (opcode === Opcode.scan || body[0] !== Consistency.serial) return { id: undefined, isRepeated: false };
+  const view = new DataView(body.buffer);
+  if (opcode === Opcode.counterAdd) return decodeSerialAdd(body, view, 0, body.length);
+  return decodeSerialRequest(body, view, 0, body.length, opcode === Opcode.cas, opcode !== Opcode.resolve);
+}

@@ -1,0 +1,530 @@
+import { existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Client, connect } from '@memdb/client';
+import test, { type ExecutionContext } from 'ava';
+import { type Browser, chromium, type Page } from 'playwright-core';
+import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
+import { RELEASE } from '../../../src/model/release.js';
+import { startDev, stopDev } from './dev-process.js';
+import { isAlive, startMemDb, temporaryDirectory } from './memdb-process.js';
+import { startPathProxy } from './path-proxy.js';
+
+/** Where Debian has it. */
+const executablePath = '/usr/bin/chromium';
+/** Waiting for the machine, not for the page. */
+const SLOW_MS = 60_000;
+/** Set it to a directory to keep what the test sees: `MEMDB_SCREENSHOTS=DIRECTORY npx ava dist/test/system/e2e/dashboard.test.js`. */
+const screenshots = process.env.MEMDB_SCREENSHOTS;
+
+const ENTRIES_MAX = 10_000;
+
+const themes = ['light', 'dark'] as const;
+const widths = [1440, 400] as const;
+
+test.serial(
+  'a person logs in, kills a node behind a confirmation that names it, and watches it come back',
+  async (t) => {
+    const browser = await openBrowser(t);
+    if (browser === undefined) return;
+    const directory = temporaryDirectory(t);
+    const dev = await startDev(t, directory);
+    const { manager, adminUrl, nodes } = dev.cluster();
+    // Behind a proxy, under a path: whatever works there works without one.
+    const url = await startPathProxy(t, '/ops/memdb/', manager?.url ?? '');
+    const page = await openPage(browser);
+    const problems: string[] = [];
+    page.on('pageerror', ({ message }) => problems.push(message));
+    const foreign: string[] = [];
+    page.on('request', (request) => {
+      if (!request.url().startsWith(url) && !request.url().startsWith('data:')) foreign.push(request.url());
+    });
+    await page.goto(url);
+    await page.getByLabel('Admin key').fill('wrong');
+    await page.getByRole('button', { name: 'Log in' }).click();
+    await page.getByRole('alert').waitFor();
+    await page.getByLabel('Admin key').fill(adminUrl);
+    // By keyboard alone.
+    await page.keyboard.press('Enter');
+    for (const number of [1, 2, 3]) await row(page, number, 'up').waitFor();
+    await health(page, 'Healthy').waitFor();
+    await row(page, 1, 'up').getByText(RELEASE).waitFor();
+    await page.getByText(`format ${FORMAT_HIGHEST}`).waitFor();
+
+    await keepsExpiry(t, page);
+    await storeAndExplain(page);
+    await compareAndCount(page);
+    await goesBack(t, browser, page, adminUrl);
+    await followsKey(t, page, await dev.connect());
+    const victim = nodes.find(({ number }) => number === 3);
+    await page.getByRole('button', { name: 'Kill node 3' }).click();
+    const dialog = page.getByRole('dialog', { name: 'Kill node 3?' });
+    await dialog.getByText(victim?.address ?? '', { exact: false }).waitFor();
+    await page.keyboard.press('Escape');
+    await dialog.waitFor({ state: 'hidden' });
+    t.true(isAlive(victim?.pid ?? 0), 'Escape kills nobody');
+    await page.getByRole('button', { name: 'Kill node 3' }).click();
+    await dialog.getByRole('button', { name: 'Kill node 3' }).click();
+    await row(page, 3, 'dead').waitFor();
+    await health(page, 'Degraded').waitFor();
+    t.false(isAlive(victim?.pid ?? 0));
+    await row(page, 1, 'up').waitFor();
+
+    const place = nodes.findIndex(({ number }) => number === 3) + 1;
+    const node = startMemDb(t, ['dev', 'start', String(place)], { directory });
+    await node.printed(/serves again/);
+    await row(page, 3, 'up').waitFor();
+    await health(page, 'Healthy').waitFor();
+    t.deepEqual(problems, []);
+    t.deepEqual(foreign, [], 'nothing comes from outside');
+    await letsLeave(page, 3);
+    await node.ended;
+    t.deepEqual(problems, []);
+    t.is(await stopDev(dev), 0);
+  },
+);
+
+test.serial('every view fits at a desk and on a phone, and the ring shows zones and what moves', async (t) => {
+  const browser = await openBrowser(t);
+  if (browser === undefined) return;
+  const environment = { MEMDB_STORAGE_MAX_ENTRIES: String(ENTRIES_MAX) };
+  const dev = await startDev(t, temporaryDirectory(t), { environment });
+  const { manager, adminUrl, clientUrl } = dev.cluster();
+  const url = `${manager?.url}/`;
+  const db = await connect(clientUrl);
+  await db.set('user:1', 'Ada');
+  await db.close();
+  const rest = screenshots === undefined ? async () => {} : await busy(clientUrl);
+  await fitsEverywhere(t.log, browser, url, adminUrl, (overflow) => t.true(overflow <= 0));
+  await rest();
+  await showsZones(t, browser, url, adminUrl);
+  await showsLimit(t, browser, url, adminUrl, await dev.connect());
+  t.is(await stopDev(dev), 0);
+});
+
+test.serial(
+  'all of it works by keyboard: the order is that of the page, what has the focus shows it, dialogs keep it',
+  async (t) => {
+    const browser = await openBrowser(t);
+    if (browser === undefined) return;
+    const directory = temporaryDirectory(t);
+    const dev = await startDev(t, directory);
+    const { manager, adminUrl, nodes } = dev.cluster();
+    const page = await openPage(browser);
+    await page.goto(manager?.url ?? '');
+    const focused = (): Promise<Focused> => page.evaluate(DESCRIBE_FOCUS);
+    const tabTo = async (name: string): Promise<string[]> => {
+      const passed: string[] = [];
+      for (let tabs = 0; tabs < TABS_MAX; tabs++) {
+        await page.keyboard.press('Tab');
+        const now = await focused();
+        if (now.name !== '') t.true(now.isShown, `${now.name} shows that it has the focus`);
+        passed.push(now.name);
+        if (now.name === name) return passed;
+      }
+      throw new Error(`Tab never came to ${name}, but to ${passed.join(', ')}`);
+    };
+
+    await page.getByLabel('Admin key').waitFor();
+    t.deepEqual(await tabTo('Admin key'), ['Admin key']);
+    await page.keyboard.type(adminUrl);
+    t.deepEqual(await tabTo('Log in'), ['Log in']);
+    await page.keyboard.press('Enter');
+    for (const number of [1, 2, 3]) await row(page, number, 'up').waitFor();
+
+    const passed = await tabTo('Explain');
+    const actions = [1, 2, 3].flatMap((number) => ['Leave', 'Stop', 'Kill'].map((verb) => `${verb} node ${number}`));
+    const wanted = ['Use the dark theme', 'Log out', ...actions, 'Operation', 'Keys', 'Counters', 'Key', 'Explain'];
+    t.deepEqual(
+      passed.filter((name) => wanted.includes(name)),
+      wanted,
+    );
+
+    // A dialog keeps the focus, Escape and Cancel give it back to where it was.
+    for (const leave of ['Escape', 'Cancel'] as const) {
+      await page.getByRole('button', { name: 'Kill node 2' }).focus();
+      await page.keyboard.press('Enter');
+      const dialog = page.getByRole('dialog', { name: 'Kill node 2?' });
+      await dialog.waitFor();
+      t.is((await focused()).name, 'Cancel', 'what does nothing comes first');
+      for (let tabs = 0; tabs < 8; tabs++) {
+        await page.keyboard.press(tabs % 3 === 2 ? 'Shift+Tab' : 'Tab');
+        const { name, isInDialog } = await focused();
+        t.true(isInDialog || name === '', `${name} is behind the dialog`);
+      }
+      if (leave === 'Escape') await page.keyboard.press('Escape');
+      else {
+        await tabTo('Cancel');
+        await page.keyboard.press('Enter');
+      }
+      await dialog.waitFor({ state: 'hidden' });
+      t.is((await focused()).name, 'Kill node 2', leave);
+    }
+    t.true(nodes.every(({ pid }) => isAlive(pid ?? 0)));
+
+    await tabTo('Key');
+    await page.keyboard.type('user:1');
+    await page.keyboard.press('Enter');
+    await page.getByText('No replica that answered has ever held this key.').waitFor();
+    await tabTo('No value');
+    await page.keyboard.type('Ada');
+    await tabTo('Store');
+    await page.keyboard.press('Enter');
+    await page.getByText('Value, 3 bytes').waitFor();
+    await page.getByLabel('Key', { exact: true }).focus();
+    await tabTo('Delete');
+    await page.keyboard.press('Enter');
+    await page.getByRole('dialog', { name: 'Delete user:1?' }).waitFor();
+    await tabTo('Delete');
+    await page.keyboard.press('Enter');
+    await page.getByText('No value').waitFor();
+    await page.getByLabel('Key', { exact: true }).focus();
+    await page.keyboard.press('Shift+Tab');
+    t.is((await focused()).name, 'Counters');
+    await page.keyboard.press('Space');
+    await tabTo('Counter');
+    await page.keyboard.type('hits');
+    await page.keyboard.press('Enter');
+    await page.locator('output', { hasText: /^0$/ }).waitFor();
+    await tabTo('Exactly once');
+    await page.keyboard.press('Space');
+    await tabTo('Add');
+    await page.keyboard.press('Enter');
+    await page.getByText('The register held 1 right after it.').waitFor();
+
+    await page.getByRole('link', { name: 'MemDB' }).click();
+    await health(page, 'Healthy').waitFor();
+    for (const { pid } of nodes) process.kill(pid ?? 0, 'SIGKILL');
+    await health(page, 'Critical').waitFor();
+    for (const number of [1, 2, 3]) await row(page, number, 'unreachable').waitFor();
+    const tiles = await page.locator('.tile').allTextContents();
+    t.deepEqual(
+      tiles.map((text) => text.replace(/epoch.*/, '')),
+      [
+        'Partitions with all copies0 / 256256 without a quorum',
+        'Nodes up0 / 3',
+        ...['Operations / s', 'Failed / s', 'Keys', 'Memory', 'Headroom', 'Conflicts'].map(
+          (label) => `${label}–no node answers`,
+        ),
+      ],
+      'nothing is said about what nobody tells',
+    );
+    t.regex(await page.title(), /^Critical: /);
+    await stopDev(dev);
+  },
+);
+
+/** A browser that closes with the test; undefined, and said so, where there is none. */
+async function openBrowser(t: ExecutionContext): Promise<Browser | undefined> {
+  if (existsSync(executablePath)) {
+    const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
+    t.teardown(() => browser.close());
+    return browser;
+  }
+  t.log(`skipped: ${executablePath} is not installed`);
+  t.pass();
+  return undefined;
+}
+
+async function openPage(browser: Browser): Promise<Page> {
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  page.setDefaultTimeout(SLOW_MS);
+  return page;
+}
+
+/** The row of a node in a state. */
+function row(page: Page, number: number, state: string): ReturnType<Page['locator']> {
+  return page.locator(`tr[data-node="${number}"][data-state="${state}"]`);
+}
+
+/** The dialog says what it costs before anything moves; the node hands over and is gone, and the feed says so. */
+async function letsLeave(page: Page, number: number): Promise<void> {
+  await page.getByRole('button', { name: `Leave node ${number}` }).click();
+  const dialog = page.getByRole('dialog', { name: `Let node ${number} leave?` });
+  await dialog.getByText('Nothing has to move').waitFor();
+  await dialog.getByText('Each key has 2 copies then, fewer than the 3 wanted.').waitFor();
+  await dialog.getByRole('button', { name: `Let node ${number} leave` }).click();
+  await page.getByText(`node ${number} has left.`).waitFor();
+  await page.locator(`tr[data-node="${number}"]`).waitFor({ state: 'detached' });
+}
+
+/** What the header says, on every view. */
+function health(page: Page, text: string): ReturnType<Page['locator']> {
+  return page.getByRole('banner').getByText(text, { exact: true });
+}
+
+/** Each key, counter and node that was looked at has an address: Back finds them again, and so does another browser. */
+async function goesBack(t: ExecutionContext, browser: Browser, page: Page, adminUrl: string): Promise<void> {
+  t.true(page.url().endsWith('/#/counters/hits'));
+  await page.goBack();
+  await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
+  await page.goBack();
+  await page.getByText('Value, 3 bytes').waitFor();
+  const address = page.url();
+  t.true(address.endsWith('/#/keys/user%3A1'));
+  await page.getByRole('link', { name: 'node 2' }).click();
+  await page.getByRole('heading', { name: 'Node 2' }).waitFor();
+  const facts = await page.locator('.facts').textContent();
+  for (const fact of ['Address127.0.0.1:', 'Version', 'Share of all copies33.3 %']) t.true(facts?.includes(fact), fact);
+  await page.goBack();
+  await page.getByText('Value, 3 bytes').waitFor();
+  await page.goBack();
+  await page.getByText('Value, 6 bytes').waitFor();
+  await page.goBack();
+  await row(page, 1, 'up').waitFor();
+
+  const other = await openPage(browser);
+  await other.goto(address);
+  await other.getByLabel('Admin key').fill(adminUrl);
+  await other.keyboard.press('Enter');
+  await other.getByText('Value, 3 bytes').waitFor();
+  t.is(await other.locator('#value').inputValue(), 'Ada');
+  await other.getByRole('link', { name: 'MemDB' }).click();
+  await row(other, 1, 'up').waitFor();
+  await other.close();
+}
+
+/** What others write is shown without a click, and does not take the place of what is being typed. */
+async function followsKey(t: ExecutionContext, page: Page, db: Client): Promise<void> {
+  await page.getByLabel('Key', { exact: true }).fill('live');
+  await page.keyboard.press('Enter');
+  await page.getByText('No value').waitFor();
+  for (const value of ['one', 'seven']) {
+    await db.set('live', value);
+    await page.getByText(`Value, ${value.length} bytes`).waitFor();
+  }
+  await db.delete('live');
+  await page.getByText('No value').waitFor();
+  await page.locator('#value').fill('typed');
+  await db.set('live', 'by another');
+  await page.getByText('The key has changed since you began to edit it.').waitFor();
+  t.is(await page.locator('#value').inputValue(), 'typed');
+  await page.getByRole('link', { name: 'MemDB' }).click();
+}
+
+/** A value that expires says when, and keeps its time when it is edited, unless told otherwise. */
+async function keepsExpiry(t: ExecutionContext, page: Page): Promise<void> {
+  const store = page.getByRole('button', { name: 'Store', exact: true });
+  const kept = page.locator('#expiry option[value="keep"]');
+  await page.getByLabel('Key', { exact: true }).fill('session:9');
+  await page.keyboard.press('Enter');
+  await page.locator('#value').fill('first');
+  await page.getByLabel('Expires').selectOption('in an hour');
+  await store.click();
+  await kept.waitFor({ state: 'attached' });
+  await page.locator('#value').fill('second');
+  await store.click();
+  await page.getByText('Value, 6 bytes').waitFor();
+  t.regex((await kept.textContent()) ?? '', /, in (1 h 0|5\d) min$/);
+  await page.getByRole('button', { name: 'Store if unchanged' }).click();
+  await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
+  t.regex((await kept.textContent()) ?? '', /, in (1 h 0|5\d) min$/);
+}
+
+async function storeAndExplain(page: Page): Promise<void> {
+  await page.getByLabel('Key', { exact: true }).fill('user:1');
+  await page.keyboard.press('Enter');
+  await page.getByText('No replica that answered has ever held this key.').waitFor();
+  await page.locator('#value').fill('Ada');
+  await page.getByRole('button', { name: 'Store', exact: true }).click();
+  await page.getByText('every replica that answered (3) holds it', { exact: false }).waitFor();
+  await page.getByText('Value, 3 bytes').waitFor();
+}
+
+/** What rounds of consensus decide, and that a comparison with what was changed meanwhile fails. */
+async function compareAndCount(page: Page): Promise<void> {
+  await page.getByLabel('Key', { exact: true }).fill('lock');
+  await page.keyboard.press('Enter');
+  await page.getByText('No value').waitFor();
+  await page.locator('#value').fill('mine');
+  await page.getByRole('button', { name: 'Store if unchanged' }).click();
+  await page.getByText('a majority, so every later round starts from it', { exact: false }).waitFor();
+  await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
+  await page.getByRole('button', { name: 'Counters' }).click();
+  await page.getByLabel('Counter', { exact: true }).fill('hits');
+  await page.keyboard.press('Enter');
+  await page.locator('output', { hasText: /^0$/ }).waitFor();
+  await page.getByLabel('Amount').fill('5');
+  await page.getByRole('button', { name: 'Add', exact: true }).click();
+  await page.locator('output', { hasText: /^5$/ }).waitFor();
+  await page.getByRole('button', { name: 'Subtract' }).click();
+  await page.locator('output', { hasText: /^0$/ }).waitFor();
+}
+
+/**
+ * As if there were six nodes in three zones: colours go by zone, and the legend says which zone and node each is. Then as if
+ * one of them died while another takes over from it: both are marked, and the change shows how far it is.
+ */
+async function showsZones(t: ExecutionContext, browser: Browser, url: string, adminUrl: string): Promise<void> {
+  const page = await openPage(browser);
+  let isChanging = false;
+  const counts = { partitionsMoving: 256, copies: 8, copiesDone: 3, bytesTaken: 1 };
+  const pending = { begunInEpoch: 2, isPaused: false, changes: ['node 6 leaves'], ...counts };
+  const doubled = <Node extends { number: number }>(nodes: readonly Node[]): Node[] =>
+    nodes.flatMap((node) => {
+      const zoned = { ...node, zone: `zone-${'abc'[node.number - 1]}` };
+      return [zoned, { ...zoned, number: node.number + 3 }];
+    });
+  await page.route('**/api/v1/ring', async (route) => {
+    const ring = await (await route.fetch()).json();
+    const owners = ring.owners.map((list: number[], at: number) =>
+      list.map((owner, place) => owner + 3 * ((at + place) % 2)),
+    );
+    const nextOwners = isChanging ? owners.map(([first = 0, ...rest]: number[]) => [(first % 6) + 1, ...rest]) : null;
+    await route.fulfill({ json: { ...ring, owners, nextOwners, nodes: doubled(ring.nodes) } });
+  });
+  await page.routeWebSocket('**/live*', (socket) => {
+    socket.connectToServer().onMessage((text) => {
+      const message = JSON.parse(String(text));
+      if (message.type === 'state') {
+        message.nodes = doubled(message.nodes);
+        if (isChanging) {
+          message.nodes[5].state = 'dead';
+          Object.assign(message.cluster, { epoch: message.cluster.epoch + 1, pending });
+        }
+      }
+      socket.send(JSON.stringify(message));
+    });
+  });
+  await page.goto(url);
+  await page.getByLabel('Admin key').fill(adminUrl);
+  await page.keyboard.press('Enter');
+  await row(page, 6, 'up').waitFor();
+  await page.locator('.legend-zone').first().waitFor();
+  t.deepEqual(await page.locator('.legend-zone strong').allTextContents(), ['zone-a', 'zone-b', 'zone-c']);
+  const legend = await page.locator('.legend-zone .legend').allTextContents();
+  for (const [at, text] of legend.entries()) t.regex(text, new RegExp(`node ${at + 1}.*node ${at + 4}`));
+  const colors = (selector: string): Promise<string[]> =>
+    page.evaluate(
+      `[...document.querySelectorAll('${selector}')].map((patch) => getComputedStyle(patch).backgroundColor)`,
+    );
+  t.is(new Set(await colors('.legend-zone .legend .swatch')).size, 6);
+  t.is(new Set(await colors('.legend-zone > .legend-line .swatch')).size, 3);
+  if (screenshots !== undefined) {
+    const path = join(screenshots, 'zones.png');
+    await page.locator('.ring-card').screenshot({ path });
+    t.log(`kept ${path}`);
+  }
+  t.is(await page.locator('.mark').count(), 0);
+  isChanging = true;
+  await page.locator('.mark.warning').first().waitFor();
+  await page.locator('.mark.critical').first().waitFor();
+  await page.getByText('node 6 leaves: 256 partitions get another owner').waitFor();
+  await page.getByText('3 of 8 copies are complete').waitFor();
+  const progress = page.getByRole('progressbar', { name: 'Copies complete' });
+  t.deepEqual([await progress.getAttribute('value'), await progress.getAttribute('max')], ['3', '8']);
+  for (const name of ['Pause', 'Abort']) await page.getByRole('button', { name }).waitFor();
+  if (screenshots !== undefined) await page.screenshot({ path: join(screenshots, 'changing.png') });
+  await page.close();
+}
+
+/** Makes the cluster worth a look: some load, and a write that loses to another. Returns what ends it. */
+async function busy(url: string): Promise<() => Promise<void>> {
+  const [first, second] = [await connect(url), await connect(url)];
+  for (const key of ['cart:42', 'user:7', 'user:1']) {
+    await first.set(key, key === 'user:1' ? 'Bob' : 'first');
+    await second.set(key, key === 'user:1' ? 'Ada' : 'second');
+  }
+  let isOver = false;
+  const load = async (): Promise<void> => {
+    for (let at = 0; !isOver; at++) {
+      const keys = Array.from({ length: 8 }, (_, index) => `load:${(at * 8 + index) % 5000}`);
+      await Promise.all(keys.map((key) => (at % 4 === 0 ? first.set(key, 'x'.repeat(200)) : first.get(key))));
+      if (at % 8 === 0) await first.counter('visits').add(1n);
+    }
+  };
+  const loading = load();
+  return async () => {
+    isOver = true;
+    await loading;
+    await Promise.all([first.close(), second.close()]);
+  };
+}
+
+/** A full cluster is not healthy: the page names the limit, the remedy and the failures, at every width. */
+async function showsLimit(
+  t: ExecutionContext,
+  browser: Browser,
+  url: string,
+  adminUrl: string,
+  db: Client,
+): Promise<void> {
+  const page = await openPage(browser);
+  await page.goto(url);
+  await page.getByLabel('Admin key').fill(adminUrl);
+  await page.keyboard.press('Enter');
+  const tile = (label: string) => page.locator('.tile', { hasText: label });
+  await tile('Headroom').waitFor();
+  for (let batch = 0; batch <= ENTRIES_MAX / 1000; batch++) {
+    const pairs = Array.from({ length: 1000 }, (_, at) => [`full:${batch}:${at}`, 'v'] as const);
+    const results = await db.setMany(pairs, { timeoutMs: 3000 });
+    if (results.some(({ error }) => error?.code === 'memory-full')) break;
+  }
+  await tile('Failed / s').getByText('memory-full').waitFor();
+  await health(page, 'Critical').waitFor();
+  await tile('Headroom').getByText('none').waitFor();
+  t.regex((await page.locator('.notice.critical').textContent()) ?? '', /max_entries \(10000\) is reached.* raise it/);
+  for (const width of [1200, 760, 400]) {
+    await page.setViewportSize({ width, height: 900 });
+    await page.waitForFunction('document.documentElement.scrollWidth <= innerWidth');
+  }
+}
+
+/** A name, the fragment of the address, and what is there once it is whole. */
+const VIEWS = [
+  ['key', '#/keys/user%3A1', 'Value, 3 bytes'],
+  ['node', '#/nodes/3', 'Share of all copies'],
+  ['dashboard', '#/', 'Partitions with all copies'],
+] as const;
+
+/** At a desk and on a phone, light and dark: nothing sticks out. */
+async function fitsEverywhere(
+  log: (text: string) => void,
+  browser: Browser,
+  url: string,
+  adminUrl: string,
+  check: (overflow: number) => void,
+): Promise<void> {
+  if (screenshots !== undefined) mkdirSync(screenshots, { recursive: true });
+  for (const colorScheme of themes) {
+    for (const width of widths) {
+      const page = await browser.newPage({ viewport: { width, height: 900 }, colorScheme });
+      page.setDefaultTimeout(SLOW_MS);
+      await page.goto(url);
+      await page.getByLabel('Admin key').fill(adminUrl);
+      await page.keyboard.press('Enter');
+      await row(page, 3, 'up').waitFor();
+      for (const [name, fragment, shown] of VIEWS) {
+        await page.goto(`${url}${fragment}`);
+        await page.getByText(shown, { exact: true }).first().waitFor();
+        check(await page.evaluate('document.documentElement.scrollWidth - innerWidth'));
+        if (screenshots === undefined) continue;
+        const path = join(screenshots, `${name}-${colorScheme}-${width}.png`);
+        await page.evaluate('scrollTo(0, 0)');
+        await page.screenshot({ path, fullPage: true });
+        log(`kept ${path}`);
+      }
+      await page.close();
+    }
+  }
+}
+
+interface Focused {
+  /** As a screen reader says it; empty for the page itself. */
+  readonly name: string;
+  readonly isInDialog: boolean;
+  /** Whether a ring is drawn around it. */
+  readonly isShown: boolean;
+}
+
+/** More than there are on the page. */
+const TABS_MAX = 60;
+
+const DESCRIBE_FOCUS = `(() => {
+  const element = document.activeElement;
+  if (element === null || element === document.body) return { name: '', isInDialog: false, isShown: false };
+  const label = element.labels?.[0]?.textContent ?? element.textContent ?? '';
+  const name = (element.getAttribute('aria-label') ?? label).trim();
+  const { outlineStyle, outlineWidth } = getComputedStyle(element);
+  const isShown = outlineStyle !== 'none' && parseFloat(outlineWidth) > 0;
+  return { name, isInDialog: element.closest('dialog') !== null, isShown };
+})()`;

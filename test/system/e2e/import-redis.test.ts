@@ -1,0 +1,218 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, cpSync, createReadStream, readdirSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer, type Server } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { createSecureContext, createServer as createTlsServer } from 'node:tls';
+import test, { type ExecutionContext } from 'ava';
+import { Redis } from 'ioredis';
+import type { Imported } from '../../../src/cli/exchange/entry.js';
+import { readFile } from '../../../src/cli/exchange/read-file.js';
+import { type RedisSourceOptions, readRedis } from '../../../src/cli/exchange/redis-source.js';
+import { TlsAuthority } from '../../harness/support/tls-authority.js';
+import { freePorts } from './free-ports.js';
+import { runMemDb, temporaryDirectory } from './memdb-process.js';
+import { hasRedis, startRedis } from './redis-process.js';
+import { prepare, start } from './single-node.js';
+
+const ignore = (): void => {};
+
+function sourceAt(url: string, options: Partial<RedisSourceOptions> = {}): AsyncGenerator<Imported> {
+  const defaults = { password: undefined, timeoutMs: 60_000, nowMs: Date.now, onOtherType: ignore, onNote: ignore };
+  return readRedis({ url, pause, ...defaults, ...options });
+}
+
+async function pairsOf(source: AsyncIterable<Imported>): Promise<string[]> {
+  const pairs: string[] = [];
+  for await (const line of source) {
+    pairs.push('entry' in line && line.entry.kind === 'key' ? `${line.entry.key}=${line.entry.value}` : line.place);
+  }
+  return pairs.sort();
+}
+
+async function refusalOf(t: ExecutionContext, source: AsyncIterable<Imported>): Promise<string> {
+  return (await t.throwsAsync(pairsOf(source))).message;
+}
+
+/** Runs the command of Redis that a message advises. */
+async function follow(redis: Redis, message: string): Promise<void> {
+  const [command, ...words] = (/ACL SETUSER .*|REPLICAOF NO ONE/.exec(message)?.[0] ?? message).split(' ');
+  await redis.call(command, ...words);
+}
+
+async function listen(t: ExecutionContext, server: Server): Promise<number> {
+  t.teardown(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return (server.address() as AddressInfo).port;
+}
+
+function withRedis(title: string, run: (t: ExecutionContext, redis: Redis, port: number) => Promise<void>): void {
+  test(title, async (t) => {
+    if (!hasRedis(7)) {
+      t.log('skipped: redis-server 7 or later is not installed');
+      t.pass();
+      return;
+    }
+    const port = await freePorts(2);
+    const redis = await startRedis(t, port, ['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes']);
+    await redis.set('a', '1');
+    await run(t, redis, port);
+  });
+}
+
+test('a server that says nothing ends the import after the timeout', async (t) => {
+  const port = await listen(
+    t,
+    createServer((socket) => socket.on('error', ignore).resume()),
+  );
+  for (const scheme of ['redis', 'rediss']) {
+    t.regex(await refusalOf(t, sourceAt(`${scheme}://127.0.0.1:${port}`, { timeoutMs: 50 })), /silent for 50ms/);
+  }
+});
+
+withRedis('a server that falls silent in the middle ends the import too', async (t, redis, port) => {
+  await redis.mset(Object.fromEntries(Array.from({ length: 3000 }, (_, index) => [index, index])));
+  const source = sourceAt(`redis://127.0.0.1:${port}`, { timeoutMs: 2000 });
+  await source.next();
+  await redis.call('CLIENT', 'PAUSE', 600_000);
+  t.regex(await refusalOf(t, source), /silent for 2s/);
+});
+
+withRedis('a replica is read only while it is in sync, and the advice leads to its keys', async (t, master, port) => {
+  const replica = await startRedis(t, port + 1, ['--replicaof', '127.0.0.1', `${port}`]);
+  const url = `redis://127.0.0.1:${port + 1}`;
+  await master.set('a', '2');
+  await master.wait(1, 0);
+  t.deepEqual(await pairsOf(sourceAt(url)), ['a=2']);
+
+  await replica.call('ACL', 'SETUSER', 'reader', 'on', '>secret', '~*', '+@all', '-@dangerous');
+  const asReader = () => sourceAt(url.replace('//', '//reader:secret@'));
+  await follow(replica, await refusalOf(t, asReader()));
+  t.deepEqual(await pairsOf(asReader()), ['a=2']);
+
+  const begun = sourceAt(url);
+  await begun.next();
+  await replica.replicaof(
+    '127.0.0.1',
+    await listen(
+      t,
+      createServer((socket) => socket.destroy()),
+    ),
+  );
+  t.regex(await refusalOf(t, begun), /is a replica, and not in sync/);
+  await replica.config('SET', 'replica-serve-stale-data', 'no');
+  await follow(replica, await refusalOf(t, sourceAt(url)));
+  t.deepEqual(await pairsOf(sourceAt(url)), ['a=2']);
+});
+
+withRedis('a user without INFO can import, and one who may not read is told what it needs', async (t, redis, port) => {
+  await redis.select(1);
+  await redis.set('b', '2');
+  await redis.call('ACL', 'SETUSER', 'reader', 'on', '>secret');
+  const url = `redis://reader:secret@127.0.0.1:${port}`;
+  await follow(redis, await refusalOf(t, sourceAt(url)));
+  const notes: string[] = [];
+  t.deepEqual(await pairsOf(sourceAt(url, { onNote: (text) => notes.push(text) })), ['a=1']);
+  t.regex(notes.join(), /^only database 0 is read/);
+  t.is((await pairsOf(sourceAt(`${url}/1`))).length, 1);
+});
+
+withRedis('a server that loads its data is waited for, with a note', async (t, redis, port) => {
+  await redis.call('DEBUG', 'POPULATE', 9999, 'key', 100);
+  await redis.call(
+    'CONFIG',
+    'SET',
+    'key-load-delay',
+    20_000,
+    'loading-process-events-interval-bytes',
+    1024,
+    'rdbcompression',
+    'no',
+  );
+  const other = redis.duplicate();
+  t.teardown(() => other.disconnect());
+  await other.ping();
+  const reloaded = redis.call('DEBUG', 'RELOAD');
+  while (!(await other.info('persistence')).includes('\nloading:1'));
+  const onNote = (text: string) => {
+    t.regex(text, /^waiting until Redis has loaded/);
+    void other.config('SET', 'key-load-delay', 0);
+  };
+  t.is((await pairsOf(sourceAt(`redis://127.0.0.1:${port}`, { onNote }))).length, 10_000);
+  await reloaded;
+});
+
+withRedis('a slow reader does not move an expiry, and a far one is exact', async (t, redis, port) => {
+  await redis.set('a', '1', 'EX', 3600);
+  await redis.set('b', '1', 'EX', 3600);
+  await redis.set('far', '1', 'EXAT', 4102444800);
+  let nowMs = 0;
+  const deadlines: number[] = [];
+  for await (const line of sourceAt(`redis://127.0.0.1:${port}`, { nowMs: () => nowMs })) {
+    if ('entry' in line && line.entry.kind === 'key') deadlines.push(line.entry.expiresAtMs ?? 0);
+    nowMs += 3_600_000;
+  }
+  deadlines.sort((a, b) => a - b);
+  t.true(deadlines[1] <= 3_600_000);
+  t.is(deadlines[2], 4102444800000);
+});
+
+withRedis('the advice for a file of Redis leads to all of its keys, and leaves it alone', async (t, redis, port) => {
+  const directory = join(temporaryDirectory(t), "Ada's files");
+  const [, own] = (await redis.config('GET', 'dir')) as string[];
+  await redis.save();
+  cpSync(join(own, 'dump.rdb'), join(directory, 'my dump.rdb'));
+  const later = '*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$1\r\n2\r\n';
+  writeFileSync(join(directory, 'plain.aof'), later);
+  for (const name of ['mixed.aof', 'parts/db.aof.1.base.rdb']) cpSync(join(own, 'dump.rdb'), join(directory, name));
+  appendFileSync(join(directory, 'mixed.aof'), later);
+  writeFileSync(join(directory, 'parts/db.aof.1.incr.aof'), later);
+  const manifest = 'file db.aof.1.base.rdb seq 1 type b\nfile db.aof.1.incr.aof seq 1 type i\n';
+  writeFileSync(join(directory, 'parts/db.aof.manifest'), manifest);
+  const files = readdirSync(directory, { recursive: true });
+
+  for (const [name, ...pairs] of [
+    ['my dump.rdb', 'a=1'],
+    ['plain.aof', 'b=2'],
+    ['mixed.aof', 'a=1', 'b=2'],
+    ['parts/db.aof.1.base.rdb', 'a=1', 'b=2'],
+    ['parts/db.aof.manifest', 'a=1', 'b=2'],
+  ]) {
+    const path = join(directory, name);
+    const advice = await refusalOf(t, readFile(createReadStream(path), { path, encoding: undefined, nowMs: Date.now }));
+    const [, serve, , read] = advice.replaceAll(/(?<=--port |127\.0\.0\.1:)6390/g, `${port + 1}`).split('\n');
+    const env = { ...process.env, TMPDIR: temporaryDirectory(t) };
+    const shell = spawn('sh', ['-c', serve.replace('redis-server', 'exec redis-server')], { env, stdio: 'ignore' });
+    t.teardown(() => void shell.kill('SIGKILL'));
+    const ended = once(shell, 'exit');
+    const probe = new Redis({ port: port + 1, retryStrategy: () => 20, enableReadyCheck: false }).on('error', ignore);
+    await Promise.race([new Promise((resolve) => probe.once('connect', resolve)), ended]);
+    probe.disconnect();
+    t.deepEqual(await pairsOf(sourceAt(read.replace('  memdb import --from ', ''))), pairs, name);
+    shell.kill('SIGKILL');
+    await ended;
+  }
+  t.deepEqual(readdirSync(directory, { recursive: true }), files);
+});
+
+withRedis('a TLS endpoint is told its name, and an unknown authority comes with advice', async (t, _redis, port) => {
+  const authority = await TlsAuthority.make('authority');
+  if (authority === undefined) {
+    t.log('skipped: openssl is not installed');
+    t.pass();
+    return;
+  }
+  const context = createSecureContext(await authority.issue('redis', { subjectAltName: 'DNS:localhost' }));
+  const proxy = createTlsServer({ SNICallback: (_name, give) => give(null, context) }, (socket) => {
+    socket.on('error', ignore).pipe(connect(port, '127.0.0.1').on('error', ignore)).pipe(socket);
+  });
+  const url = `rediss://localhost:${await listen(t, proxy)}`;
+  const [variable = ''] = /\w+$/.exec(await refusalOf(t, sourceAt(url))) ?? [];
+  const node = await prepare(t);
+  await start(t, node, ['--set', 'cluster.partitions=4']);
+  writeFileSync(join(node.directory, 'ca.pem'), authority.cert);
+  const options = { directory: node.directory, environment: { MEMDB_URL: node.url, [variable]: 'ca.pem' } };
+  const { stdout, stderr } = await runMemDb(t, ['import', '--from', url], options);
+  t.is(`${stdout}`, '1 key stored\n', stderr);
+});

@@ -1,0 +1,200 @@
+# What promtool tries the alert rules with: `promtool test rules test/system/e2e/memdb-alerts.test.yml`.
+rule_files: [../../etc/prometheus/memdb-alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: two healthy clusters of different size and age, one of which evicts, set nothing off
+    interval: 1m
+    input_series:
+      - { series: 'up{job="memdb",instance="a1"}', values: "1x200" }
+      - { series: 'up{job="memdb",instance="b1"}', values: "1x200" }
+      - { series: 'up{job="memdb-manager",instance="m"}', values: "1x200" }
+      - { series: 'memdb_ready{job="memdb",instance="a1"}', values: "1x200" }
+      - { series: 'memdb_members_reachable{job="memdb",instance="a1"}', values: "3x200" }
+      - { series: 'memdb_members_reachable{job="memdb",instance="b1"}', values: "5x200" }
+      - { series: 'memdb_members_unreachable{job="memdb",instance="a1"}', values: "0x200" }
+      - { series: 'memdb_members_unreachable{job="memdb",instance="b1"}', values: "0x200" }
+      - { series: 'memdb_epoch{job="memdb",instance="a1"}', values: "1x200" }
+      - { series: 'memdb_epoch{job="memdb",instance="b1"}', values: "9x200" }
+      - { series: 'memdb_epochs_behind{job="memdb",instance="a1"}', values: "0x200" }
+      - { series: 'memdb_epochs_behind{job="memdb",instance="b1"}', values: "0x200" }
+      - { series: 'memdb_partitions_without_quorum{job="memdb",instance="a1"}', values: "0x200" }
+      - { series: 'memdb_disk_free_bytes{job="memdb",instance="a1"}', values: "50000000000x200" }
+      - { series: 'memdb_log_disk_bytes{job="memdb",instance="a1"}', values: "9000000000x200" }
+      - { series: 'memdb_record_bytes{job="memdb",instance="b1",use="live"}', values: "800x200" }
+      - { series: 'memdb_index_bytes{job="memdb",instance="b1"}', values: "90x200" }
+      - { series: 'memdb_memory_max_bytes{job="memdb",instance="b1"}', values: "1000x200" }
+      - { series: 'memdb_eviction_ceiling_bytes{job="memdb",instance="b1"}', values: "900x200" }
+      - { series: 'memdb_operations_total{job="memdb",instance="a1",operation="set",consistency="quorum"}', values: "0+6000x200" }
+      - { series: 'memdb_operations_failed_total{job="memdb",instance="a1",operation="set",code="timeout",outcome="unknown"}', values: "0+6x200" }
+      - { series: 'memdb_operations_failed_total{job="memdb",instance="a1",operation="set",code="storage-full",outcome="not-applied"}', values: "0x200" }
+      - { series: 'memdb_replication_lag_records{job="memdb",instance="a1"}', values: "100x200" }
+      - { series: 'memdb_peer_stream_live{job="memdb",instance="a1",peer="2"}', values: "1x200" }
+      - { series: 'memdb_scrub_corrupt_total{job="memdb",instance="a1",where="file"}', values: "0x200" }
+      - { series: 'memdb_authentication_failures_total{job="memdb",instance="a1"}', values: "0+6x200" }
+      - { series: 'memdb_event_loop_delay_max_seconds{job="memdb",instance="a1"}', values: "0.02x200" }
+      - { series: 'memdb_log_sync_seconds_bucket{job="memdb",instance="a1",le="0.01"}', values: "0+600x200" }
+      - { series: 'memdb_log_sync_seconds_bucket{job="memdb",instance="a1",le="+Inf"}', values: "0+600x200" }
+      - { series: 'memdb_tls_certificate_expires_seconds{job="memdb",instance="a1"}', values: "7776000x200" }
+    promql_expr_test:
+      - { expr: 'count(ALERTS)', eval_time: 3h, exp_samples: [] }
+
+  - name: two of three nodes die, and a manager; the third says what that means
+    interval: 1m
+    input_series:
+      - { series: 'up{job="memdb",instance="a1"}', values: "1x20" }
+      - { series: 'up{job="memdb",instance="a2"}', values: "1x5 0x15" }
+      - { series: 'up{job="memdb",instance="a3"}', values: "1x5 0x15" }
+      - { series: 'up{job="memdb-manager",instance="m"}', values: "1x5 0x15" }
+      - { series: 'memdb_ready{job="memdb",instance="a1"}', values: "1x20" }
+      - { series: 'memdb_ready{job="memdb",instance="a2"}', values: "1x5 stale" }
+      - { series: 'memdb_members_unreachable{job="memdb",instance="a1"}', values: "0x5 2x15" }
+      - { series: 'memdb_members_unreachable{job="memdb",instance="a2"}', values: "0x5 stale" }
+      - { series: 'memdb_partitions_without_quorum{job="memdb",instance="a1"}', values: "0x5 256x15" }
+    alert_rule_test:
+      - alertname: MemDbNodeDown
+        eval_time: 10m
+        exp_alerts:
+          - { exp_labels: { severity: critical, job: memdb, instance: a2 }, exp_annotations: { summary: a2 does not serve } }
+          - { exp_labels: { severity: critical, job: memdb, instance: a3 }, exp_annotations: { summary: a3 does not serve } }
+      - alertname: MemDbQuorumLost
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: memdb, instance: a1 }
+            exp_annotations: { summary: "a1 reaches no majority of the owners of 256 partitions: reads and writes at quorum fail there" }
+      - alertname: MemDbMemberUnreachable
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1 }
+            exp_annotations: { summary: a1 does not reach 2 members }
+      - alertname: MemDbManagerDown
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb-manager, instance: m }
+            exp_annotations: { summary: the manager m does not answer }
+
+  - name: disk and memory run full, and then writes are refused; the first refusal counts
+    interval: 1m
+    input_series:
+      - { series: 'memdb_disk_free_bytes{job="memdb",instance="a1"}', values: "50000000000x5 500000000x15" }
+      - { series: 'memdb_log_disk_bytes{job="memdb",instance="a1"}', values: "2000000000x20" }
+      - { series: 'memdb_disk_free_bytes{job="memdb",instance="a2"}', values: "10737418240x20" }
+      - { series: 'memdb_log_disk_bytes{job="memdb",instance="a2"}', values: "60000000000x20" }
+      - { series: 'memdb_record_bytes{job="memdb",instance="a1",use="live"}', values: "800x20" }
+      - { series: 'memdb_record_bytes{job="memdb",instance="a1",use="dead"}', values: "80x20" }
+      - { series: 'memdb_index_bytes{job="memdb",instance="a1"}', values: "50x20" }
+      - { series: 'memdb_memory_max_bytes{job="memdb",instance="a1"}', values: "1000x20" }
+      - { series: 'memdb_operations_failed_total{job="memdb",instance="a1",operation="set",code="storage-full",outcome="not-applied"}', values: "0x10 1x10" }
+      - { series: 'memdb_operations_failed_total{job="memdb",instance="a1",operation="set",code="memory-full",outcome="not-applied"}', values: "0x20" }
+    alert_rule_test:
+      - alertname: MemDbDiskFilling
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1 }
+            exp_annotations: { summary: the disk of a1 has 476.8MiB left }
+          - exp_labels: { severity: warning, job: memdb, instance: a2 }
+            exp_annotations: { summary: the disk of a2 has 10GiB left }
+      - alertname: MemDbMemoryFilling
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1 }
+            exp_annotations: { summary: "the data of a1 takes 85% of storage.max_memory, and nothing is evicted" }
+      - alertname: MemDbWritesRefused
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: memdb, instance: a1, code: storage-full }
+            exp_annotations: { summary: "a1 refuses writes: storage-full" }
+
+  - name: a limit comes near and is reached, without a client that is refused
+    interval: 1m
+    input_series:
+      - { series: 'memdb_limit_state{job="memdb",instance="a1",limit="max_entries"}', values: "1x10 2x10" }
+      - { series: 'memdb_limit_used_ratio{job="memdb",instance="a1",limit="max_entries"}', values: "0.9x10 1x10" }
+      - { series: 'memdb_limit_state{job="memdb",instance="cache",limit="max_entries"}', values: "0x20" }
+      - { series: 'memdb_limit_used_ratio{job="memdb",instance="cache",limit="max_entries"}', values: "1x20" }
+    alert_rule_test:
+      - alertname: MemDbLimitNear
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1, limit: max_entries }
+            exp_annotations: { summary: a1 uses 90% of its limit max_entries }
+      - alertname: MemDbLimitReached
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: memdb, instance: a1, limit: max_entries }
+            exp_annotations: { summary: "a1 has reached its limit max_entries: memdb status says what to do" }
+
+  - name: a node that falls behind, fails, is slow, damaged or tried
+    interval: 1m
+    input_series:
+      - { series: 'memdb_epochs_behind{job="memdb",cluster="a",instance="a1"}', values: "1x100" }
+      - { series: 'memdb_replication_lag_records{job="memdb",cluster="a",instance="a1"}', values: "200000x100" }
+      - { series: 'memdb_operations_total{job="memdb",cluster="a",instance="a1",operation="set",consistency="quorum"}', values: "0+600x100" }
+      - { series: 'memdb_operations_total{job="memdb",cluster="a",instance="a1",operation="get",consistency="one"}', values: "0+600x100" }
+      - { series: 'memdb_operations_failed_total{job="memdb",cluster="a",instance="a1",operation="set",code="timeout",outcome="unknown"}', values: "0+60x100" }
+      - { series: 'memdb_peer_stream_live{job="memdb",cluster="a",instance="a1",peer="2"}', values: "0x100" }
+      - { series: 'memdb_log_sync_seconds_bucket{job="memdb",cluster="a",instance="a1",le="0.1"}', values: "0+600x100" }
+      - { series: 'memdb_log_sync_seconds_bucket{job="memdb",cluster="a",instance="a1",le="1"}', values: "0+660x100" }
+      - { series: 'memdb_log_sync_seconds_bucket{job="memdb",cluster="a",instance="a1",le="+Inf"}', values: "0+660x100" }
+      - { series: 'memdb_event_loop_delay_max_seconds{job="memdb",cluster="a",instance="a1"}', values: "0.75x100" }
+      - { series: 'memdb_scrub_corrupt_total{job="memdb",cluster="a",instance="a1",where="file"}', values: "3x100" }
+      - { series: 'memdb_authentication_failures_total{job="memdb",cluster="a",instance="a1"}', values: "0+600x100" }
+      - { series: 'memdb_tls_certificate_expires_seconds{job="memdb",cluster="a",instance="a1"}', values: "864000x100" }
+    alert_rule_test:
+      - alertname: MemDbEpochsDiffer
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
+            exp_annotations: { summary: a1 is 1 epochs behind other nodes }
+      - alertname: MemDbReplicationLag
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
+            exp_annotations: { summary: a1 is 200000 records ahead of its slowest peer }
+      - alertname: MemDbOperationsFail
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
+            exp_annotations: { summary: more than one request in a hundred fails at a1 }
+      - alertname: MemDbPeerLeftBehind
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1, peer: "2" }
+            exp_annotations: { summary: node 2 does not get what a1 writes }
+      - alertname: MemDbSlowSync
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
+            exp_annotations: { summary: one sync in a hundred takes more than 100 ms on a1 }
+      - alertname: MemDbEventLoopBusy
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
+            exp_annotations: { summary: a1 keeps events waiting for 0.75 s }
+      - alertname: MemDbDamagedFiles
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
+            exp_annotations: { summary: "a1 found 3 damaged files and replaced them: look at its disk" }
+      - alertname: MemDbAuthenticationFailures
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
+            exp_annotations: { summary: somebody tries keys at a1 }
+      - alertname: MemDbCertificateExpires
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
+            exp_annotations: { summary: the certificate of a1 expires in 10d 0h 0m 0s }
+
+  - name: purges are blocked, and memory lasts ten minutes on one node and a week on another
+    interval: 1m
+    input_series:
+      - { series: 'memdb_purge_blocked_full_in_seconds{job="memdb",instance="a1"}', values: "600x10" }
+      - { series: 'memdb_purge_blocked_full_in_seconds{job="memdb",instance="a2"}', values: "604800x10" }
+      - { series: 'memdb_purge_blocked_full_in_seconds{job="memdb",instance="b1"}', values: "-1x10" }
+    alert_rule_test:
+      - alertname: MemDbPurgeBlocked
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1 }
+            exp_annotations: { summary: "a1 cannot purge deleted keys, and its memory is full in 10m 0s: bring back or remove the member that is away" }

@@ -1,0 +1,75 @@
+import type { Client } from '@memdb/client';
+import test from 'ava';
+import { seededRandom } from '../../harness/support/seed.js';
+import { ChangeWatch } from './change-watch.js';
+import { hold } from './events.js';
+import { cyclesOf } from './fault-cycles.js';
+import { Ledger } from './ledger.js';
+import { Load } from './load.js';
+import { agreement, readBack } from './read-back.js';
+import { RealCluster } from './real-cluster.js';
+
+const random = seededRandom('grow');
+const FOUNDERS = 3;
+/** There from the beginning, so that a change has something to move. */
+const KEYS = 4000;
+const VALUE_BYTES = 1000;
+/** At this rate a change of that lasts about a second: long enough to die in. */
+const TRANSFER_RATE = '2MiB';
+const MEASURED_MS = 2000;
+
+/** Keys that are written once, many at a time. */
+async function fill(client: Client, ledger: Ledger): Promise<void> {
+  const writes = Array.from({ length: KEYS }, (_, index) => ledger.beginSet(`filled ${index}`, VALUE_BYTES));
+  const results = await client.setMany(writes.map(({ key, value = '' }) => [key, value]));
+  for (const [index, write] of writes.entries()) {
+    const error = results[index]?.error;
+    if (error === undefined) ledger.acknowledged(write);
+    else ledger.failed(write, error);
+  }
+}
+
+test('a cluster grows and shrinks under load, a node killed during each change, and loses nothing', async (t) => {
+  const most = FOUNDERS + cyclesOf(1);
+  const cluster = await RealCluster.start(t, { nodes: most, founders: FOUNDERS });
+  const client = await cluster.connect();
+  const admin = await cluster.connect({ role: 'admin', timeoutMs: 5000 });
+  await admin.admin.change({ kind: 'set', name: 'transfer.rate', value: TRANSFER_RATE });
+  const ledger = new Ledger();
+  await fill(client, ledger);
+  const load = new Load(t, client, ledger);
+  await load.more('acknowledged', 500);
+  const figures = [`p99 ${(await load.p99While(() => hold(MEASURED_MS))).toFixed(0)} ms at rest`];
+
+  /** A change that is under way: one of its nodes dies, whichever, and comes back. */
+  const change = async (what: string, running: number, members: number): Promise<void> => {
+    const begunMs = Date.now();
+    const watch = await ChangeWatch.begun(admin);
+    const struck = random.below(running);
+    const victim = cluster.node(struck);
+    const p99 = await load.p99While(async () => {
+      await victim.kill();
+      victim.launch();
+      await watch.done(members);
+    });
+    const seconds = ((Date.now() - begunMs) / 1000).toFixed(1);
+    figures.push(`${what}, ${struck + 1} killed: ${seconds} s, ${watch.summary}, p99 ${p99.toFixed(0)} ms`);
+    await load.more('acknowledged', 200);
+  };
+
+  for (let members = FOUNDERS; members < most; members++) {
+    cluster.node(members).launch();
+    await change(`${members + 1} joins`, members + 1, members + 1);
+  }
+  for (let members = most; members > FOUNDERS; members--) {
+    await admin.admin.change({ kind: 'leave', node: members });
+    await change(`${members} leaves`, members, members - 1);
+    t.is((await cluster.node(members - 1).program.ended).code, 0);
+  }
+  await load.stop();
+  t.log(`${FOUNDERS} → ${most} → ${FOUNDERS} nodes: ${ledger.summary()}`);
+  for (const figure of figures) t.log(figure);
+  t.deepEqual(load.broken, []);
+  t.deepEqual(await readBack(client, ledger), []);
+  t.is(await agreement(client, ledger.keysSince(0)), undefined);
+});

@@ -1,0 +1,34 @@
+import test from 'ava';
+import { checkLines } from '../../harness/history/check-lines.js';
+import { decodeHistory, encodeHistory, type HistoryLine } from '../../harness/history/history-line.js';
+import { runHistory } from '../../harness/history/run-history.js';
+
+test('serial operations of eight clients on five processes are linearizable under kills and cuts', async (t) => {
+  const { lines, faults, uncut } = await runHistory(t, {
+    nodes: 5,
+    clients: 8,
+    milliseconds: 4_000,
+    operationsMin: 200,
+  });
+  if (uncut !== undefined) t.log(`no links were cut: ${uncut}`);
+  t.deepEqual(checkLines(decodeHistory(encodeHistory(lines))), []);
+  t.log(`${lines.length} operations, faults: ${JSON.stringify(faults)}`);
+});
+
+test('a history with a lost write, or a comparison against its order, is refused', (t) => {
+  const line = (start: number, rest: Pick<HistoryLine, 'operation' | 'arguments' | 'result'>): HistoryLine => {
+    return { process: 0, key: 'k', outcome: 'ok', start, end: start + 1, ...rest };
+  };
+  const set = line(1, { operation: 'set', arguments: { value: 'a' }, result: null });
+  const lost = line(3, { operation: 'get', arguments: {}, result: { value: null } });
+  const failed = line(3, {
+    operation: 'cas',
+    arguments: { expected: 'a', next: 'b' },
+    result: { applied: false, actual: 'c' },
+  });
+  t.deepEqual(checkLines([set]), []);
+  t.is(checkLines([set, lost]).length, 1);
+  t.is(checkLines([set, failed]).length, 1);
+  t.deepEqual(checkLines([{ ...set, outcome: 'not-applied' }, lost]), []);
+  t.deepEqual(checkLines([{ ...set, outcome: 'unknown', end: null }, lost]), []);
+});

@@ -1,0 +1,117 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { tlsWantedFrame } from '@memdb/protocol';
+import test, { type ExecutionContext } from 'ava';
+import { TlsCredentials } from '../../../src/platform/network/tls-credentials.js';
+import { TlsTransport } from '../../../src/platform/network/tls-transport.js';
+import { runCases } from '../conformance/run-cases.js';
+import { startDev } from '../e2e/dev-process.js';
+import { blocksOf } from '../e2e/manual-page.js';
+import { isAlive, repository, temporaryDirectory } from '../e2e/memdb-process.js';
+import { startServers, urlOf } from '../../harness/support/fake-servers.js';
+import { type CertificateOptions, TlsAuthority } from '../../harness/support/tls-authority.js';
+import { startJavaCaller } from './java-caller.js';
+import { type Built, build, compile, junit, run, SHORT_RUN, whatIsMissing } from './jdk.js';
+
+const missing = whatIsMissing();
+const directory = mkdtempSync(join(tmpdir(), 'memdb-java-'));
+let building: Promise<Built> | undefined;
+
+test.after.always(() => rmSync(directory, { recursive: true, force: true }));
+
+/** A test of the jar, which is built once for all of them. */
+function javaTest(title: string, body: (t: ExecutionContext, built: Built) => Promise<void>): void {
+  test.serial(title, async (t) => {
+    if (missing !== undefined) return skip(t, missing);
+    building ??= build(directory);
+    return await body(t, await building);
+  });
+}
+
+function skip(t: ExecutionContext, why: string): void {
+  t.log(`skipped: ${why}`);
+  t.pass();
+}
+
+javaTest(
+  'the jar builds without a warning, is a module of the release, and needs java.base alone',
+  async (t, { jar }) => {
+    const { version } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
+    await run('sh', ['-c', 'cd "$0" && jar --extract --file "$1" META-INF', directory, jar]);
+    const manifest = readFileSync(join(directory, 'META-INF/MANIFEST.MF'), 'utf8').split('\r\n');
+    t.true(manifest.includes('Automatic-Module-Name: memdb.client'));
+    t.true(manifest.includes(`Implementation-Version: ${version}`));
+    t.is((await run('jdeps', ['--print-module-deps', jar])).trim(), 'java.base');
+  },
+);
+
+javaTest('the JUnit tests that need no other process', async (t, built) => {
+  const selection = ['--select-package=memdb.client', '--exclude-classname=.*\\.(Cluster|Tls)Test'];
+  t.true((await junit(built, selection)) > 40);
+});
+
+javaTest('the Java client does what the cases say, which the TypeScript client runs too', async (t, built) => {
+  await runCases(t, startJavaCaller(t, built));
+});
+
+javaTest('TLS: trust, names, and what is refused', async (t, built) => {
+  const [authority, stranger] = [await TlsAuthority.make('authority'), await TlsAuthority.make('stranger')];
+  if (authority === undefined || stranger === undefined) return skip(t, 'there is no openssl to make certificates');
+  const secure = async (options: CertificateOptions): Promise<string> => {
+    const credentials = new TlsCredentials({ ...(await authority.issue('node', options)), ca: authority.cert });
+    return urlOf(await startServers(t, 1, new TlsTransport({ credentials, plainAnswer: tlsWantedFrame() })));
+  };
+  const properties = {
+    'tls.authority': authority.cert,
+    'tls.stranger': stranger.cert,
+    'tls.good': await secure({}),
+    'tls.misnamed': await secure({ subjectAltName: 'DNS:elsewhere.example,IP:10.0.0.1' }),
+    'tls.expired': await secure({ days: 0 }),
+  };
+  t.true((await junit(built, ['--select-class=memdb.client.TlsTest'], properties)) > 3);
+});
+
+javaTest('a real cluster runs the code of the manual, and the JUnit tests kill one of its nodes', async (t, built) => {
+  const dev = await startDev(t, temporaryDirectory(t));
+  const db = await dev.connect();
+  const { clientUrl, nodes } = dev.cluster();
+  const url = `${clientUrl}?timeout=60000`;
+
+  await db.set('config/colour', 'blue');
+  t.deepEqual((await runManual(built, url)).split('\n'), MANUAL_PRINTS);
+  t.is(await db.get('user:1'), 'Ada');
+
+  const watch = db.watch({ prefix: 'shared/', from: 'now' });
+  const token = (await watch.next()).value?.token ?? '';
+  await db.set('shared/ü', 'from TypeScript');
+  const victim = nodes[0].pid ?? 0;
+  const properties = { 'cluster.url': url, 'cluster.victim': String(victim), 'cluster.token': token };
+  t.true((await junit(built, ['--select-class=memdb.client.ClusterTest'], properties)) > 8);
+  t.false(isAlive(victim));
+  t.is(await db.get('shared/ö'), 'from Java');
+});
+
+const MANUAL_PRINTS = ['Ada 1', 'user:1', 'config/colour is blue', 'Optional[Grace]', ''];
+
+/** The first block of the page is a program. The others are statements that have a client, `db`, and its `url`. */
+async function runManual({ jar }: Built, url: string): Promise<string> {
+  const [program, ...pieces] = blocksOf('java.md', 'java');
+  const imports = ['java.time', 'java.util', 'java.util.concurrent', 'memdb.client'].map((name) => `import ${name}.*;`);
+  const manual = `${imports.join('\n')}
+    public class Manual {
+      public static void main(String[] arguments) throws Exception {
+        QuickStart.main(arguments);
+        String url = System.getenv("MEMDB_URL");
+        try (MemDb db = MemDb.connect(url)) {
+          ${pieces.map((piece) => `{\n${piece}}`).join('\n')}
+        }
+      }
+    }`;
+  const sources = Object.entries({ QuickStart: program, Manual: manual }).map(([name, text]) => {
+    writeFileSync(join(directory, `${name}.java`), text);
+    return join(directory, `${name}.java`);
+  });
+  await compile(['-cp', jar, '-d', directory, ...sources]);
+  return await run('java', [...SHORT_RUN, '-cp', [jar, directory].join(delimiter), 'Manual'], { MEMDB_URL: url });
+}

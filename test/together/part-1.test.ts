@@ -1,3 +1,0 @@
-import { loadPart } from './load-part.js';
-
-await loadPart(1);
