@@ -20,7 +20,7 @@ const layers = [
   'src/replicas',
   'src/replies',
   'src/cluster/rebalance',
-  'src/cluster/changes',
+  'src/cluster/reconfiguration',
   'src/cluster/epochs',
   'src/cluster/gossip',
   'src/cluster/links',
@@ -40,7 +40,7 @@ const innerLayers = [
   {
     name: 'cli',
     folder: 'src/cli',
-    layers: ['commands', 'shell', 'changes', 'backup', 'exchange', 'dev', 'cluster', 'context'],
+    layers: ['commands', 'shell', 'reconfiguration', 'backup', 'exchange', 'dev', 'cluster', 'context'],
     shared: [],
   },
   { name: 'redis', folder: 'src/redis', layers: ['endpoint', 'lua', 'commands'], shared: [] },
@@ -62,7 +62,7 @@ const innerLayers = [
 const reserved = {
   'src/platform': ['src/cli', 'src/daemon', 'src/terminal'],
   'src/config': ['src/cli', 'src/daemon', 'src/terminal', 'src/node'],
-  ring: ['src/cluster/epochs', 'src/cluster/changes'],
+  ring: ['src/cluster/epochs', 'src/cluster/reconfiguration'],
   clients: ['src/cli', 'src/daemon', 'clustermanager'],
   clustermanager: ['src/daemon'],
 };

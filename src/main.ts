@@ -1,7 +1,7 @@
 import { commandsFor } from './cli/command-table.js';
-import { processIo } from './terminal/process-io.js';
 import { runCli } from './cli/program.js';
 import { ownVersion } from './platform/own-version.js';
+import { processIo } from './terminal/process-io.js';
 
 /** The process: `bin/memdb.js` starts it. */
 const io = processIo();

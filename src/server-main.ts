@@ -1,8 +1,8 @@
 import { serverCommand } from './cli/commands/server.js';
-import { processIo } from './terminal/process-io.js';
 import { runCli } from './cli/program.js';
 import { runServer } from './daemon/run-server.js';
 import { ownVersion } from './platform/own-version.js';
+import { processIo } from './terminal/process-io.js';
 
 /**
  * `memdb server` without the other commands. It is bundled into one file, which `bin/memdb.js` starts from V8's code

@@ -11,7 +11,7 @@ import { keyText, valueText } from './key-space.js';
 import { serveJobs } from './serve-jobs.js';
 
 /** As many as `memdb backup` asks for at once. */
-const CHUNKS_UNDER_WAY = 4;
+const CHUNKS_IN_FLIGHT = 4;
 /** At most 500 writes a second. */
 const WRITES_AT_ONCE = 5;
 const WRITE_PAUSE_MS = 10;
@@ -41,7 +41,7 @@ async function readSegment(snapshot: NodeSnapshot, segment: SnapshotSegment): Pr
       bytesRead += chunk.length;
     }
   };
-  await Promise.all(Array.from({ length: CHUNKS_UNDER_WAY }, readChunks));
+  await Promise.all(Array.from({ length: CHUNKS_IN_FLIGHT }, readChunks));
   await snapshot.letGo(segment);
 }
 

@@ -144,7 +144,7 @@ class Writer {
 
   /** False when there is no room now. */
   put(): boolean {
-    if (this.#store.room(recordBytes(KEY_BYTES, VALUE_BYTES), RecordKind.value) !== 'ok') return false;
+    if (this.#store.admission(recordBytes(KEY_BYTES, VALUE_BYTES), RecordKind.value) !== 'ok') return false;
     // Every key once, then at random (a linear congruential generator is random enough).
     this.#state = (Math.imul(this.#state, 1664525) + 1013904223) >>> 0;
     const key = this.#count < KEYS ? this.#count : Math.floor((this.#state / 2 ** 32) * KEYS);

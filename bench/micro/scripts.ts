@@ -75,7 +75,7 @@ for (const [title, name, text, value, rest] of CASES) {
   let made = 0;
   const content = { value: Buffer.from(value), expiresAtMs: 0, stamp: { counter: 1, node: 1 } };
   const { step } = COMMANDS.get(name) as ScriptCommand;
-  const run = () => (step(calls[made++ % calls.length], context).plans[0].plan as ScriptPlan).look(content);
+  const run = () => (step(calls[made++ % calls.length], context).plans[0].plan as ScriptPlan).modify(content);
   const { reply, next } = await run();
   if (reply instanceof Error || next === undefined) throw new Error(`${title} did not write: ${String(reply)}`);
 

@@ -67,7 +67,7 @@ function options(disk: FileDisk | undefined): StoreOptions {
 function put(store: Store, key: number, counter: number): void {
   const start = key * KEY_BYTES;
   const hash = keyHash(keys, keyView, start, KEY_BYTES, SEED);
-  if (store.room(recordBytes(KEY_BYTES, VALUE_BYTES), RecordKind.value) !== 'ok') throw new Error('no room');
+  if (store.admission(recordBytes(KEY_BYTES, VALUE_BYTES), RecordKind.value) !== 'ok') throw new Error('no room');
   store.append(RecordKind.value, counter, 1, hash, keys, start, KEY_BYTES, value, 0, VALUE_BYTES, 0);
 }
 
@@ -218,7 +218,7 @@ async function fillUntilKilled(directory: string): Promise<void> {
   const stopwatch = new Stopwatch();
   for (let key = 0; key < keyCount; ) {
     for (let batch = 0; batch < 64 && key < keyCount; batch++) {
-      if (store.room(recordBytes(KEY_BYTES, VALUE_BYTES), RecordKind.value) !== 'ok') break;
+      if (store.admission(recordBytes(KEY_BYTES, VALUE_BYTES), RecordKind.value) !== 'ok') break;
       put(store, key, ++key);
     }
     store.commit();

@@ -9,7 +9,7 @@ const KIB = 1024;
 const SIZES: readonly number[] = [16, 256, 4 * KIB, 16 * KIB, 64 * KIB, 256 * KIB, 1024 * KIB];
 /** Long values have fewer keys and fewer callers, so that all values take this much at most, and those under way that much. */
 const STORED_BYTES: number = 64 * KIB * KIB;
-const UNDER_WAY_BYTES: number = 16 * KIB * KIB;
+const IN_FLIGHT_BYTES: number = 16 * KIB * KIB;
 const CALLERS = 64;
 /** All rows but the first find the code compiled. */
 const WARM_SECONDS = 1;
@@ -30,7 +30,7 @@ export async function sizeRows(context: Context): Promise<void> {
 
 async function rowsOfSize(context: Context, ours: Side, theirs: Side, valueBytes: number): Promise<void> {
   const keyCount = Math.min(KEYS, STORED_BYTES / valueBytes);
-  const callers = Math.min(CALLERS, UNDER_WAY_BYTES / valueBytes);
+  const callers = Math.min(CALLERS, IN_FLIGHT_BYTES / valueBytes);
   for (const { generator } of [ours, theirs]) {
     await generator.ask({ kind: 'skew', valueBytes });
     await generator.ask({ kind: 'fill', first: 0, count: keyCount, depth: callers });

@@ -1,15 +1,15 @@
-import type { AuditLog } from './events/audit-log.js';
 import type { Tokens } from './auth/tokens.js';
 import type { ClusterLink } from './cluster/cluster-link.js';
 import type { Readiness } from './cluster/readiness.js';
 import type { Watcher } from './cluster/watcher.js';
+import type { AuditLog } from './events/audit-log.js';
 import type { EventLog } from './events/event-log.js';
 import type { ManagerOptions } from './options.js';
 import type { World } from './platform/world.js';
 import type { IdempotentAnswers } from './requests/idempotency.js';
 
 /** The dependencies of the routes. */
-export interface ApiContext {
+export interface ManagerContext {
   readonly options: ManagerOptions;
   readonly world: World;
   readonly tokens: Tokens;
@@ -26,6 +26,6 @@ export interface ApiContext {
 }
 
 /** The connection for administrators' reads and writes: the one for data, or the admin one if there is no other. */
-export function dataLink({ data, link }: ApiContext): ClusterLink {
+export function dataLink({ data, link }: ManagerContext): ClusterLink {
   return data.hasKey ? data : link;
 }

@@ -26,9 +26,9 @@ export const CONNECTIONS_MAX = 4096;
 /** Shorter bodies and values need no `Room`: all connections together can hold only 64 MiB of them. */
 export const LONG_BYTES_MIN: number = 16 * 1024;
 /** The budget of `Room`. Real use is higher, since a body exists two or three times while it is parsed. */
-export const ROOM_BYTES_MAX: number = 256 * 1024 * 1024;
+export const BUDGET_BYTES_MAX: number = 256 * 1024 * 1024;
 /** A request that has held `Room` for longer is disconnected when others need the memory. */
-export const ROOM_HELD_MS_MAX = 10_000;
+export const BUDGET_HELD_MS_MAX = 10_000;
 /** Limit for the values in the replies to one batch; further values are left out. JSON may take 6 times as much. */
 export const REPLIES_BYTES_MAX: number = 16 * 1024 * 1024;
 /** A page of keys has at least this many, unless the scan ends or takes longer than `LIST_MS_MAX`. */

@@ -1,22 +1,22 @@
 import { setMaxListeners } from 'node:events';
 import type { Address, Client } from '@memdb/client';
 import { createApp } from './api/app.js';
-import { type DataContext, dataContextOf } from './data/data-context.js';
-import { IdempotentAnswers } from './requests/idempotency.js';
-import { AuditLog } from './events/audit-log.js';
 import { sourcesOf, Tokens } from './auth/tokens.js';
 import { ClusterLink } from './cluster/cluster-link.js';
 import { isServing } from './cluster/health.js';
 import { Readiness } from './cluster/readiness.js';
 import { Watcher } from './cluster/watcher.js';
-import { createCalls } from './grpc/calls.js';
+import { type DataContext, dataContextOf } from './data/data-context.js';
+import { AuditLog } from './events/audit-log.js';
 import { EventLog } from './events/event-log.js';
+import { createCalls } from './grpc/calls.js';
 import { LiveFeed } from './live/live-feed.js';
 import type { ManagerAccess, ManagerOptions } from './options.js';
 import { GrpcListener } from './platform/grpc-listener.js';
 import { HttpListener } from './platform/http-listener.js';
 import { StaticFiles } from './platform/static-files.js';
 import { realWorld, type World } from './platform/world.js';
+import { IdempotentAnswers } from './requests/idempotency.js';
 
 /** A manager that serves. */
 export interface Manager {

@@ -25,11 +25,11 @@ export interface WireFloor {
   readonly counter: number;
   readonly node: number;
   readonly cutoffMs: number;
-  /** Set once the owners have agreed on a purge, which also erases serial keys. Needs cluster format 2. */
-  readonly serial?: SerialFloor | undefined;
+  /** Set once the replicas have agreed on a purge, which also erases serial keys. Needs cluster format 2. */
+  readonly serial?: SerialWatermark | undefined;
 }
 
-export interface SerialFloor {
+export interface SerialWatermark {
   /** Deleted and expired states whose ballot and stamp have lower counters are void. */
   readonly counter: number;
   /** The top sequence of the operations that such states remembered. */
@@ -91,8 +91,8 @@ export function decodeAuditDiffering(view: DataView, start: number, end: number)
   return readLastList(body, AUDIT_PARTITIONS_MAX, () => body.u32('partition'));
 }
 
-export function encodeAuditTableRequest(partition: number, floor: WireFloor): Uint8Array {
-  return writePartitionFloor(new BodyWriter(), partition, floor).finish();
+export function encodeAuditTableRequest(partition: number, watermark: WireFloor): Uint8Array {
+  return writePartitionFloor(new BodyWriter(), partition, watermark).finish();
 }
 
 export function decodeAuditTableRequest(view: DataView, start: number, end: number): PartitionFloor {
@@ -117,8 +117,8 @@ export function decodeAuditTable(view: DataView, start: number, end: number, wor
   return reply;
 }
 
-export function encodeAuditListRequest(partition: number, floor: WireFloor, bucket: number): Uint8Array {
-  return writePartitionFloor(new BodyWriter(), partition, floor).u32(bucket).finish();
+export function encodeAuditListRequest(partition: number, watermark: WireFloor, bucket: number): Uint8Array {
+  return writePartitionFloor(new BodyWriter(), partition, watermark).u32(bucket).finish();
 }
 
 export function decodeAuditListRequest(
@@ -155,7 +155,7 @@ export function decodeAuditFetch(
 }
 
 /** Writes a partition and its floor, with which most audit and transfer bodies begin. */
-export function writeWireFloor(body: BodyWriter, { counter, node, cutoffMs, serial }: WireFloor): BodyWriter {
+export function writeWireWatermark(body: BodyWriter, { counter, node, cutoffMs, serial }: WireFloor): BodyWriter {
   body
     .u64(counter)
     .u16(node)
@@ -165,20 +165,20 @@ export function writeWireFloor(body: BodyWriter, { counter, node, cutoffMs, seri
   return serial === undefined ? body : body.u64(serial.counter).u64(serial.forgotten);
 }
 
-export function readWireFloor(body: BodyReader, view: DataView): WireFloor {
+export function readWireWatermark(body: BodyReader, view: DataView): WireFloor {
   const at = body.skip(STAMP_BYTES + 8, 'floor');
   const cutoffMs = readCounter(view, at + STAMP_BYTES);
-  const floor = { counter: stampCounter(view, at), node: stampNode(view, at), cutoffMs };
-  if (view.getUint8(at + 10) === 0) return floor;
-  return { ...floor, serial: { counter: body.u64('floor of serial keys'), forgotten: body.u64('forgotten') } };
+  const watermark = { counter: stampCounter(view, at), node: stampNode(view, at), cutoffMs };
+  if (view.getUint8(at + 10) === 0) return watermark;
+  return { ...watermark, serial: { counter: body.u64('floor of serial keys'), forgotten: body.u64('forgotten') } };
 }
 
-export function writePartitionFloor(body: BodyWriter, partition: number, floor: WireFloor): BodyWriter {
-  return writeWireFloor(body.u32(partition), floor);
+export function writePartitionFloor(body: BodyWriter, partition: number, watermark: WireFloor): BodyWriter {
+  return writeWireWatermark(body.u32(partition), watermark);
 }
 
 export function readPartitionFloor(body: BodyReader, view: DataView): PartitionFloor {
-  return { partition: body.u32('partition'), floor: readWireFloor(body, view) };
+  return { partition: body.u32('partition'), floor: readWireWatermark(body, view) };
 }
 
 function writeVersions(body: BodyWriter, versions: readonly AuditVersion[]): BodyWriter {

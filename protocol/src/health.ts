@@ -47,11 +47,11 @@ export interface NodeHealth {
 export interface ClusterHealth {
   /** `critical`: some keys cannot be written at quorum. `degraded`: copies are missing, or a node refuses requests. */
   readonly level: 'ok' | 'degraded' | 'critical';
-  /** Partitions with an owner that does not serve, or that another owner cannot reach. */
+  /** Partitions with a replica that does not serve, or that another replica cannot reach. */
   readonly underReplicated: number;
-  /** Partitions of which no owner reaches a majority. */
+  /** Partitions of which no replica reaches a majority. */
   readonly unavailable: number;
-  /** Partitions that have a quorum, but a majority of whose owners refuse writes at a limit. */
+  /** Partitions that have a quorum, but a majority of whose replicas refuse writes at a limit. */
   readonly unwritable: number;
   readonly copiesLost: number;
   /** Sentences about limits that are reached, and about nodes that answer but cannot reach each other. */
@@ -74,7 +74,7 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
   let unwritable = 0;
   for (let partition = 0; partition < topology.partitions; partition++) {
     const owners = ownersOf(topology, partition);
-    // During a change, a quorum needs a majority of the future owners too. They answer before they serve.
+    // During a change, a quorum needs a majority of the future replicas too. They answer before they serve.
     const next = ownersOf(topology.pending ?? topology, partition);
     const hasQuorum = (from: number): boolean =>
       isMajority(owners, (to) => serves(to) && reaches(from, to)) && isMajority(next, (to) => reaches(from, to));

@@ -2,7 +2,7 @@
  * `@memdb/protocol/internal`: parts of the messages between nodes. Only MemDB's own nodes may import them, so unlike
  * the exports of `index.ts` they can change in any release.
  */
-export { writeWireFloor, readWireFloor } from './audit-messages.js';
+export { readWireWatermark, writeWireWatermark } from './audit-messages.js';
 export { featuresOfFormat, formatOfFeatures } from './opcodes.js';
 export { highestRemembered } from './operation-ids.js';
 export { HELD_SERIAL } from './peer-messages.js';

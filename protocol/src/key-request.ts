@@ -24,7 +24,7 @@ import { expiryOption } from './request-expiry.js';
  */
 export const KEY_OFFSET: number = FRAME_HEADER_BYTES + KEY_REQUEST_FIXED_BYTES;
 
-/** quorumGet's `replies`: a majority, or every owner; any other number is that many. */
+/** quorumGet's `replies`: a majority, or every replica; any other number is that many. */
 export const QUORUM_REPLIES = 0;
 export const ALL_REPLIES = 255;
 

@@ -13,7 +13,7 @@ export const VALUE_BYTES_HARD_MAX: number = 64 * 1024 * 1024;
 /** Keys or entries in one batch: at 1 µs each a batch holds the event loop for about 4 ms. */
 export const BATCH_ITEMS_MAX = 4096;
 
-/** Owners of a partition, and so answers to one quorumGet: a replication factor above 7 has no use. */
+/** Replicas of a partition, and so answers to one quorumGet: a replication factor above 7 has no use. */
 export const REPLICAS_MAX = 7;
 
 /**
@@ -54,8 +54,8 @@ export const TOPOLOGY_NODE_FIXED_BYTES = 30;
 /** epoch 4 + cluster 16 + seed 4 + partitions 4 + replicas 1 + state 1 + node count 2. */
 export const TOPOLOGY_FIXED_BYTES = 32;
 /**
- * Fixed 32 + 1024 nodes × (30 + 4 × 255) + current and next owners 2 × 65,536 × 7 × 2 + fixed 20 +
- * 1024 changes × (8 + 2 × 255) + 64 settings × (4 + 2 × 64) + 65,535 removed nodes × 18 + former owners of two
+ * Fixed 32 + 1024 nodes × (30 + 4 × 255) + current and next replicas 2 × 65,536 × 7 × 2 + fixed 20 +
+ * 1024 changes × (8 + 2 × 255) + 64 settings × (4 + 2 × 64) + 65,535 removed nodes × 18 + former replicas of two
  * changes 2 × 65,536 × 7 × 6: about 10 MB. A cluster of 1000 nodes and 4096 partitions takes 200 KB, one of three
  * nodes 3 KB.
  */

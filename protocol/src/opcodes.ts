@@ -80,7 +80,7 @@ export const Flag = {
   error: 2,
   /** With `reply`: there is no value (never written, or deleted). */
   absent: 4,
-  /** Another node forwarded the request. Only serial requests are forwarded again, after a change of owners. */
+  /** Another node forwarded the request. Only serial requests are forwarded again, after a change of replicas. */
   forwarded: 8,
   /** With `reply`, if option `deadline` asked for it: the body ends with the value's deadline, a u64. */
   expires: 16,

@@ -16,9 +16,9 @@ export function isSameOperation(a: OperationId, b: OperationId): boolean {
   return a.sequence === b.sequence && a.sessionLow === b.sessionLow && a.sessionHigh === b.sessionHigh;
 }
 
-export function writeFloor(view: DataView, at: number, floor: WireFloor): void {
-  writeStamp(view, at, floor.counter, floor.node);
-  writeCounter(view, at + STAMP_BYTES, floor.cutoffMs);
+export function writeFloor(view: DataView, at: number, watermark: WireFloor): void {
+  writeStamp(view, at, watermark.counter, watermark.node);
+  writeCounter(view, at + STAMP_BYTES, watermark.cutoffMs);
 }
 
 export function readFloor(view: DataView, at: number): WireFloor {

@@ -13,17 +13,17 @@ export function expiryOption(ttlMs: number, expiresAtMs: number): number {
 }
 
 /** Whether the request whose body begins at `body` has option `expiresAt`. Hot. */
-export function carriesDeadline(opcode: number, view: DataView, body: number): boolean {
+export function carriesExpiry(opcode: number, view: DataView, body: number): boolean {
   const mayExpire =
     opcode === Opcode.set || opcode === Opcode.setMany || opcode === Opcode.cas || opcode === Opcode.change;
   return mayExpire && (view.getUint8(body + 1) & RequestOption.expiresAt) !== 0;
 }
 
 /**
- * Rewrites a request that `carriesDeadline` for a node without feature `expiresAt`: it gets the time that is left at
+ * Rewrites a request that `carriesExpiry` for a node without feature `expiresAt`: it gets the time that is left at
  * `nowMs` (Unix milliseconds). That node refuses more than `TTL_MS_MAX`.
  */
-export function replaceDeadlineByTtl(opcode: number, view: DataView, body: number, nowMs: number): void {
+export function replaceExpiryByTtl(opcode: number, view: DataView, body: number, nowMs: number): void {
   const keyBytes = opcode === Opcode.setMany ? 0 : view.getUint16(body + 2, true);
   const at = body + KEY_REQUEST_FIXED_BYTES + keyBytes;
   view.setUint8(body + 1, (view.getUint8(body + 1) & ~RequestOption.expiresAt) | RequestOption.ttl);

@@ -147,11 +147,11 @@ export function appendScanEntry(
 export function encodeReplicaPage(
   reach: number,
   position: number,
-  floor: WireStamp,
+  watermark: WireStamp,
   count: number,
   entries: Uint8Array,
 ): Uint8Array {
-  return new BodyWriter().u32(reach).u32(position).u32(count).stamp(floor).finish(entries);
+  return new BodyWriter().u32(reach).u32(position).u32(count).stamp(watermark).finish(entries);
 }
 
 /** Reads the body of a replica's page. The keys are views of one copy of the body. Throws ProtocolError. */
@@ -162,7 +162,7 @@ export function decodeReplicaPage(bytes: Uint8Array, view: DataView, start: numb
   if (reach > ScanReach.end) body.fail(`reach ${reach}`);
   const position = body.u32('position');
   const count = body.u32('number of entries');
-  const floor = body.stamp();
+  const watermark = body.stamp();
   if (reach === ScanReach.lastEntry && count === 0) body.fail('a page without entries reaches to its last one');
   const copy = ownCopy(bytes, start, end);
   const entries: ScanEntry[] = [];
@@ -176,7 +176,7 @@ export function decodeReplicaPage(bytes: Uint8Array, view: DataView, start: numb
     entries.push(rank === 2 ? { ...entry, isOpening: true } : entry);
   }
   body.finish();
-  return { reach, position, floor, entries };
+  return { reach, position, floor: watermark, entries };
 }
 
 function readPartition(body: BodyReader): number {

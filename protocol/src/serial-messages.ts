@@ -1,4 +1,4 @@
-import { readWireFloor, type WireFloor, writeWireFloor } from './audit-messages.js';
+import { readWireWatermark, type WireFloor, writeWireWatermark } from './audit-messages.js';
 import { BodyReader } from './body-reader.js';
 import { BodyWriter } from './body-writer.js';
 import { briefBytes } from './bytes.js';
@@ -122,7 +122,7 @@ export function encodeSerialAnswer(answer: SerialAnswer): Uint8Array {
         .flag(false)
         .flag(floor !== undefined)
         .zeros(2);
-      const front = (floor === undefined ? head : writeWireFloor(head, floor)).stamp(state.accepted).finish();
+      const front = (floor === undefined ? head : writeWireWatermark(head, floor)).stamp(state.accepted).finish();
       const bytes = briefBytes(front.length + serialStateBytes(state));
       bytes.set(front);
       writeSerialState(bytes, new DataView(bytes.buffer, bytes.byteOffset), front.length, state);
@@ -141,14 +141,15 @@ export function decodeSerialAnswer(
 ): SerialAnswer {
   const body = new BodyReader('answer of an acceptor', bytes, view, start, end);
   const isRefused = body.flag('refused');
-  const hasFloor = hasState && !isRefused && body.flag('floor');
+  const hasWatermark = hasState && !isRefused && body.flag('floor');
   body.zeros(hasState && !isRefused ? 2 : 3);
   if (isRefused) {
     const promised = body.ballot();
     body.finish();
     return { kind: 'refused', promised };
   }
-  if (hasFloor) return { kind: 'state', floor: readWireFloor(body, view), state: readState(body, bytes, view, end) };
+  if (hasWatermark)
+    return { kind: 'state', floor: readWireWatermark(body, view), state: readState(body, bytes, view, end) };
   if (hasState) return { kind: 'state', state: readState(body, bytes, view, end) };
   body.finish();
   return { kind: 'accepted' };

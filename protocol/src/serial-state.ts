@@ -25,7 +25,7 @@ export interface SerialState {
   readonly promised: Ballot;
   /** The ballot in which the content was accepted; `NO_BALLOT` for a bare promise over a plain version. */
   readonly accepted: Ballot;
-  /** False if the state was streamed to a joining owner below its promise. It is reported, but counts as no vote. */
+  /** False if the state was streamed to a joining replica below its promise. It is reported, but counts as no vote. */
   readonly isVote: boolean;
   readonly content: number;
   readonly stamp: WireStamp;
@@ -35,7 +35,7 @@ export interface SerialState {
   readonly forgotten: number;
   /** The top sequence of dropped operations whose retry may come. A state of format 1 leaves that to its list. */
   readonly forgottenRetries?: number | undefined;
-  /** Set if the state is an opening: it was proposed without Prepare, and is decided once all owners have it. */
+  /** Set if the state is an opening: it was proposed without Prepare, and is decided once all replicas have it. */
   readonly base?: SerialBase | undefined;
   /** The operations applied last. */
   readonly operations: AppliedOperations;

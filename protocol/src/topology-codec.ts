@@ -36,7 +36,7 @@ export function encodeTopology(topology: WireTopology): Uint8Array {
   return bytes;
 }
 
-/** Writes what follows the current owners. */
+/** Writes what follows the current replicas. */
 function writeRest(body: BodyWriter, topology: WireTopology): void {
   const { pending, replicationFactor, highestNumber, settings, removed, former } = topology;
   const { replicas, changes, begun, owners } = pending ?? { replicas: 0, changes: [], begun: 0, owners: [] };
@@ -77,7 +77,7 @@ function refuseBrokenTopology(topology: WireTopology, bytes: Uint8Array): void {
 
 /**
  * Reads the topology in `bytes[start, end)`; the result does not refer to `bytes`. Throws ProtocolError for an
- * inconsistent topology, such as one with an unknown or duplicate owner, so that no request is routed by it.
+ * inconsistent topology, such as one with an unknown or duplicate replica, so that no request is routed by it.
  */
 export function decodeTopology(bytes: Uint8Array, view: DataView, start: number, end: number): WireTopology {
   const reader = new BodyReader('topology', bytes, view, start, end);
@@ -160,7 +160,7 @@ function readOwners(
   return owners;
 }
 
-/** Reads what follows the current owners. `state`: 0 committed, 1 pending, 2 paused. */
+/** Reads what follows the current replicas. `state`: 0 committed, 1 pending, 2 paused. */
 function readRest(
   reader: BodyReader,
   view: DataView,

@@ -33,7 +33,7 @@ export type WireChange =
   | { readonly kind: 'move'; readonly node: number; readonly zone: string; readonly host: string }
   | { readonly kind: 'replicate'; readonly replicationFactor: number };
 
-/** A change of owners that is under way. Every request needs a quorum of the old owners and one of the new. */
+/** A change of replicas that is under way. Every request needs a quorum of the old replicas and one of the new. */
 export interface WirePending {
   /** The epoch in which the change began. Pausing and resuming create further epochs of the same change. */
   readonly begun: number;
@@ -60,7 +60,7 @@ export interface WireFormerOwner {
   readonly node: number;
 }
 
-/** One epoch: the owners of each partition, and everything else that the nodes agree on. */
+/** One epoch: the replicas of each partition, and everything else that the nodes agree on. */
 export interface WireTopology {
   /** From 1. */
   readonly epoch: number;
@@ -69,14 +69,14 @@ export interface WireTopology {
   readonly hashSeed: number;
   /** A power of two. */
   readonly partitions: number;
-  /** Owners that each partition has: the replication factor, or the number of nodes while there are fewer. */
+  /** Replicas that each partition has: the replication factor, or the number of nodes while there are fewer. */
   readonly replicas: number;
   readonly nodes: readonly WireNode[];
   /** Node numbers: partition p's preference list is `owners[p × replicas]` and the `replicas - 1` that follow. */
   readonly owners: Uint16Array;
   /** The change that is under way; undefined in a committed epoch. */
   readonly pending: WirePending | undefined;
-  /** Owners that each partition is to have once there are enough nodes. */
+  /** Replicas that each partition is to have once there are enough nodes. */
   readonly replicationFactor: number;
   /** The highest node number that was ever given. */
   readonly highestNumber: number;
@@ -84,7 +84,7 @@ export interface WireTopology {
   readonly settings: readonly WireSetting[];
   /** Nodes that were removed for good. Neither their numbers nor their data directories can return. */
   readonly removed: readonly WireRemoved[];
-  /** Earlier owners of partitions that may still hold data which the current owners lack. */
+  /** Earlier replicas of partitions that may still hold data which the current replicas lack. */
   readonly former: readonly WireFormerOwner[];
 }
 

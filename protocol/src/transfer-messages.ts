@@ -10,7 +10,7 @@ import { BodyWriter } from './body-writer.js';
 import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
 
 /**
- * Bodies of the frames with which a partition moves to a new owner (PROTOCOL.md, "Transfers"). The new owner asks, so
+ * Bodies of the frames with which a partition moves to a new replica (PROTOCOL.md, "Transfers"). The new replica asks, so
  * it sets the pace. Not hot.
  *
  * transferList      0 u32 partition · 4 floor · 24 u32 position · 28 buckets as 64 bits, two u32
@@ -69,12 +69,12 @@ export interface TransferPage extends PartitionFloor {
 
 /** A node's progress with the pending change. */
 export interface TransferProgress {
-  /** Partitions of which it becomes an owner, or stays one while others change. */
+  /** Partitions of which it becomes a replica, or stays one while others change. */
   readonly partitions: number;
   readonly filled: number;
   /** Bytes of records received for this change. */
   readonly bytesTaken: number;
-  /** The node has handed over everything that it held as a former owner. */
+  /** The node has handed over everything that it held as a former replica. */
   readonly isDrained: boolean;
 }
 
@@ -163,12 +163,12 @@ export function decodeTransferPageRequest(
 
 export function encodeTransferPage(
   partition: number,
-  floor: WireFloor,
+  watermark: WireFloor,
   next: TransferPlace | undefined,
   records: Uint8Array,
 ): Uint8Array {
   const { position, after } = next ?? { position: 0, after: new Uint8Array(0) };
-  const body = writePartitionFloor(new BodyWriter(), partition, floor).flag(next === undefined);
+  const body = writePartitionFloor(new BodyWriter(), partition, watermark).flag(next === undefined);
   return body.zeros(1).u16(after.length).u32(position).bytes(after).finish(records);
 }
 

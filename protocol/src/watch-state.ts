@@ -24,7 +24,7 @@ const TOKEN = /^[\w-]{1,12000}$/;
 
 /** An idle watch polls this often, which keeps its token far younger than the minute that nodes keep deletions. */
 const WAIT_MS = 10_000;
-/** Least number of keys whose stamps are kept to drop duplicates: owners may report a change in separate replies. */
+/** Least number of keys whose stamps are kept to drop duplicates: replicas may report a change in separate replies. */
 const TOLD_KEYS = 4096;
 /** Memory limit for remembered deadlines. Each counts as 64 bytes plus its key. */
 const DEADLINES_BYTES_MAX: number = 4 * 1024 * 1024;

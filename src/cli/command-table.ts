@@ -1,6 +1,6 @@
-import type { RegisterCommand } from './context/cli-context.js';
-import type { ExitCode } from '../terminal/cli-error.js';
 import type { RunServerOptions } from '../daemon/run-server.js';
+import type { ExitCode } from '../terminal/cli-error.js';
+import type { RegisterCommand } from './context/cli-context.js';
 
 /**
  * The commands, in the order of the help. Each is loaded on demand, so that `memdb get` starts without the code of a

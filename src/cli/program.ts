@@ -1,8 +1,8 @@
 import { Command, CommanderError } from 'commander';
-import type { CliContext, RegisterCommand } from './context/cli-context.js';
 import { ExitCode } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
 import { describeFailure } from '../terminal/failure.js';
+import type { CliContext, RegisterCommand } from './context/cli-context.js';
 import { Report } from './context/report.js';
 
 export interface CliOptions {

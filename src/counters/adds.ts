@@ -7,7 +7,7 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
 import type { ReplyError } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
-import { LEASE_SHORT, NO_ROOM } from '../replies/write-errors.js';
+import { LEASE_SHORT, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import { ADD_TIMEOUT, ENTRY_FULL, OVERFLOW, TOO_MANY_ENTRIES } from './errors.js';
 import { CounterSum, raise } from './sum.js';
@@ -19,7 +19,7 @@ export interface CounterAddsOptions extends WriteQueuesOptions {
 }
 
 /**
- * Coordinates adds to counters: raises this node's own entry, streams it to the other owners, and answers when enough
+ * Coordinates adds to counters: raises this node's own entry, streams it to the other replicas, and answers when enough
  * of them have it (docs/design/quorum.md#counters).
  *
  * Invariants: an own entry is neither sent nor acknowledged before it is synced, whatever `storage.durability` is. An
@@ -64,8 +64,8 @@ export class CounterAdds extends WriteQueues {
     const lane = this.laneOf(set, request.consistency);
     const unavailable = this.unavailable(lane);
     if (unavailable !== undefined) return unavailable;
-    const room = store.roomForClient(store.entries.bytesOf(keyLength), RecordKind.counterEntry);
-    if (room !== 'ok') return NO_ROOM[room];
+    const room = store.admissionForClient(store.entries.bytesOf(keyLength), RecordKind.counterEntry);
+    if (room !== 'ok') return REFUSAL_BY_ADMISSION[room];
     const entries = this.#entries;
     entries.clear();
     store.entries.collect(hash, view, keyStart, keyLength, entries);

@@ -17,7 +17,7 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { DISK_BEHIND, TOO_MANY_READS } from '../replies/read-errors.js';
-import type { Asker, Request } from '../replies/request.js';
+import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 import { OUT_OF_RANGE } from './errors.js';
 import { MergedEntries } from './merged-entries.js';
@@ -30,7 +30,7 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   /** Entries that this node had lost came back from a peer, and were appended to the log. */
   readonly onReturned: () => void;
   /** Finishes the read of a counter that has a register: its value is to be added to `entries`, the entries' sum. */
-  readonly onRegister: (asker: Asker, name: Uint8Array, hash: number, entries: bigint) => void;
+  readonly onRegister: (replyTo: ReplyContext, name: Uint8Array, hash: number, entries: bigint) => void;
 }
 
 /** One quorum read of a counter, with the merged answers. The objects are reused. */
@@ -66,12 +66,12 @@ export class CounterReads extends QuorumReads<CounterRead> {
   readonly #free: CounterRead[] = [];
   readonly #entries: CounterEntryList = new CounterEntryList();
   readonly #sum: CounterSum = new CounterSum();
-  readonly #writeBacks: Counter;
+  readonly #readRepairs: Counter;
 
   constructor(options: CounterReadsOptions) {
     super(options);
     this.#options = options;
-    this.#writeBacks = options.telemetry.counter(
+    this.#readRepairs = options.telemetry.counter(
       'counters_written_back_total',
       'Lists of entries that a read of a counter gave to a replica which lacked them.',
     );
@@ -162,7 +162,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override give(read: CounterRead, link: PeerLink, at: number): void {
-    this.#writeBacks.value++;
+    this.#readRepairs.value++;
     const lacked = this.#entries;
     read.merged.lackedBy(1 << at, lacked);
     const { name } = read;
@@ -172,7 +172,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override giveSelf(read: CounterRead): void {
-    this.#writeBacks.value++;
+    this.#readRepairs.value++;
     const { store, turn, onReturned } = this.#options;
     const { selfIndex } = read.set;
     read.merged.lackedBy(1 << selfIndex, this.#entries);
@@ -219,7 +219,7 @@ export function mergeInto(
   // Like a repair, this may exceed the memory limit, since it only restores acknowledged adds.
   const size = store.entries.bytesOf(name.length);
   for (let index = 0; index < entries.count; index++) {
-    if (store.room(size, RecordKind.tombstone) !== 'ok') return false;
+    if (store.admission(size, RecordKind.tombstone) !== 'ok') return false;
     const kept = store.entries.merge(hash, name, 0, name.length, entries, index);
     if (kept && entries.node(index) === store.entries.self) onReturned();
   }

@@ -1,7 +1,7 @@
 import type { LoadedConfig } from '../config/load-config.js';
 import { openParentChannel } from '../platform/process/parent-channel.js';
-import type { ProcessContext } from '../terminal/cli-io.js';
 import type { ExitCode } from '../terminal/cli-error.js';
+import type { ProcessContext } from '../terminal/cli-io.js';
 import { describeFailure } from '../terminal/failure.js';
 import { runProcess } from './processes/run-process.js';
 import { needsSupervisor, Supervisor } from './processes/supervisor.js';

@@ -61,8 +61,8 @@ const RAISED_PART = 0.001;
  * Evicts the least recently used keys when the node holds too much (docs/design/quorum.md#expiry-and-eviction). What
  * expired values are about to give up does not count as held, so they go before anything live.
  *
- * The owners report their excess to each other, and each evicts its share of the greatest. If each went by its own
- * excess, the fullest node would do all the evicting, and only among the keys of which it is the first owner.
+ * The replicas report their excess to each other, and each evicts its share of the greatest. If each went by its own
+ * excess, the fullest node would do all the evicting, and only among the keys of which it is the first replica.
  *
  * `#ceiling` bounds the bytes of live versions and index. It is lowered while the memory in use, which includes what
  * compaction has not reclaimed yet, stays too near to `max_memory`.
@@ -73,7 +73,7 @@ export class Evictor {
   #ceiling: number;
   /** The `max_memory` for which the ceiling was computed. */
   #memoryBytesMax: number;
-  /** Fraction of this node's keys that it evicts itself. The other owners see the same excess and evict the rest. */
+  /** Fraction of this node's keys that it evicts itself. The other replicas see the same excess and evict the rest. */
   #share = 0;
   /** How many keys may be evicted now; the fraction carries over to the next step. */
   #allowance = 0;
@@ -138,7 +138,7 @@ export class Evictor {
     const { store, limits } = this.#options;
     const { candidates } = store;
     const bytes = recordBytes(key.length, expiryBytes(1) + valueLength);
-    if (store.room(bytes, RecordKind.value) === 'memory-full') {
+    if (store.admission(bytes, RecordKind.value) === 'memory-full') {
       const roomMax = limits.memoryBytesMax * EVICTION_CEILING_MAX_PART - bytes;
       if (roomMax <= 0 || (candidates.keys === 0 && candidates.heldBytes - this.#freeingBytes > roomMax)) return false;
     } else {
@@ -208,7 +208,7 @@ export class Evictor {
     let slots = EVICTION_SLOTS_PER_STEP;
     while (left > 0 && slots > 0) {
       const before = candidates.slot;
-      // Any owner may be the one that drives a serial key.
+      // Any replica may be the one that drives a serial key.
       const isHeld = candidates.takesSerial
         ? sets.ofPartition(this.#partition).coordinates
         : remover.isFirst(this.#partition);
@@ -243,7 +243,7 @@ export class Evictor {
     return greatest;
   }
 
-  /** Whether any owner of the partition holds too much. */
+  /** Whether any replica of the partition holds too much. */
   #isPressed(partition: number): boolean {
     if (this.#excess() > 0) return true;
     return this.#options.sets.preference(partition).some((member) => this.#pressures.has(member));

@@ -35,7 +35,7 @@ export class Expiry {
   tick(): void {
     const { store, turn, remover, hashSeed } = this.#options;
     const isShort = store.isShortOfMemory;
-    const isWatched = store.audit.expiredKeptMs !== 0;
+    const isWatched = store.partitionVersions.expiredKeptMs !== 0;
     const wanted = (segment: Segment, offset: number): boolean =>
       (isShort && segment.sizeAt(offset) > EXPIRED_LONG_BYTES) ||
       (isWatched && segment.kindAt(offset) === RecordKind.serial);

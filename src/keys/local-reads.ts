@@ -1,9 +1,9 @@
 import { copyBytes, Flag, Opcode, STAMP_BYTES, writeStamp } from '@memdb/protocol';
-import { expiryBytes, RecordKind, writeDeadline } from '../model/record.js';
+import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { DISK_BEHIND } from '../replies/read-errors.js';
-import { type Replies, toldDeadline } from '../replies/replies.js';
+import { type Replies, returnedExpiryMs } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 
@@ -45,7 +45,7 @@ export class LocalReads {
     }
     // Verify tombstones too: one may be a value with a flipped bit.
     found.verify();
-    const told = answersValue ? toldDeadline(target, found.expiresAtMs) : 0;
+    const told = answersValue ? returnedExpiryMs(target, found.expiresAtMs) : 0;
     const flags = absent ? Flag.absent : told === 0 ? 0 : Flag.expires;
     const bodyBytes = STAMP_BYTES + valueLength + expiryBytes(told);
     const { durable } = found;
@@ -59,6 +59,6 @@ export class LocalReads {
     const out = durable ? target.out : held.out;
     writeStamp(out.view, at, found.counter, found.node);
     copyBytes(out.bytes, out.view, at + STAMP_BYTES, found.bytes, found.view, found.valueStart, valueLength);
-    if (told !== 0) writeDeadline(out.view, at + STAMP_BYTES + valueLength, told);
+    if (told !== 0) writeExpiry(out.view, at + STAMP_BYTES + valueLength, told);
   }
 }

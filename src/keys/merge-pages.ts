@@ -23,7 +23,7 @@ interface Bound {
 /** An entry that is not serial, and the purge watermark of its replica. */
 interface PlainEntry {
   readonly entry: ScanEntry;
-  readonly floor: WireStamp;
+  readonly watermark: WireStamp;
 }
 
 const TWO_32 = 4294967296;
@@ -31,7 +31,7 @@ const NO_STAMP: WireStamp = { counter: 0, node: 0 };
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Merges the pages of a majority of owners, which all begin at the same place. Calls `present`, in order, with every
+ * Merges the pages of a majority of replicas, which all begin at the same place. Calls `present`, in order, with every
  * key whose newest version is a value, and returns how far the result reaches.
  *
  * Only keys that **all** pages cover are judged. Beyond the shortest page, its replica may have a tombstone, or the
@@ -55,27 +55,27 @@ export function mergePages(
     if (lowest === undefined || !isWithin(lowest, limit)) break;
     const { after: key, position } = lowest;
     let newest: ScanEntry = lowest.entry;
-    let floor = NO_STAMP;
+    let watermark = NO_STAMP;
     let plain: PlainEntry | undefined;
     let hasValue = false;
     for (const cursor of cursors) {
       if (cursor.isAtEnd || cursor.position !== position || Buffer.compare(cursor.after, key) !== 0) {
-        if (isNewer(cursor.floor, floor)) floor = cursor.floor;
+        if (isNewer(cursor.watermark, watermark)) watermark = cursor.watermark;
         continue;
       }
       if (replaces(cursor.entry, newest)) newest = cursor.entry;
       if (!cursor.entry.serial && (plain === undefined || replaces(cursor.entry, plain.entry))) {
-        plain = { entry: cursor.entry, floor: cursor.floor };
+        plain = { entry: cursor.entry, watermark: cursor.watermark };
       }
       hasValue ||= !cursor.entry.absent;
       cursor.move();
     }
     // The replica of a plain version has purged a serial deletion below its watermark, and was written since.
-    if (newest.serial && newest.absent && plain !== undefined && isNewer(plain.floor, newest.stamp))
+    if (newest.serial && newest.absent && plain !== undefined && isNewer(plain.watermark, newest.stamp))
       newest = plain.entry;
     // A value at or below the purge watermark of a replica that lacks the key is deleted: its own replica made its page
     // before the deletion arrived, and the other one has purged the deletion since.
-    if (takesAny ? hasValue : !newest.absent && isAbove(newest, floor)) present(key);
+    if (takesAny ? hasValue : !newest.absent && isAbove(newest, watermark)) present(key);
   }
   if (limit.position === TWO_32) return { kind: 'end' };
   return { kind: 'place', ...limit };
@@ -101,7 +101,7 @@ class PageCursor {
     return this.#index === this.#page.entries.length;
   }
 
-  get floor(): WireStamp {
+  get watermark(): WireStamp {
     return this.#page.floor;
   }
 
@@ -158,8 +158,8 @@ function replaces(entry: ScanEntry, other: ScanEntry): boolean {
 }
 
 /** An opening has the stamp of its base, which may be that very watermark, and ranks just above it. */
-function isAbove({ serial, isOpening, stamp }: ScanEntry, floor: WireStamp): boolean {
-  return serial || (isOpening === true ? !isNewer(floor, stamp) : isNewer(stamp, floor));
+function isAbove({ serial, isOpening, stamp }: ScanEntry, watermark: WireStamp): boolean {
+  return serial || (isOpening === true ? !isNewer(watermark, stamp) : isNewer(stamp, watermark));
 }
 
 function isNewer(left: WireStamp, right: WireStamp): boolean {

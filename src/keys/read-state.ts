@@ -14,7 +14,7 @@ import { compareVersions } from '../model/version-order.js';
 import { QuorumRead } from '../replicas/quorum-reads.js';
 
 const NO_BYTES = new Uint8Array(0);
-/** Owners now and after a pending change. */
+/** Replicas now and after a pending change. */
 const MEMBERS_MAX: number = 2 * REPLICAS_MAX;
 
 /** One replica's answer, kept for `quorumGet` only. */
@@ -29,7 +29,7 @@ interface ReplicaAnswer {
 }
 
 /** Bytes that all reads of a node hold in large scratch buffers and in the answers of replicas. */
-export interface ReadRoom {
+export interface ReadMemory {
   bytes: number;
 }
 
@@ -38,9 +38,9 @@ class Scratch {
   bytes: Uint8Array = new Uint8Array(64);
   view: DataView = new DataView(this.bytes.buffer);
   length = 0;
-  readonly #room: ReadRoom;
+  readonly #room: ReadMemory;
 
-  constructor(room: ReadRoom) {
+  constructor(room: ReadMemory) {
     this.#room = room;
   }
 
@@ -67,7 +67,7 @@ class Scratch {
 const SCRATCH_KEPT_BYTES = 4096;
 
 /** A version of a key, as a replica reports it. The object is reused. */
-export class ToldVersion {
+export class ReportedVersion {
   /** A `VersionKind`, and never `same`. */
   kind: number = VersionKind.never;
   /** If the replica holds no version, this is its purge watermark. */
@@ -106,16 +106,16 @@ export class KeyRead extends QuorumRead {
   answers: ReplicaAnswer[] | undefined;
   /** Size of the values in `answers`. */
   #answerBytes = 0;
-  readonly #room: ReadRoom;
+  readonly #room: ReadMemory;
 
-  constructor(room: ReadRoom) {
+  constructor(room: ReadMemory) {
     super();
     this.#room = room;
     this.key = new Scratch(room);
     this.value = new Scratch(room);
   }
 
-  /** A `quorumGet` names the answer of each owner. */
+  /** A `quorumGet` names the answer of each replica. */
   override get asksAll(): boolean {
     return this.answers !== undefined;
   }
@@ -138,7 +138,7 @@ export class KeyRead extends QuorumRead {
   }
 
   /** Counts a replica's version. The newest one is kept, expired or not, and judged at the end. */
-  vote(at: number, told: ToldVersion): void {
+  vote(at: number, told: ReportedVersion): void {
     const { kind, counter, node, expiresAtMs, bytes, start, length } = told;
     const bit = 1 << at;
     this.answered |= bit;
@@ -231,25 +231,25 @@ export class KeyRead extends QuorumRead {
     }
   }
 
-  /** The reply to a `quorumGet` at `wallMs`: the newest version, and each owner's answer or the lack of one. */
+  /** The reply to a `quorumGet` at `wallMs`: the newest version, and each replica's answer or the lack of one. */
   report(wallMs: number): QuorumGetReply {
     const { counter, node, kind, value, expiresAtMs, set } = this;
     const answers = new Map(this.answers?.map((answer) => [answer.node, answer]));
     const isGone = kind !== VersionKind.value || this.#purged;
-    // The owners after a pending change have answered as well, and count, but are not named.
-    const owners = set.members.filter((_, at) => (set.owners & (1 << at)) !== 0);
-    const responses = owners.map((owner): QuorumGetResponse => {
-      const answer = answers.get(owner);
-      if (answer === undefined) return { node: owner, kind: 'error', error: noAnswer(owner) };
+    // The replicas after a pending change have answered as well, and count, but are not named.
+    const replicas = set.members.filter((_, at) => (set.currentMask & (1 << at)) !== 0);
+    const responses = replicas.map((replica): QuorumGetResponse => {
+      const answer = answers.get(replica);
+      if (answer === undefined) return { node: replica, kind: 'error', error: noAnswer(replica) };
       // An eviction has the stamp of what it evicts: the kind tells them apart.
       const isNewest = compareStamps(answer.counter, answer.stampNode, counter, node) === 0;
-      if (isNewest && recordKindOf(answer.kind) === recordKindOf(kind)) return { node: owner, kind: 'same' };
+      if (isNewest && recordKindOf(answer.kind) === recordKindOf(kind)) return { node: replica, kind: 'same' };
       // If the key is gone, a replica without it agrees, whatever its purge watermark is.
-      if (answer.kind === VersionKind.never && isGone) return { node: owner, kind: 'same' };
+      if (answer.kind === VersionKind.never && isGone) return { node: replica, kind: 'same' };
       const stamp = { counter: answer.counter, node: answer.stampNode };
       const isExpired = answer.expiresAtMs !== 0 && answer.expiresAtMs <= wallMs;
-      if (answer.value === undefined || isExpired) return { node: owner, kind: 'absent', stamp };
-      return { node: owner, kind: 'value', stamp, bytes: answer.value };
+      if (answer.value === undefined || isExpired) return { node: replica, kind: 'absent', stamp };
+      return { node: replica, kind: 'value', stamp, bytes: answer.value };
     });
     const hasValue = this.hasValue(wallMs);
     return {

@@ -19,14 +19,14 @@ import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
 import { HashChains } from '../model/hash-chains.js';
 import { KeyValue } from '../model/key-value.js';
 import { READ_HEDGE_MS, READ_VALUES_BYTES_MAX, READS_MAX } from '../model/limits.js';
-import { expiryBytes, RecordKind, writeDeadline } from '../model/record.js';
+import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { TOO_MANY_READS } from '../replies/read-errors.js';
-import type { Asker, Request } from '../replies/request.js';
+import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
-import { KeyRead, type ReadRoom, recordKindOf, ToldVersion } from './read-state.js';
+import { KeyRead, type ReadMemory, ReportedVersion, recordKindOf } from './read-state.js';
 import { type Replica, versionDeadline } from './replica.js';
 
 export interface KeyReadsOptions extends QuorumReadsOptions {
@@ -34,7 +34,7 @@ export interface KeyReadsOptions extends QuorumReadsOptions {
   readonly replica: Replica;
   readonly telemetry: Telemetry;
   /** Called when the key turns out to be serial, to continue the read as a serial one. */
-  readonly onSerial: (asker: Asker, key: Uint8Array, hash: number) => void;
+  readonly onSerial: (replyTo: ReplyContext, key: Uint8Array, hash: number) => void;
 }
 
 /** A power of two. */
@@ -47,30 +47,30 @@ const BUCKETS = 2048;
  */
 export class KeyReads extends QuorumReads<KeyRead> {
   readonly #options: KeyReadsOptions;
-  readonly #room: ReadRoom = { bytes: 0 };
+  readonly #room: ReadMemory = { bytes: 0 };
   /** Unanswered reads by the hash of their key. */
-  readonly underWay: HashChains<KeyRead> = new HashChains(BUCKETS);
+  readonly inFlight: HashChains<KeyRead> = new HashChains(BUCKETS);
   /** Finished read objects, for reuse. */
   readonly #free: KeyRead[] = [];
-  readonly #told: ToldVersion = new ToldVersion();
-  readonly #writeBacks: Counter;
+  readonly #told: ReportedVersion = new ReportedVersion();
+  readonly #readRepairs: Counter;
   readonly #hedges: Counter;
 
   constructor(options: KeyReadsOptions) {
     super(options);
     this.#options = options;
     const { telemetry } = options;
-    this.#writeBacks = telemetry.counter('reads_written_back_total', 'Versions written to stale replicas by a read.');
+    this.#readRepairs = telemetry.counter('reads_written_back_total', 'Versions written to stale replicas by a read.');
     this.#hedges = telemetry.counter(
       'reads_hedged_total',
       'Quorum reads that asked more replicas for want of an answer.',
     );
   }
 
-  /** A read that needs the answers of a quorum. A `quorumGet` asks all owners at once and names each one's answer. */
+  /** A read that needs the answers of a quorum. A `quorumGet` asks all replicas at once and names each one's answer. */
   read({ target, opcode, correlation, consistency, deadlineMs, keyValue }: Request): void {
     const { replies, sets } = this.#options;
-    // Refuse early, before the value of every owner is copied.
+    // Refuse early, before the value of every replica is copied.
     const saturation = opcode === Opcode.quorumGet ? target.saturation : undefined;
     if (saturation !== undefined) {
       replies.error(target, opcode, correlation, saturation);
@@ -89,21 +89,21 @@ export class KeyReads extends QuorumReads<KeyRead> {
     read.hash = keyValue.hash;
     read.partition = partitionOfHash(keyValue.hash, sets.partitions);
     read.key.set(keyValue.bytes, keyValue.keyStart, keyValue.keyLength);
-    this.underWay.add(read);
+    this.inFlight.add(read);
     this.start(read);
   }
 
   /** Whether a read of `session` of a key with this hash is not answered yet. Hot. */
-  isUnderWay(session: object, hash: number): boolean {
-    let read = this.underWay.first(hash);
+  isInFlight(session: object, hash: number): boolean {
+    let read = this.inFlight.first(hash);
     while (read !== undefined && !(read.hash === hash && read.target?.session === session)) read = read.following;
     return read !== undefined;
   }
 
   protected override start(read: KeyRead): void {
     const { sets } = this.#options;
-    const isOwner = sets.ofPartition(read.partition).selfIndex !== -1;
-    const has = isOwner && this.#lookup(read);
+    const isReplica = sets.ofPartition(read.partition).selfIndex !== -1;
+    const has = isReplica && this.#lookup(read);
     const { found } = this.#options.store;
     if (has && found.serial) {
       this.#startSerial(read);
@@ -233,7 +233,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     }
   }
 
-  /** A quorumGet that has enough replies still waits up to `READ_HEDGE_MS` for the other owners. */
+  /** A quorumGet that has enough replies still waits up to `READ_HEDGE_MS` for the other replicas. */
   protected override hasHeardEnough(read: KeyRead): boolean {
     if (!read.isEnough(read.answered)) return false;
     const isAwaited = read.answers !== undefined && (read.asked & ~read.answered & ~read.failed) !== 0;
@@ -256,7 +256,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
 
   protected override release(read: KeyRead): void {
     super.release(read);
-    this.underWay.remove(read);
+    this.inFlight.remove(read);
     read.release();
     this.#free.push(read);
   }
@@ -270,7 +270,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
 
   /** repair: sends a replica the newest version. */
   protected override give(read: KeyRead, link: PeerLink): void {
-    this.#writeBacks.value++;
+    this.#readRepairs.value++;
     const { key, value, kind, counter, node, expiresAtMs } = read;
     const expiry = expiryBytes(expiresAtMs);
     const bodyBytes = VERSION_HEADER_BYTES + key.length + expiry + value.length;
@@ -281,12 +281,12 @@ export class KeyReads extends QuorumReads<KeyRead> {
     out.view.setUint32(at, recordKindOf(kind) | (options << 8) | (key.length << 16), true);
     writeStamp(out.view, at + 4, counter, node);
     copyBytes(out.bytes, out.view, keyAt, key.bytes, key.view, 0, key.length);
-    if (expiry !== 0) writeDeadline(out.view, keyAt + key.length, expiresAtMs);
+    if (expiry !== 0) writeExpiry(out.view, keyAt + key.length, expiresAtMs);
     copyBytes(out.bytes, out.view, keyAt + key.length + expiry, value.bytes, value.view, 0, value.length);
   }
 
   protected override giveSelf(read: KeyRead): void {
-    this.#writeBacks.value++;
+    this.#readRepairs.value++;
     const { replica, store, turn } = this.#options;
     const { key, value, set } = read;
     const record = new Uint8Array(key.length + value.length);
@@ -320,7 +320,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     }
     if (read.answers !== undefined) {
       // Replicas that answered with an older version are repaired, but the reply does not wait for that.
-      this.writeBack(read, read.answered);
+      this.readRepair(read, read.answered);
       // The key has turned serial on this node meanwhile: the serial read answers.
       if (read.id === 0) return;
       replies.quorumGet(target, correlation, read.report(turn.wallMs));

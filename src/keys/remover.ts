@@ -29,7 +29,7 @@ export interface RemoverOptions {
 }
 
 /**
- * Deletes values that no client has asked to delete, on all owners: those that are evicted, or have expired. One owner
+ * Deletes values that no client has asked to delete, on all replicas: those that are evicted, or have expired. One replica
  * does so for all, and never deletes a newer value than the one it saw.
  *
  * For a plain value it writes a tombstone **with the stamp of that value**, and at equal stamps the tombstone wins
@@ -42,7 +42,7 @@ export class Remover {
     this.#options = options;
   }
 
-  /** Whether this node is the first owner of the partition that can be reached, which removes its plain values. */
+  /** Whether this node is the first replica of the partition that can be reached, which removes its plain values. */
   isFirst(partition: number): boolean {
     const { sets, self, reachable } = this.#options;
     for (const member of sets.preference(partition)) {
@@ -59,7 +59,7 @@ export class Remover {
     const keyLength = recordKeyLength(view, offset);
     // A client may still wait for a version that is not durable.
     if (segment.lsnAt(offset) > store.durableLsn) return 'skipped';
-    if (store.room(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return 'no-room';
+    if (store.admission(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return 'no-room';
     if (segment.kindAt(offset) === RecordKind.serial) {
       return serial.drives(segment, offset, hash) && serial.remove(segment, offset, hash) ? 'removed' : 'skipped';
     }

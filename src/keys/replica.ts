@@ -24,15 +24,15 @@ import {
   EXPIRY_BYTES,
   expiryBytes,
   isConsensus,
-  isDeadline,
   isEntryShape,
+  isValidExpiry,
   nameHash,
   namespaceOf,
   RECORD_HEADER_BYTES,
   RecordKind,
-  readDeadline,
+  readExpiry,
   recordBytes,
-  writeDeadline,
+  writeExpiry,
 } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import { compareVersions } from '../model/version-order.js';
@@ -111,7 +111,7 @@ export class Replica {
     const out = durable ? target.out : this.#held.out;
     out.view.setUint32(at, expiry === 0 ? kind : kind | (VERSION_EXPIRES << 8), true);
     writeStamp(out.view, at + 4, found.counter, found.node);
-    if (expiry !== 0) writeDeadline(out.view, at + VERSION_HEADER_BYTES, found.expiresAtMs);
+    if (expiry !== 0) writeExpiry(out.view, at + VERSION_HEADER_BYTES, found.expiresAtMs);
     const valueAt = at + VERSION_HEADER_BYTES + expiry;
     if (valueLength > 0)
       copyBytes(out.bytes, out.view, valueAt, found.bytes, found.view, found.valueStart, valueLength);
@@ -182,7 +182,7 @@ export class Replica {
     const store = this.#store;
     const hash = recordHash(kind, bytes, view, keyStart, keyLength, this.#hashSeed);
     if (kind === RecordKind.counterEntry) {
-      if (store.room(recordBytes(keyLength, valueLength), RecordKind.tombstone) !== 'ok') return 'full';
+      if (store.admission(recordBytes(keyLength, valueLength), RecordKind.tombstone) !== 'ok') return 'full';
       if (store.entries.mergeRecord(hash, bytes, view, keyStart, keyLength, counter, node)) this.onStored(node);
       return 'stored';
     }
@@ -198,14 +198,14 @@ export class Replica {
     }
     // Like a tombstone, a repair may exceed the memory limit, since it only restores an acknowledged write.
     const size = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
-    const room = store.room(size, RecordKind.tombstone);
+    const room = store.admission(size, RecordKind.tombstone);
     if (room !== 'ok') return 'full';
     store.append(kind, counter, node, hash, bytes, keyStart, keyLength, bytes, valueStart, valueLength, expiresAtMs);
     this.onStored(node);
     return 'stored';
   }
 
-  /** Stores the state of a serial key or register that a former owner hands over, by the rules for a transfer. */
+  /** Stores the state of a serial key or register that a former replica hands over, by the rules for a transfer. */
   #repairSerial(
     target: ReplyTarget,
     bytes: Uint8Array,
@@ -231,7 +231,7 @@ export class Replica {
     const store = this.#store;
     const key = Uint8Array.prototype.slice.call(bytes, keyStart, keyStart + keyLength);
     const correlation = frameCorrelation(view, start);
-    if (store.room(store.serial.bytesOf(keyLength, copy) + BALLOT_BYTES, RecordKind.tombstone) !== 'ok') {
+    if (store.admission(store.serial.bytesOf(keyLength, copy) + BALLOT_BYTES, RecordKind.tombstone) !== 'ok') {
       this.#replies.error(target, Opcode.repair, correlation, NO_LOG_ROOM);
       return;
     }
@@ -255,8 +255,8 @@ export function versionDeadline(view: DataView, body: number, at: number, end: n
   if (options === 0) return 0;
   if (options !== VERSION_EXPIRES || !isValue) throw new ProtocolError('bad-request', body + 1, `options ${options}`);
   if (end - at < EXPIRY_BYTES) throw new ProtocolError('bad-request', at, 'deadline is cut');
-  const expiresAtMs = readDeadline(view, at);
-  if (!isDeadline(expiresAtMs)) throw new ProtocolError('bad-request', at, `deadline ${expiresAtMs}`);
+  const expiresAtMs = readExpiry(view, at);
+  if (!isValidExpiry(expiresAtMs)) throw new ProtocolError('bad-request', at, `deadline ${expiresAtMs}`);
   return expiresAtMs;
 }
 

@@ -26,8 +26,8 @@ import {
 import { headAt, isFirm, recordHasValue, valueExpiresAtMs } from '../model/serial-record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
-import { type Floor, NO_FLOOR } from '../storage/index/floors.js';
 import type { ScanWindow } from '../storage/index/ordered-scan.js';
+import { NO_WATERMARK, type Watermark } from '../storage/index/watermarks.js';
 
 /** Takes the encoded page of this replica, and the highest LSN among its records (0 if it has none). */
 export type OnPage = (body: Uint8Array, lsn: number) => void;
@@ -43,7 +43,7 @@ interface Job {
   count: number;
   slices: number;
   lsn: number;
-  floor: Floor | undefined;
+  watermark: Watermark | undefined;
 }
 
 /** Each window of the index is charged as this many extra keys, so that empty partitions are not free. */
@@ -92,7 +92,7 @@ export class ScanPages {
       count: 0,
       slices: 0,
       lsn: 0,
-      floor: undefined,
+      watermark: undefined,
     });
     if (this.#jobs.length === 1) this.#run();
   }
@@ -121,9 +121,9 @@ export class ScanPages {
   #slice(job: Job): boolean {
     const window = this.#window;
     // A page has one purge watermark, which explains its missing keys. So it ends early if the watermark moves.
-    const floor = job.namespace === Namespace.key ? window.floorOf(job.partition) : NO_FLOOR;
-    job.floor ??= floor;
-    if (!isSame(floor, job.floor)) return this.#finish(job, ScanReach.position);
+    const watermark = job.namespace === Namespace.key ? window.watermarkOf(job.partition) : NO_WATERMARK;
+    job.watermark ??= watermark;
+    if (!isSame(watermark, job.watermark)) return this.#finish(job, ScanReach.position);
     window.collect(job.partition, job.position, job.after, job.prefix, job.namespace);
     this.#budget -= WINDOW_COST + window.seen;
     const nowMs = this.#turn.wallMs;
@@ -182,13 +182,13 @@ export class ScanPages {
   }
 
   #finish(job: Job, reach: number): true {
-    const { entries, count, lsn, floor = NO_FLOOR } = job;
+    const { entries, count, lsn, watermark = NO_WATERMARK } = job;
     const position = reach === ScanReach.position ? job.position : 0;
-    job.done(encodeReplicaPage(reach, position, floor, count, entries.bytes.subarray(0, entries.end)), lsn);
+    job.done(encodeReplicaPage(reach, position, watermark, count, entries.bytes.subarray(0, entries.end)), lsn);
     return true;
   }
 }
 
-function isSame(left: Floor, right: Floor): boolean {
+function isSame(left: Watermark, right: Watermark): boolean {
   return left.counter === right.counter && left.node === right.node && left.cutoffMs === right.cutoffMs;
 }

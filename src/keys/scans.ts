@@ -19,7 +19,7 @@ import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCAN_REPLY_VERSIONS, SCANS_MAX } 
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
-import type { Asker, Request } from '../replies/request.js';
+import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 import { mergePages } from './merge-pages.js';
 import type { ScanPages } from './scan-pages.js';
@@ -33,7 +33,7 @@ export interface ScansOptions extends QuorumReadsOptions {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** A page that a client asked for. Each question to the owners is for one partition, from one position on. */
+/** A page that a client asked for. Each question to the replicas is for one partition, from one position on. */
 class Scan extends QuorumRead {
   readonly namespace: number;
   readonly prefix: Uint8Array;
@@ -44,7 +44,7 @@ class Scan extends QuorumRead {
   count = 0;
   partitions = 0;
   partitionsMax = 0;
-  /** What the owners have answered. */
+  /** What the replicas have answered. */
   pages: ReplicaPage[] = [];
   /** This node's own page, while it waits for the log. */
   own: ReplicaPage | undefined;
@@ -77,7 +77,7 @@ class Scan extends QuorumRead {
 }
 
 /**
- * Coordinates scans of keys and of counters. It asks a majority of a partition's owners for their pages from one
+ * Coordinates scans of keys and of counters. It asks a majority of a partition's replicas for their pages from one
  * position on, merges them, and answers with the names and the place where the next page begins. No state is kept
  * between two pages, so a client may go on at any node.
  *
@@ -104,13 +104,13 @@ export class Scans extends QuorumReads<Scan> {
   }
 
   /** As `scan`, but returns every key that may have a value, for a caller that reads each of them at quorum. */
-  scanCandidates(asker: Asker, place: ScanPlace, prefix: Uint8Array): void {
-    const scan = new Scan(asker.opcode, place, prefix);
+  scanCandidates(replyTo: ReplyContext, place: ScanPlace, prefix: Uint8Array): void {
+    const scan = new Scan(replyTo.opcode, place, prefix);
     scan.takesAny = true;
-    this.#begin(asker, scan);
+    this.#begin(replyTo, scan);
   }
 
-  #begin({ target, opcode, correlation, deadlineMs }: Asker, scan: Scan): void {
+  #begin({ target, opcode, correlation, deadlineMs }: ReplyContext, scan: Scan): void {
     const error = this.#refusalOf(opcode, scan);
     if (error !== undefined) {
       this.#options.replies.error(target, opcode, correlation, error);
@@ -144,7 +144,7 @@ export class Scans extends QuorumReads<Scan> {
   }
 
   protected override ask(scan: Scan, link: PeerLink): void {
-    // A node of an older release has connected since the page was asked for. The other owners have to answer.
+    // A node of an older release has connected since the page was asked for. The other replicas have to answer.
     if (!knows(link, scan.opcode)) return;
     const body = encodeScanRequest(scan, scan.prefix);
     const at = link.begin(scan.opcode, Flag.forwarded, scan.id, this.remainingMs(scan), body.length);
@@ -219,7 +219,7 @@ export class Scans extends QuorumReads<Scan> {
     else this.start(scan);
   }
 
-  /** An owner that is away is not waited for: the client tries again, and its scan goes on where it stood. */
+  /** A replica that is away is not waited for: the client tries again, and its scan goes on where it stood. */
   protected override awaitable({ asked, set }: Scan): number {
     return asked | this.reachable(set);
   }

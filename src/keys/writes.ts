@@ -24,12 +24,12 @@ import {
   BECAME_SERIAL,
   ENTRIES_FULL,
   LEASE_SHORT,
-  NO_ROOM,
   OVERWRITTEN,
+  REFUSAL_BY_ADMISSION,
   RESTAMP_FAILED,
   WRITE_TIMEOUT,
 } from '../replies/write-errors.js';
-import type { Room } from '../storage/log/options.js';
+import type { Admission } from '../storage/log/options.js';
 import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';
 import { ConflictLog } from './conflict-log.js';
@@ -45,8 +45,8 @@ export interface KeyWritesOptions extends WriteQueuesOptions {
 }
 
 /**
- * Coordinates plain writes: stamps and appends a write, streams it to the other owners, and answers when enough of them
- * have it durably (docs/design/quorum.md#writes). If too few owners take it because they have a newer version, it gets
+ * Coordinates plain writes: stamps and appends a write, streams it to the other replicas, and answers when enough of them
+ * have it durably (docs/design/quorum.md#writes). If too few replicas take it because they have a newer version, it gets
  * a higher stamp.
  *
  * Invariant: a write is refused as not-applied only before it is appended.
@@ -91,12 +91,12 @@ export class KeyWrites extends WriteQueues {
     return super.pending + this.#overtaken.size;
   }
 
-  override isUnderWay(session: object, hash: number): boolean {
-    return super.isUnderWay(session, hash) || this.#overtaken.has(session, hash);
+  override isInFlight(session: object, hash: number): boolean {
+    return super.isInFlight(session, hash) || this.#overtaken.has(session, hash);
   }
 
-  /** False if no write to the key waits here. Unlike `isUnderWay` it does not search the queues. Hot. */
-  mayBeUnderWay({ hash, view, keyStart, keyLength }: KeyValue, set: ReplicaSet): boolean {
+  /** False if no write to the key waits here. Unlike `isInFlight` it does not search the queues. Hot. */
+  mayBeInFlight({ hash, view, keyStart, keyLength }: KeyValue, set: ReplicaSet): boolean {
     const { store } = this.#options;
     const oldestLsn = this.oldestLsnOf(set);
     if (oldestLsn > store.lastLsn) return false;
@@ -104,7 +104,7 @@ export class KeyWrites extends WriteQueues {
   }
 
   /** Whether a write of `bytes`, among `inflight` of its connection, would be refused because the node is busy. Hot. */
-  isHeldUp(inflight: number, bytes: number): boolean {
+  isThrottled(inflight: number, bytes: number): boolean {
     const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
     return (
       this.load.refusal(inflight, bytes) !== undefined ||
@@ -119,15 +119,17 @@ export class KeyWrites extends WriteQueues {
     const length = count * RECORD_HEADER_BYTES + bytes;
     return (
       this.load.takes(length) &&
-      store.roomForClient(length, RecordKind.tombstone) !== 'busy' &&
+      store.admissionForClient(length, RecordKind.tombstone) !== 'busy' &&
       lamport.hasStamps(0, count)
     );
   }
 
   /** Hot. */
-  #room(inflight: number, valueLength: number, length: number, kind: number): Room {
+  #room(inflight: number, valueLength: number, length: number, kind: number): Admission {
     const { store } = this.#options;
-    return WriteLoad.isModest(inflight, valueLength) ? store.room(length, kind) : store.roomForClient(length, kind);
+    return WriteLoad.isModest(inflight, valueLength)
+      ? store.admission(length, kind)
+      : store.admissionForClient(length, kind);
   }
 
   /**
@@ -154,20 +156,20 @@ export class KeyWrites extends WriteQueues {
     const length = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
     const room = this.#room(target.inflight, valueLength, length, kind);
     if (room !== 'ok') {
-      replies.error(target, opcode, correlation, NO_ROOM[room]);
+      replies.error(target, opcode, correlation, REFUSAL_BY_ADMISSION[room]);
       return;
     }
     if (kind === RecordKind.value && store.isFull && !(known && store.found.kind === RecordKind.value)) {
       replies.error(target, opcode, correlation, ENTRIES_FULL);
       return;
     }
-    const floor = store.found.counter;
-    const counter = lamport.next(floor);
+    const watermark = store.found.counter;
+    const counter = lamport.next(watermark);
     if (counter === 0) {
       replies.error(target, opcode, correlation, LEASE_SHORT);
       return;
     }
-    if (known && request.token < floor) {
+    if (known && request.token < watermark) {
       this.#conflicts.value++;
       if (this.conflicts.takesMore()) {
         store.found.verify();
@@ -191,7 +193,7 @@ export class KeyWrites extends WriteQueues {
     if (set.members.length !== 1) this.#stream(set, lsn);
     this.#latest[lane] = lsn;
     const quorum = this.quorums[lane];
-    if (quorum.owners === 1 && quorum.next === 0 && lsn <= store.durableLsn) {
+    if (quorum.replicas === 1 && quorum.next === 0 && lsn <= store.durableLsn) {
       replies.stamp(target, opcode, 0, correlation, counter, self);
     } else this.queues[lane].push(request, lsn, counter, store.appended);
   }
@@ -221,7 +223,7 @@ export class KeyWrites extends WriteQueues {
     super.expire(nowMs);
   }
 
-  /** An owner refused the record at `lsn`: it holds a newer version with this stamp, or the key is `serial` there. */
+  /** A replica refused the record at `lsn`: it holds a newer version with this stamp, or the key is `serial` there. */
   onRefused(member: number, lsn: number, { counter, node }: WireStamp, serial: boolean): void {
     this.#options.lamport.observe(counter);
     // A later write of this node got there first, by the write-back of a read. This one counts as done and overwritten.
@@ -239,7 +241,7 @@ export class KeyWrites extends WriteQueues {
         return;
       }
       queue.refuse(slot, at, counter);
-      const possible = (set.owners | set.next) & ~queue.refused(slot);
+      const possible = (set.currentMask | set.next) & ~queue.refused(slot);
       if (!isEnough(set, possible, this.quorums[lane])) this.supersede(queue, slot, lane);
       return;
     }
@@ -272,7 +274,7 @@ export class KeyWrites extends WriteQueues {
       return;
     }
     if (this.#hasWeakerWrite(lane, oldLsn) && this.#hasWrittenSince(oldLsn, keyValue)) {
-      // The later write needed fewer owners and may be answered already, so this one must not get a stamp above it.
+      // The later write needed fewer replicas and may be answered already, so this one must not get a stamp above it.
       queue.answer(slot);
       replies.error(target, opcode, correlation, OVERWRITTEN);
       return;
@@ -280,7 +282,7 @@ export class KeyWrites extends WriteQueues {
     const set = this.setAt(lane);
     const mayBeAdopted = queue.mayBeAdopted(slot) || this.#mayBeAdopted(set, queue.refused(slot));
     const length = valueStart + valueLength - keyStart + RECORD_HEADER_BYTES;
-    const counter = store.room(length, RecordKind.tombstone) === 'ok' ? lamport.next(queue.above(slot)) : 0;
+    const counter = store.admission(length, RecordKind.tombstone) === 'ok' ? lamport.next(queue.above(slot)) : 0;
     queue.answer(slot);
     if (counter === 0) {
       replies.error(target, opcode, correlation, RESTAMP_FAILED);
@@ -309,12 +311,12 @@ export class KeyWrites extends WriteQueues {
 
   /**
    * Whether the first serial round of the key could adopt the write under its old stamp. That needs a majority without
-   * the owners that `refused` it and without this node, which all have newer versions. Three or four owners have no
+   * the replicas that `refused` it and without this node, which all have newer versions. Three or four replicas have no
    * such majority.
    */
   #mayBeAdopted(set: ReplicaSet, refused: number): boolean {
     const own = set.selfIndex === -1 ? 0 : 1 << set.selfIndex;
-    return isEnough(set, (set.owners | set.next) & ~refused & ~own, quorumOf(set, Consistency.quorum));
+    return isEnough(set, (set.currentMask | set.next) & ~refused & ~own, quorumOf(set, Consistency.quorum));
   }
 
   /** Rebuilds the request of a waiting write from its record in the log; undefined if it was answered already. */
@@ -368,7 +370,7 @@ export class KeyWrites extends WriteQueues {
     else this.#options.onSerial(request, id);
   }
 
-  /** LSN of the newest later write to the key that waits here for at least as many owners; 0 for none. */
+  /** LSN of the newest later write to the key that waits here for at least as many replicas; 0 for none. */
   #laterWrite(lane: number, lsn: number, key: KeyValue): number {
     let later = 0;
     const end = lane - (lane % CONSISTENCIES) + CONSISTENCIES;
@@ -376,7 +378,7 @@ export class KeyWrites extends WriteQueues {
     return later;
   }
 
-  /** Whether a write that needs fewer owners was made on this replica set after `lsn`. */
+  /** Whether a write that needs fewer replicas was made on this replica set after `lsn`. */
   #hasWeakerWrite(lane: number, lsn: number): boolean {
     for (let at = lane - (lane % CONSISTENCIES); at < lane; at++) if (this.#latest[at] > lsn) return true;
     return false;

@@ -21,22 +21,22 @@ import { compareVersions } from './version-order.js';
 export type Holding = Pick<SerialState, 'accepted' | 'stamp' | 'content' | 'base'>;
 
 /** Whether the acceptor has promised to refuse the ballot. */
-function refuses({ promised }: SerialState, ballot: Ballot, floor: number): boolean {
-  return promised.counter === 0 ? ballot.counter < floor : compareBallots(ballot, promised) < 0;
+function refuses({ promised }: SerialState, ballot: Ballot, watermark: number): boolean {
+  return promised.counter === 0 ? ballot.counter < watermark : compareBallots(ballot, promised) < 0;
 }
 
 /** Prepare: promises the ballot. Undefined if a higher one was promised. */
-export function promise(state: SerialState, ballot: Ballot, floor = 0): SerialState | undefined {
-  return refuses(state, ballot, floor) ? undefined : { ...state, promised: ballot };
+export function promise(state: SerialState, ballot: Ballot, watermark = 0): SerialState | undefined {
+  return refuses(state, ballot, watermark) ? undefined : { ...state, promised: ballot };
 }
 
 /**
  * The state as the acceptor reports it at `wallMs`. An expired plain version is reported as a deletion with the stamp
  * of the value, like an eviction. Quorums overlap, so once a quorum has reported the value gone, no later read or round
- * finds it, however far the owners' clocks differ, as long as none is set back. So this needs no round. An accepted
+ * finds it, however far the replicas' clocks differ, as long as none is set back. So this needs no round. An accepted
  * state expires only by a round.
  */
-export function toldAt(state: SerialState, wallMs: number): SerialState {
+export function reportedAt(state: SerialState, wallMs: number): SerialState {
   const { accepted, expiresAtMs } = state;
   if (accepted.counter !== 0 || expiresAtMs === 0 || expiresAtMs > wallMs) return state;
   return { ...state, content: SerialContent.tombstone, value: FRESH_SERIAL_STATE.value, expiresAtMs: 0 };
@@ -46,8 +46,8 @@ export function toldAt(state: SerialState, wallMs: number): SerialState {
  * Accept: `proposal.accepted` is the ballot, and `proposal.promised` the proposer's next one, which is promised along
  * with it. Undefined if a higher ballot was promised. The caller checks `hasAccepted` first.
  */
-export function accept(state: SerialState, proposal: SerialState, floor = 0): SerialState | undefined {
-  return refuses(state, proposal.accepted, floor) ? undefined : { ...proposal, isVote: true };
+export function accept(state: SerialState, proposal: SerialState, watermark = 0): SerialState | undefined {
+  return refuses(state, proposal.accepted, watermark) ? undefined : { ...proposal, isVote: true };
 }
 
 /**
@@ -80,16 +80,17 @@ export function acceptAgain(state: SerialState, proposal: SerialState): SerialSt
  * promise check, or a copy below the promise would put an older value on a majority
  * (docs/design/serial-keys.md#copies-obey-promises). What the other acceptor promised does not matter here.
  */
-export function relay(state: SerialState, copy: SerialState, floor = 0): SerialState | undefined {
-  // An opening that an owner lacks is not decided, and may be wrong. A round settles it.
-  if (copy.accepted.counter === 0 || copy.base !== undefined || refuses(state, copy.accepted, floor)) return undefined;
+export function relay(state: SerialState, copy: SerialState, watermark = 0): SerialState | undefined {
+  // An opening that a replica lacks is not decided, and may be wrong. A round settles it.
+  if (copy.accepted.counter === 0 || copy.base !== undefined || refuses(state, copy.accepted, watermark))
+    return undefined;
   if (hasAccepted(state, copy.accepted)) return undefined;
   return { ...copy, isVote: true, promised: copy.accepted };
 }
 
 /**
- * What a next owner makes of a source's state of a key (docs/design/serial-keys.md#promises-move-with-a-partition). It
- * keeps the newer content even below its promise, since a majority of the old owners may have decided it, and takes
+ * What a next replica makes of a source's state of a key (docs/design/serial-keys.md#promises-move-with-a-partition). It
+ * keeps the newer content even below its promise, since a majority of the old replicas may have decided it, and takes
  * over the higher promise. Neither is a vote until a real Accept comes: this node's earlier answers did not report the
  * content, and a round under that promise may not have seen the vote.
  */

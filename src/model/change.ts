@@ -6,7 +6,7 @@ export const Condition = { none: 0, absent: 1, present: 2, value: 3, otherValue:
 export const Effect = { keep: 0, remove: 1, put: 2, append: 3, add: 4 } as const;
 export const Expiry = { keep: 0, never: 1, at: 2 } as const;
 /** Which value the reply carries. `refused` is for a cas: the value that failed the comparison. It is never sent. */
-export const Tells = { nothing: 0, before: 1, after: 2, refused: 3 } as const;
+export const Returns = { nothing: 0, before: 1, after: 2, refused: 3 } as const;
 
 export const NUMBER_MIN: bigint = -(2n ** 63n);
 export const NUMBER_MAX: bigint = 2n ** 63n - 1n;
@@ -31,7 +31,7 @@ export class Change {
   condition: number = Condition.none;
   effect: number = Effect.keep;
   expiry: number = Expiry.keep;
-  tells: number = Tells.nothing;
+  returns: number = Returns.nothing;
   /** For the conditions on a value, and on a stamp. */
   readonly compared: Span = new Span();
   stampCounter = 0;
@@ -46,11 +46,11 @@ export class Change {
   unlessSet = false;
 
   /** Begins a change that has no operands yet. */
-  reset(condition: number, effect: number, expiry: number, tells: number): this {
+  reset(condition: number, effect: number, expiry: number, returns: number): this {
     this.condition = condition;
     this.effect = effect;
     this.expiry = expiry;
-    this.tells = tells;
+    this.returns = returns;
     this.compared.length = 0;
     this.value.length = 0;
     this.wide = undefined;
@@ -61,7 +61,7 @@ export class Change {
 
   /** Takes the fields of `other`, and points to the same values. */
   pointLike(other: Change): void {
-    this.reset(other.condition, other.effect, other.expiry, other.tells);
+    this.reset(other.condition, other.effect, other.expiry, other.returns);
     if (other.compared.length !== 0) this.compared.pointLike(other.compared);
     if (other.value.length !== 0) this.value.pointLike(other.value);
     this.stampCounter = other.stampCounter;
@@ -74,7 +74,7 @@ export class Change {
 
   /** Not hot. */
   load({ condition, effect, expiry, tells }: KeyChange): this {
-    this.reset(Condition[condition.kind], Effect[effect.kind], Expiry[expiry.kind], Tells[tells]);
+    this.reset(Condition[condition.kind], Effect[effect.kind], Expiry[expiry.kind], Returns[tells]);
     if ('value' in condition) this.compared.pointToAll(condition.value);
     if (condition.kind === 'stamp') {
       this.stampCounter = condition.stamp.counter;
@@ -102,13 +102,14 @@ export class Change {
   #readUsual(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     let at = start + FIXED_BYTES;
     if (at > end) return false;
-    const { condition, effect, expiry, tells } = this.reset(
+    const { condition, effect, expiry, returns } = this.reset(
       bytes[start],
       bytes[start + 1],
       bytes[start + 2],
       bytes[start + 3],
     );
-    if (condition > Condition.stamp || effect > Effect.add || expiry > Expiry.at || tells > Tells.after) return false;
+    if (condition > Condition.stamp || effect > Effect.add || expiry > Expiry.at || returns > Returns.after)
+      return false;
     if (condition === Condition.stamp) {
       if (at + STAMP_BYTES > end || !isCounter(view, at) || view.getUint16(at + 10, true) !== 0) return false;
       this.stampCounter = readCounter(view, at);
@@ -148,7 +149,7 @@ export class Change {
     bytes[start] = condition;
     bytes[start + 1] = this.effect | (wide?.saturates === true ? FLAG : 0);
     bytes[start + 2] = this.expiry | (this.unlessSet ? FLAG : 0);
-    bytes[start + 3] = this.tells;
+    bytes[start + 3] = this.returns;
     let at = start + FIXED_BYTES;
     if (condition === Condition.stamp) {
       writeStamp(view, at, this.stampCounter, this.stampNode);

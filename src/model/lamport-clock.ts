@@ -57,10 +57,10 @@ export class LamportClock {
    * The counter of a new stamp: above all used, seen, and `floor`. Zero when the lease does not reach that far yet; the
    * extension is under way then and the caller refuses the operation as retryable. Hot.
    */
-  next(floor: number): number {
-    const counter = Math.max(floor, this.current) + 1;
+  next(watermark: number): number {
+    const counter = Math.max(watermark, this.current) + 1;
     if (counter > this.#leaseEnd) {
-      this.observe(floor);
+      this.observe(watermark);
       this.extend();
       return 0;
     }
@@ -70,9 +70,9 @@ export class LamportClock {
   }
 
   /** Whether so many stamps above `floor` can be given right now; if not, the lease is being extended. */
-  hasStamps(floor: number, count: number): boolean {
-    if (Math.max(floor, this.current) + count <= this.#leaseEnd) return true;
-    this.observe(floor);
+  hasStamps(watermark: number, count: number): boolean {
+    if (Math.max(watermark, this.current) + count <= this.#leaseEnd) return true;
+    this.observe(watermark);
     this.extend();
     return false;
   }

@@ -103,15 +103,15 @@ export const READS_MAX = 65_536;
 
 /**
  * Bytes of long values in running quorum reads above which no further read begins: 128 of 1 MiB. The running ones may
- * receive as much again from other owners.
+ * receive as much again from other replicas.
  */
 export const READ_VALUES_BYTES_MAX: number = 128 * 1024 * 1024;
 
-/** A quorum read that waits longer than this asks the remaining owners too. */
+/** A quorum read that waits longer than this asks the remaining replicas too. */
 export const READ_HEDGE_MS = 60;
 
 /** Answers to comparisons that wait for the log, for all peers: 64 × a list of 256 KiB = 16 MiB. */
-export const AUDIT_ANSWERS_HELD_MAX = 64;
+export const ANTI_ENTROPY_ANSWERS_HELD_MAX = 64;
 
 /** Quorum reads of counters under way at once. */
 export const COUNTER_READS_MAX = 16_384;
@@ -128,39 +128,39 @@ export const COUNTER_ANSWERS_HELD_MAX = 4096;
 export const COUNTER_ENTRIES_OPENED_MAX = 1024;
 
 /** Interval between two steps of a comparison. */
-export const AUDIT_TICK_MS = 100;
+export const ANTI_ENTROPY_TICK_MS = 100;
 
 /** Minimum duration of a comparison of all partitions. */
-export const AUDIT_CYCLE_MS = 2000;
+export const ANTI_ENTROPY_CYCLE_MS = 2000;
 
 /**
  * Wait before a partition that differed is looked at again: writes on their way explain most differences, and they
  * arrive within milliseconds.
  */
-export const AUDIT_RECHECK_MS = 250;
+export const ANTI_ENTROPY_RECHECK_MS = 250;
 
 /** Partitions per peer that are repaired at once. Others wait their turn. */
-export const AUDIT_FOCUS_MAX = 16;
+export const ANTI_ENTROPY_FOCUS_MAX = 16;
 
 /** Buckets listed for one partition before its table is compared again. */
-export const AUDIT_BUCKETS_LISTED_MAX = 8;
+export const ANTI_ENTROPY_BUCKETS_LISTED_MAX = 8;
 
 /** Looks at a partition whose differences keep changing (busy keys) before its buckets are listed anyway. */
-export const AUDIT_LOOKS_UNSTABLE = 4;
+export const ANTI_ENTROPY_LOOKS_UNSTABLE = 4;
 
 /** Looks at one partition in a row, each followed by a repair: 16 × 8 buckets list all 64 twice over. */
-export const AUDIT_LOOKS_MAX = 20;
+export const ANTI_ENTROPY_LOOKS_MAX = 20;
 
 /** Tables asked of one peer in one tick: one may cost a walk over the partition, 120 µs at a million keys. */
-export const AUDIT_TABLES_PER_TICK = 4;
+export const ANTI_ENTROPY_TABLES_PER_TICK = 4;
 
 /**
  * Versions asked for in one auditFetch: answers are cut at 256 KiB, so that 2,000 records of 128 bytes fit into one.
  */
-export const AUDIT_FETCH_MAX = 2048;
+export const ANTI_ENTROPY_FETCH_MAX = 2048;
 
 /** An answer that does not come within this time is given up. */
-export const AUDIT_ANSWER_MS = 5000;
+export const ANTI_ENTROPY_ANSWER_MS = 5000;
 
 /** Bytes of records in one page of a transfer, plus one record. Storing a page of 140-byte records takes 1 ms. */
 export const TRANSFER_PAGE_BYTES: number = 256 * 1024;
@@ -191,13 +191,13 @@ export const TRANSFER_WAIT_MS = 100;
 /** How often a node checks for versions in flight before it lists the partition again: 2 seconds in all. */
 export const TRANSFER_LOOKS_MAX = 20;
 
-/** Partitions that a former owner hands over at once. */
+/** Partitions that a former replica hands over at once. */
 export const HANDOVERS_MAX = 4;
 
-/** Records on their way to an owner that lacks them: 64 × 1 MiB at worst. */
+/** Records on their way to a replica that lacks them: 64 × 1 MiB at worst. */
 export const HANDOVER_REPAIRS_MAX = 64;
 
-/** How often a former owner repeats which partitions it still has, for nodes that were away or in another epoch. */
+/** How often a former replica repeats which partitions it still has, for nodes that were away or in another epoch. */
 export const HOLDINGS_INTERVAL_MS = 500;
 
 /** Scans that a node drives at once; one more is refused. Each holds 7 pages of 32 KiB at most: 1.4 MiB altogether. */
@@ -240,7 +240,7 @@ export interface PurgePace {
   /** A partition is purged at most this often, since each purge takes messages and a record. */
   readonly intervalMs: number;
   readonly intervalShortMs: number;
-  /** A purge covers stamps of this age. By then nearly all writes have reached all owners, and their rounds have ended. */
+  /** A purge covers stamps of this age. By then nearly all writes have reached all replicas, and their rounds have ended. */
   readonly ageMs: number;
   /**
    * A deleted or expired serial key that remembers operations stays until they are this old, so that retries and
@@ -290,7 +290,7 @@ export const EVICTION_CEILING_MAX_PART = 0.9;
 export const EVICTION_PRESSED_PART = 0.92;
 export const EVICTION_EASY_PART = 0.87;
 /**
- * Time constant with which the excess decays. It is long compared with a tombstone's way to the other owners, so that
+ * Time constant with which the excess decays. It is long compared with a tombstone's way to the other replicas, so that
  * each sees what the others evict. It is short compared with the time in which writes at full load (100 MB/s) fill the
  * room between the ceiling and max_memory.
  */
@@ -401,15 +401,15 @@ export const SERIAL_EARLY_MAX = 4096;
  * values. A hundred thousand short ones fit.
  */
 export const ORDER_WAITING_BYTES_MAX: number = 64 * 1024 * 1024;
-/** After a Prepare or a failed round, the operations on that key go to its preferred owner for this long. */
+/** After a Prepare or a failed round, the operations on that key go to its preferred replica for this long. */
 export const SERIAL_CONTENDED_MS = 1000;
-/** An opening that a majority holds waits at least this long for the other owners: a few syncs of a busy disk. */
+/** An opening that a majority holds waits at least this long for the other replicas: a few syncs of a busy disk. */
 export const SERIAL_OPENING_WAIT_MS = 8;
 /** An outbid proposer waits a random part of a span that doubles from MIN to MAX. A round takes about 1 ms. */
 export const SERIAL_BACKOFF_MS_MIN = 2;
 export const SERIAL_BACKOFF_MS_MAX = 100;
 /**
- * A phase that is unanswered after this long begins again in a new ballot, if another owner can be asked. The timeout
+ * A phase that is unanswered after this long begins again in a new ballot, if another replica can be asked. The timeout
  * then doubles up to the maximum, since disks may take seconds to sync.
  */
 export const SERIAL_PHASE_MS = 500;
@@ -419,8 +419,8 @@ export const SERIAL_SETTLE_KEYS_PER_TICK = 8;
 /** Lagging serial keys that are noted at once: usually 200 bytes each, and 4 MiB in all with names of 4 KiB. */
 export const SERIAL_LAGGING_KEYS_MAX = 1024;
 /**
- * A lagging owner starts a round after this long, times its rank in the preference list. By then a live proposer has
- * finished (`SERIAL_PHASE_MS`), and so has the round of an owner of earlier rank.
+ * A lagging replica starts a round after this long, times its rank in the preference list. By then a live proposer has
+ * finished (`SERIAL_PHASE_MS`), and so has the round of a replica of earlier rank.
  */
 export const SERIAL_LAGGING_AFTER_MS = 1000;
 

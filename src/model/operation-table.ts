@@ -1,7 +1,7 @@
 import { Consistency, Opcode } from '@memdb/protocol';
 
 /** The lowest role that may send a request: client < admin < node. `nobody` marks frames that are no requests. */
-export type Asker = 'client' | 'admin' | 'node' | 'nobody';
+export type RequiredRole = 'client' | 'admin' | 'node' | 'nobody';
 
 /** The part of a node that handles a request, and the reply if this node sent that request to another. */
 export type Part =
@@ -32,7 +32,7 @@ export type Part =
 export interface Operation {
   readonly name: string;
   readonly opcode: number;
-  readonly asker: Asker;
+  readonly requiredRole: RequiredRole;
   readonly part: Part;
   /**
    * What it does to the data of clients; undefined for all other operations. Operations with an effect are counted,
@@ -41,7 +41,7 @@ export interface Operation {
   readonly effect: 'reads' | 'writes' | undefined;
 }
 
-type Row = readonly [asker: Asker, part: Part, effect?: 'reads' | 'writes'];
+type Row = readonly [requiredRole: RequiredRole, part: Part, effect?: 'reads' | 'writes'];
 
 /** Every operation of the protocol. A new one needs a line here, and a case in the part that does it. */
 const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
@@ -119,8 +119,8 @@ const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
 };
 
 /** All operations, in the order of the table. */
-export const OPERATIONS: readonly Operation[] = Object.entries(ROWS).map(([name, [asker, part, effect]]) => {
-  return { name, opcode: Opcode[name as keyof typeof Opcode], asker, part, effect };
+export const OPERATIONS: readonly Operation[] = Object.entries(ROWS).map(([name, [requiredRole, part, effect]]) => {
+  return { name, opcode: Opcode[name as keyof typeof Opcode], requiredRole, part, effect };
 });
 
 const BY_OPCODE: readonly (Operation | undefined)[] = Array.from({ length: 256 }, (_, opcode) =>

@@ -11,34 +11,35 @@ import { kindOf, RecordKind, recordCounter, recordKindLength, recordNode } from 
 import { goneAtMs, LASTING, readHead } from './serial-record.js';
 
 /**
- * What a purge watermark covers (docs/design/copies.md#purging-deletions). It covers a key that is deleted, or expired by
+ * What a purge watermark covers (docs/design/replication.md#purging-deletions). It covers a key that is deleted, or expired by
  * its cutoff, if the stamp is at or below it. For a serial key, the ballot and the ids of its operations count too.
  */
 
 const HEAD = new SerialHead();
 
-/** Whether the floor covers the version or state at `view[offset]`. Every owner may treat such a record as absent. */
-export function isRecordPurgedBy(floor: WireFloor, view: DataView, offset: number): boolean {
+/** Whether the floor covers the version or state at `view[offset]`. Every replica may treat such a record as absent. */
+export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   const kind = kindOf(recordKindLength(view, offset));
   if (kind === RecordKind.serial) {
-    return floor.serial !== undefined && isHeadPurgedBy(floor, HEAD, view, readHead(HEAD, view, offset));
+    return watermark.serial !== undefined && isHeadPurgedBy(watermark, HEAD, view, readHead(HEAD, view, offset));
   }
-  if (compareStamps(recordCounter(view, offset), recordNode(view, offset), floor.counter, floor.node) > 0) return false;
+  if (compareStamps(recordCounter(view, offset), recordNode(view, offset), watermark.counter, watermark.node) > 0)
+    return false;
   const goneMs = goneAtMs(kind, view, offset);
-  return goneMs !== LASTING && goneMs <= floor.cutoffMs;
+  return goneMs !== LASTING && goneMs <= watermark.cutoffMs;
 }
 
 /** As `isRecordPurgedBy`, and the record holds no promise that the floor does not keep for it. */
-export function isRecordErasedBy(floor: WireFloor, view: DataView, offset: number): boolean {
-  if (!isRecordPurgedBy(floor, view, offset)) return false;
+export function isRecordErasedBy(watermark: WireFloor, view: DataView, offset: number): boolean {
+  if (!isRecordPurgedBy(watermark, view, offset)) return false;
   const isSerial = kindOf(recordKindLength(view, offset)) === RecordKind.serial;
-  return !isSerial || HEAD.promisedCounter < (floor.serial?.counter ?? 0);
+  return !isSerial || HEAD.promisedCounter < (watermark.serial?.counter ?? 0);
 }
 
 /** `isRecordPurgedBy` for the accepted state of a key. */
-export function isStatePurgedBy(floor: WireFloor, state: SerialState): boolean {
-  if (floor.serial === undefined || state.accepted.counter === 0) return false;
-  return isHeadPurgedBy(floor, fillSerialHead(HEAD, state), viewOf(state.operations), 0);
+export function isStatePurgedBy(watermark: WireFloor, state: SerialState): boolean {
+  if (watermark.serial === undefined || state.accepted.counter === 0) return false;
+  return isHeadPurgedBy(watermark, fillSerialHead(HEAD, state), viewOf(state.operations), 0);
 }
 
 function isHeadPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view: DataView, at: number): boolean {

@@ -1,6 +1,6 @@
 import {
   counterHash,
-  DEADLINE_MS_MAX,
+  EXPIRES_AT_MS_MAX,
   isRegisterShape,
   isSerialState,
   keyHash,
@@ -182,7 +182,7 @@ export function isUnderstood(view: DataView, offset: number): boolean {
   if (flags !== RecordFlag.expires || kindOf(kindLength) !== RecordKind.value) return false;
   return (
     lengthOf(kindLength) >= RECORD_HEADER_BYTES + keyLength + EXPIRY_BYTES &&
-    isDeadline(readDeadline(view, offset + RECORD_HEADER_BYTES + keyLength))
+    isValidExpiry(readExpiry(view, offset + RECORD_HEADER_BYTES + keyLength))
   );
 }
 
@@ -194,7 +194,7 @@ export function isUnderstood(view: DataView, offset: number): boolean {
 export function recordExpiresAtMs(view: DataView, offset: number): number {
   if (recordFlags(view, offset) === 0) return 0;
   const at = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
-  return at + EXPIRY_BYTES > view.byteLength ? 0 : readDeadline(view, at);
+  return at + EXPIRY_BYTES > view.byteLength ? 0 : readExpiry(view, at);
 }
 
 /** Whether the version at `offset` is a value whose deadline has come at the wall clock's `nowMs`. */
@@ -204,18 +204,18 @@ export function isExpired(view: DataView, offset: number, nowMs: number): boolea
 }
 
 /** Whether this is a valid deadline: not 0, which stands for none, and not beyond the calendar. */
-export function isDeadline(expiresAtMs: number): boolean {
-  return expiresAtMs > 0 && expiresAtMs <= DEADLINE_MS_MAX;
+export function isValidExpiry(expiresAtMs: number): boolean {
+  return expiresAtMs > 0 && expiresAtMs <= EXPIRES_AT_MS_MAX;
 }
 /** The deadline of a value that was taken at the wall clock's `nowMs` and lives `ttlMs`. */
-export function deadlineAfter(nowMs: number, ttlMs: number): number {
+export function expiryAfter(nowMs: number, ttlMs: number): number {
   // Clamped, because the wall clock may be far off.
-  return Math.min(DEADLINE_MS_MAX, Math.max(1, Math.ceil(nowMs + ttlMs)));
+  return Math.min(EXPIRES_AT_MS_MAX, Math.max(1, Math.ceil(nowMs + ttlMs)));
 }
-export function readDeadline(view: DataView, at: number): number {
+export function readExpiry(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * TWO_32;
 }
-export function writeDeadline(view: DataView, at: number, expiresAtMs: number): void {
+export function writeExpiry(view: DataView, at: number, expiresAtMs: number): void {
   const high = Math.floor(expiresAtMs / TWO_32);
   view.setUint32(at, expiresAtMs - high * TWO_32, true);
   view.setUint32(at + 4, high, true);

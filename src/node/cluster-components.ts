@@ -1,5 +1,4 @@
 import { frameEpoch, frameOpcode, Opcode, SERIAL_OPERATIONS_MAX, type WireTopology } from '@memdb/protocol';
-import { Changes } from '../cluster/changes/changes.js';
 import { nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
@@ -7,6 +6,7 @@ import { Membership, type SelfDescription } from '../cluster/gossip/membership.j
 import type { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import { Transfers } from '../cluster/rebalance/transfers.js';
+import { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { clusterSettingRefusal } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
 import { PURGE_PACE, WATCH_LIMITS } from '../model/limits.js';
@@ -25,7 +25,7 @@ export interface ClusterComponents {
   readonly membership: Membership;
   readonly replication: ReplicationComponents;
   readonly watches: Watches;
-  readonly changes: Changes;
+  readonly reconfigurer: Reconfigurer;
   readonly transfers: Transfers;
   /** Undefined where the node is the only one of its server. */
   readonly share: StorageShare | undefined;
@@ -81,7 +81,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         if (epoch !== epochs.current.epoch) epochs.onShown(peer.number, epoch);
         if (transfers.onReply(peer, bytes, view, start, end)) return;
         if (replication.onReply(peer, bytes, view, start, end)) return;
-        if (changes.onReply(peer, bytes, view, start, end)) return;
+        if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
         if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
         else if (!epochs.onReply(peer, bytes, view, start, end)) membership.onReply(peer, bytes, view, start, end);
       },
@@ -106,7 +106,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     },
     onLiveness: (number, reachable) => {
       replication.onLiveness(number, reachable);
-      if (reachable) changes.onReachable();
+      if (reachable) reconfigurer.onReachable();
       else watches.logs.onLost(number);
     },
     onOtherStart: options.onOtherStart,
@@ -142,7 +142,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     onRefused: ports.onFatal,
     isPrepared: (next, onPrepared) => transfers.isPrepared(next, onPrepared),
     onLogging: (next, lsn) => replication.onLogging(next, lsn),
-    onAccepted: () => changes.onAccepted(),
+    onAccepted: () => reconfigurer.onAccepted(),
     onEpoch: (next) => {
       options.onEpoch(next);
       membership.setMembers(next.nodes, () => {
@@ -151,7 +151,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       });
       transfers.onEpoch(next);
       share?.update();
-      changes.onEpoch();
+      reconfigurer.onEpoch();
     },
   });
   const transfers = new Transfers({
@@ -172,7 +172,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       topology: () => epochs.current,
       holdings: () => transfers.holdings,
     });
-  const changes = new Changes({
+  const reconfigurer = new Reconfigurer({
     ...common,
     epochs,
     format: offeredFormat(config),
@@ -186,11 +186,11 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const joining = (): string | undefined => {
     if (nodeOf(epochs.current, self)?.standing !== 'joining') return undefined;
     const { filled, partitions } = transfers.progress();
-    const { hindrance } = changes;
+    const { hindrance } = reconfigurer;
     const why = hindrance === undefined ? '' : `; ${hindrance}`;
     return `the node is joining: it holds ${filled} of its ${partitions} partitions${why}`;
   };
   membership.start(topology.nodes);
   records.forgetAllBut((uuid) => membership.swim.others.has(uuid));
-  return { epochs, replica, membership, replication, watches, changes, transfers, share, joining };
+  return { epochs, replica, membership, replication, watches, reconfigurer, transfers, share, joining };
 }

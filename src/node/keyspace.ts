@@ -24,7 +24,7 @@ export function keyspaceOf(
   { topology, number, store }: { topology: WireTopology | undefined; number: number; store: Store | undefined },
   nowMs: number,
 ): Keyspace | undefined {
-  const owned = topology?.owners.filter((owner) => owner === number).length ?? 0;
+  const owned = topology?.owners.filter((replica) => replica === number).length ?? 0;
   if (topology === undefined || store === undefined || owned === 0) return undefined;
   const scaled = (count: number): number => Math.round((count * topology.partitions) / owned);
   const { keys, tombstones, entries } = store.stats();

@@ -120,7 +120,7 @@ function container({ process }: Limited): Reading | undefined {
 
 /** The native port and the Redis port each admit that many. */
 function connections({ server, redis, connectionsMax }: Limited): Reading {
-  const clients = server.guests.filter(({ role }) => role === Role.client).length;
+  const clients = server.clientSessions.filter(({ role }) => role === Role.client).length;
   const used = Math.max(clients, redis()?.connections ?? 0);
   const max = connectionsMax();
   return {

@@ -1,12 +1,12 @@
 import { formatOf, type WireTopology } from '@memdb/protocol';
-import type { Changes } from '../cluster/changes/changes.js';
+import { Bootstrap } from '../cluster/epochs/bootstrap.js';
+import type { NodeRecord } from '../cluster/epochs/bootstrap-messages.js';
 import type { Epochs } from '../cluster/epochs/epochs.js';
-import { Founding } from '../cluster/epochs/founding.js';
-import type { NodeRecord } from '../cluster/epochs/founding-messages.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { PeerLink, PeerLinkContext } from '../cluster/links/peer-link.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
+import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { type ClusterSettings, clusterSettings } from '../config/cluster-settings.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { FOLLOWED_EVERY, GOODBYE_WAIT_MS, SLOW_OPERATION_MS, TRANSFER_BYTES_PER_SECOND } from '../model/limits.js';
@@ -71,7 +71,7 @@ export class Node {
   /** Undefined where no client of Redis can connect. */
   #redis: RedisServer | undefined;
   #checks: SelfChecks | undefined;
-  #founding: Founding | undefined;
+  #bootstrap: Bootstrap | undefined;
   /** Undefined until the cluster is founded. */
   #cluster: ClusterComponents | undefined;
   #topology: WireTopology | undefined;
@@ -134,8 +134,8 @@ export class Node {
     return this.#cluster?.epochs;
   }
 
-  get changes(): Changes | undefined {
-    return this.#cluster?.changes;
+  get reconfigurer(): Reconfigurer | undefined {
+    return this.#cluster?.reconfigurer;
   }
 
   get replication(): ReplicationComponents | undefined {
@@ -198,7 +198,7 @@ export class Node {
     let hasBegun = false;
     const look = (): void => {
       if (hasBegun || this.#phase !== 'running') return;
-      const room = store.roomForClient(0, RecordKind.value);
+      const room = store.admissionForClient(0, RecordKind.value);
       hasBegun = room === 'disk-full' || (hasStamps && room !== 'busy');
       if (hasBegun) begin();
     };
@@ -221,7 +221,7 @@ export class Node {
       return joining && (this.#checks?.address.problem ?? joining);
     }
     if (this.#cluster !== undefined) return `waiting for ${this.#cluster.membership.waitingFor}`;
-    return this.#founding?.waiting ?? 'waiting for the disk';
+    return this.#bootstrap?.waiting ?? 'waiting for the disk';
   }
 
   /** The answer to the `status` operation. */
@@ -250,7 +250,7 @@ export class Node {
     server?.stopAccepting();
     this.#redis?.stopAccepting();
     this.#cluster?.watches.refuseAll(SHUTTING_DOWN);
-    for (const guest of server?.guests ?? []) this.#components?.replies.goodbye(guest, SHUTTING_DOWN);
+    for (const session of server?.clientSessions ?? []) this.#components?.replies.goodbye(session, SHUTTING_DOWN);
     const { timers, clock } = this.#options;
     const beganMs = clock.monotonicMs();
     const poll = (): void => {
@@ -258,7 +258,7 @@ export class Node {
       const isAnswered =
         ((this.#cluster?.replication.pending ?? 0) === 0 && (this.#redis?.pending ?? 0) === 0) ||
         tookMs > this.#limits.requestTimeoutMs;
-      const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.guests ?? []).length === 0;
+      const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.clientSessions ?? []).length === 0;
       if (isAnswered && isAlone) this.stop(done);
       else this.#drainTimer = timers.start(DRAIN_POLL_MS, poll);
     };
@@ -282,9 +282,9 @@ export class Node {
     this.#cluster?.watches.stop();
     this.#serving?.snapshots.stop();
     this.#checks?.stop();
-    this.#founding?.stop();
+    this.#bootstrap?.stop();
     this.#cluster?.share?.stop();
-    this.#cluster?.changes.stop();
+    this.#cluster?.reconfigurer.stop();
     this.#cluster?.epochs.stop();
     this.#cluster?.transfers.stop();
     this.#cluster?.membership.stop();
@@ -315,13 +315,13 @@ export class Node {
 
   #listen(done: (error?: Error) => void): void {
     const { telemetry } = this.#options;
-    const founding = this.#makeFounding((topology) => this.#onFounded(topology, serving));
-    this.#founding = founding;
+    const bootstrap = this.#makeBootstrap((topology) => this.#onBootstrapped(topology, serving));
+    this.#bootstrap = bootstrap;
     const serving: Serving = makeServer(this, {
       ports: this.#options,
       turn: this.#turn,
       components: this.#recovered(),
-      founding,
+      bootstrap,
       handshake: () => acceptingHandshake(this, this.#recovered().identity, this.#options),
       limits: () => this.#limits,
       closing: () => (this.#phase === 'running' ? undefined : SHUTTING_DOWN),
@@ -347,7 +347,7 @@ export class Node {
         node: this.uuid,
         generation: this.generation,
       });
-      founding.start();
+      bootstrap.start();
       this.#listenForRedis(serving, done);
     });
   }
@@ -373,24 +373,24 @@ export class Node {
     });
   }
 
-  #makeFounding(onFounded: (topology: WireTopology) => void): Founding {
+  #makeBootstrap(onBootstrapped: (topology: WireTopology) => void): Bootstrap {
     const { timers } = this.#options;
     const { cluster } = this.#config;
     const { store } = this.#recovered();
     const self = this;
-    return new Founding({
+    return new Bootstrap({
       get self() {
         return { uuid: self.uuid, ...self.#description() };
       },
       seeds: cluster.seeds,
-      founders: cluster.founders,
+      initialMembers: cluster.founders,
       name: cluster.name,
       placing: { partitions: cluster.partitions, replicationFactor: cluster.replicationFactor },
       format: offeredFormat(this.#config),
       store,
       timers,
       link: this.#linkContext(),
-      onFounded,
+      onBootstrapped,
       onRemoved: () => this.#depart(undefined),
       onRefused: this.#options.onFatal,
     });
@@ -403,7 +403,7 @@ export class Node {
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
 
-  #onFounded(topology: WireTopology, { operations }: Serving): void {
+  #onBootstrapped(topology: WireTopology, { operations }: Serving): void {
     const { telemetry } = this.#options;
     const components = this.#recovered();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
@@ -491,7 +491,7 @@ export class Node {
     // Until its log is closed the node may hear of later epochs, which do not list it either.
     if (this.#hasDeparted) return;
     this.#hasDeparted = true;
-    const departure = departureOf(this.#number, last, this.#recovered().store.audit.isEmpty);
+    const departure = departureOf(this.#number, last, this.#recovered().store.partitionVersions.isEmpty);
     const { telemetry, onDeparted } = this.#options;
     telemetry.log(departure.isOrderly ? 'info' : 'error', 'departed', { message: departure.message });
     if (onDeparted === undefined) this.drain(() => {});

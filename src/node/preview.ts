@@ -1,5 +1,5 @@
 import { formatUuid, type WireRequest } from '@memdb/protocol';
-import { type ChangePreview, previewChange } from '../cluster/changes/preview.js';
+import { previewReconfiguration, type ReconfigurationPreview } from '../cluster/reconfiguration/preview.js';
 import type { Random } from '../ports/random.js';
 import type { NodeState } from './status.js';
 
@@ -8,17 +8,17 @@ export function previewOf(
   { topology, store, membership }: Pick<NodeState, 'topology' | 'store' | 'membership'>,
   random: Random,
   request: WireRequest,
-): ChangePreview {
+): ReconfigurationPreview {
   if (topology === undefined || store === undefined) throw new RangeError('the cluster is not formed yet');
   const { keys, tombstones, liveBytes } = store.stats();
   const recordBytes = liveBytes / Math.max(1, keys + tombstones);
-  const held = Array.from({ length: topology.partitions }, (_, partition) => store.audit.keysOf(partition));
+  const held = Array.from({ length: topology.partitions }, (_, partition) => store.partitionVersions.keysOf(partition));
   const here = held.filter((count) => count > 0);
   // Hashing spreads keys evenly, so partitions held elsewhere are about as large as those held here.
   const usual = here.reduce((sum, count) => sum + count, 0) / Math.max(1, here.length);
   const uuid = new Uint8Array(16);
   random.fill(uuid);
-  return previewChange(topology, request, {
+  return previewReconfiguration(topology, request, {
     bytesOf: (partition) => Math.round((held[partition] || usual) * recordBytes),
     reachable: (node) => membership?.reachable(node) === true,
     freshUuid: formatUuid(uuid),

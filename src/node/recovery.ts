@@ -61,7 +61,7 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
   });
   registerBounds(options, store);
   const lamport = new LamportClock({
-    start: Math.max(leaseMark(store), store.highestCounter()),
+    start: Math.max(leaseMark(store), store.highestLamportCounter()),
     // The sync waits for the end of the turn. In mode `interval` a sync calls `onDurable` synchronously, and a stamp
     // may be needed in the middle of an earlier `onDurable` call.
     lease: (mark, done) => {

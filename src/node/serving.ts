@@ -1,15 +1,15 @@
 import type { ServerHandshakeOptions } from '@memdb/protocol';
-import type { Founding } from '../cluster/epochs/founding.js';
+import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import type { Turn } from '../ports/turn.js';
-import { ComparisonReplica } from '../replicas/comparison/replica.js';
+import { AntiEntropyResponder } from '../replicas/anti-entropy/responder.js';
 import type { ReplyError } from '../replies/replies.js';
 import { AdminRequests } from '../server/admin-requests.js';
 import { BackupRequests } from '../server/backup-requests.js';
-import { ChangeRequests } from '../server/change-requests.js';
 import { ClientRequests } from '../server/client-requests.js';
 import { Lookahead } from '../server/lookahead.js';
 import { Operations } from '../server/operations.js';
 import { PeerRequests } from '../server/peer-requests.js';
+import { ReconfigurationRequests } from '../server/reconfiguration-requests.js';
 import { Server } from '../server/server.js';
 import { SnapshotSessions } from '../storage/snapshot-sessions.js';
 import { type ClusterComponents, memberNumber } from './cluster-components.js';
@@ -22,7 +22,7 @@ export interface ServingOptions {
   readonly ports: NodeOptions;
   readonly turn: Turn;
   readonly components: NodeComponents;
-  readonly founding: Founding;
+  readonly bootstrap: Bootstrap;
   readonly handshake: () => ServerHandshakeOptions;
   readonly limits: () => NodeConfig['limits'];
   /** Why no request is accepted any more; undefined while the node serves. */
@@ -40,7 +40,7 @@ export interface Serving {
 
 /** Builds the server for clients, administrators and other nodes; it does not listen yet. */
 export function makeServer(node: NodeState, options: ServingOptions): Serving {
-  const { ports, turn, components, founding, handshake, limits, closing, cluster } = options;
+  const { ports, turn, components, bootstrap, handshake, limits, closing, cluster } = options;
   const { transport, timers, telemetry, random, clock, process } = ports;
   const { identity, store, lamport, replies, held, operationLog } = components;
   /** No data is served before a majority has admitted this start (`AdmissionClient`). Hot. */
@@ -70,9 +70,9 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     closing,
     status: () => nodeStatus(node),
     backups: new BackupRequests(snapshots, replies, identity.uuid),
-    changes: new ChangeRequests({
+    reconfigurer: new ReconfigurationRequests({
       replies,
-      changes: () => cluster()?.changes,
+      reconfigurer: () => cluster()?.reconfigurer,
       numberOf,
       preview: (request) => previewOf(node, random, request),
     }),
@@ -84,7 +84,7 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     held,
     clientRequests,
     operations,
-    founding,
+    bootstrap,
     epochs: () => cluster()?.epochs,
     transfers: () => cluster()?.transfers,
     numberOf,
@@ -93,7 +93,7 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     replica: () => admitted()?.replica,
     counters: () => cluster()?.replication.counters.replica,
     acceptor: () => admitted()?.replication.serial.acceptor,
-    audit: new ComparisonReplica(store, replies),
+    audit: new AntiEntropyResponder(store, replies),
     turn,
     purger: () => cluster()?.replication.purger,
     scanPages: () => cluster()?.replication.scanPages,

@@ -66,7 +66,7 @@ export class StorageShare {
       for (let partition = 0; partition < topology.partitions; partition++) {
         const row = rowOf(owners, replicas, partition);
         if (row.includes(self)) own.add(partition);
-        if (row.some((owner) => siblings.has(owner))) all.add(partition);
+        if (row.some((replica) => siblings.has(replica))) all.add(partition);
       }
     }
     return Math.max(1, own.size) / Math.max(1, all.size);

@@ -1,8 +1,8 @@
 import type { LimitReport, NodeFormats, PurgeBlock, WireTopology } from '@memdb/protocol';
-import type { Changes } from '../cluster/changes/changes.js';
 import { rowOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
+import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { formatAddress } from '../ports/address.js';
@@ -30,7 +30,7 @@ export interface NodeState {
   readonly membership: Membership | undefined;
   readonly replication: ReplicationComponents | undefined;
   readonly transfers: Transfers | undefined;
-  readonly changes: Changes | undefined;
+  readonly reconfigurer: Reconfigurer | undefined;
   readonly server: Server | undefined;
   readonly keyspace: Keyspace | undefined;
   readonly checks:
@@ -60,8 +60,8 @@ export function nodeStatus(node: NodeState): object {
       return { ...member, stream: stream?.state, lagRecords: stream?.lagRecords };
     }),
     transfer: node.transfers?.progress(),
-    waitingChanges: node.changes?.waiting.length ?? 0,
-    waiting: node.changes?.waiting ?? [],
+    waitingChanges: node.reconfigurer?.waiting.length ?? 0,
+    waiting: node.reconfigurer?.waiting ?? [],
     storage: store?.stats(),
     keyspace: node.keyspace,
     limits: node.checks?.limits.report() ?? [],
@@ -140,7 +140,7 @@ function withoutQuorum({ partitions, replicas, owners }: WireTopology, reachable
   const majority = Math.floor(replicas / 2) + 1;
   let count = 0;
   for (let partition = 0; partition < partitions; partition++) {
-    if (rowOf(owners, replicas, partition).filter((owner) => reachable.has(owner)).length < majority) count++;
+    if (rowOf(owners, replicas, partition).filter((replica) => reachable.has(replica)).length < majority) count++;
   }
   return count;
 }

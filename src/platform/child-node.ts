@@ -3,7 +3,7 @@ import { closeSync, openSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { isNodeReport, type NodeReport } from './process/parent-channel.js';
-import type { Line } from './process/remote-calls.js';
+import type { IpcChannel } from './process/remote-calls.js';
 
 /** The `memdb` executable. The relative path is the same from the bundle and from the compiled files. */
 const program = fileURLToPath(new URL('../../../bin/memdb.js', import.meta.url));
@@ -65,7 +65,7 @@ export function startChildNode(options: ChildNodeOptions): ChildNode {
 
 /** One of the processes of a server. */
 export interface ChildServer {
-  readonly line: Line;
+  readonly line: IpcChannel;
   /** Resolves, with a text for people, when the process has ended and its log is read. */
   readonly ended: Promise<string>;
   readonly signal: (name: 'SIGTERM' | 'SIGKILL') => void;

@@ -56,7 +56,7 @@ function perform(request: DiskRequest): DiskReply {
         createFile(path, (descriptor) => writeZeros(descriptor, bytes));
         return { bytes };
       case 'compress': {
-        const image = compressImage(readStart(request.from, bytes), codecFor(request.from));
+        const image = compressImage(readFilePrefix(request.from, bytes), codecFor(request.from));
         createFile(path, (descriptor) => writeFileSync(descriptor, image));
         return { bytes: image.length };
       }
@@ -81,7 +81,7 @@ function writeZeros(descriptor: number, bytes: number): void {
   }
 }
 
-function readStart(path: string, bytes: number): Uint8Array {
+function readFilePrefix(path: string, bytes: number): Uint8Array {
   const content = readFileSync(path);
   if (content.length < bytes) throw new Error(`${path} ends before byte ${bytes}`);
   return content.subarray(0, bytes);

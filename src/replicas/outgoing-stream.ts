@@ -53,7 +53,7 @@ export interface OutgoingStreamOptions {
 
 /**
  * The stream of the records that this node coordinates to one peer. They travel as runs, which are verbatim pieces of
- * the log, and are acknowledged by LSN (docs/design/copies.md#streams). Live records and catch-up are the same stream;
+ * the log, and are acknowledged by LSN (docs/design/replication.md#streams). Live records and catch-up are the same stream;
  * only the source of the next run differs.
  *
  * Invariant: `acknowledgedLsn` is below every LSN coordinated for the peer that it has not acknowledged.

@@ -12,10 +12,10 @@ interface Entry {
 }
 
 /**
- * For each new owner of a partition: the LSN after which it gets this node's writes by stream. Older writes reach it
+ * For each new replica of a partition: the LSN after which it gets this node's writes by stream. Older writes reach it
  * with the transfer of the partition. Streaming them too could bring back a key whose deletion was purged.
  *
- * An owner without an entry has owned its partition for as long as the log goes back.
+ * A replica without an entry has owned its partition for as long as the log goes back.
  */
 export class OwnedSince {
   readonly #store: Store;
@@ -34,14 +34,14 @@ export class OwnedSince {
     }
   }
 
-  /** The records up to this LSN are not streamed to that owner. Hot while a peer catches up. */
+  /** The records up to this LSN are not streamed to that replica. Hot while a peer catches up. */
   of(node: number, partition: number): number {
     return this.#lsns.get(node)?.get(partition) ?? 0;
   }
 
   /**
-   * An epoch is about to be logged after `lsn`: notes that LSN for each owner that `next` adds. Writes under way need
-   * the new owners too, so a partition in `oldest` (its lowest unanswered LSN) begins before that write. Entries up to
+   * An epoch is about to be logged after `lsn`: notes that LSN for each replica that `next` adds. Writes under way need
+   * the new replicas too, so a partition in `oldest` (its lowest unanswered LSN) begins before that write. Entries up to
    * `passed(node)` are dropped, since the stream to that node is beyond them.
    */
   onLogging(
@@ -57,10 +57,10 @@ export class OwnedSince {
     }
     const gained: Entry[] = [];
     for (let partition = 0; partition < next.partitions; partition++) {
-      const owners = ownersIn(current, partition);
+      const replicas = replicasIn(current, partition);
       const since = Math.min(lsn, (oldest.get(partition) ?? Number.POSITIVE_INFINITY) - 1);
-      for (const node of ownersIn(next, partition))
-        if (!owners.has(node) && node !== self) gained.push({ partition, node, lsn: since });
+      for (const node of replicasIn(next, partition))
+        if (!replicas.has(node) && node !== self) gained.push({ partition, node, lsn: since });
     }
     for (const entry of gained) this.#set(entry);
     if (gained.length > 0) this.#save();
@@ -79,8 +79,8 @@ export class OwnedSince {
   }
 }
 
-/** The owners of a partition, and those after a pending change. */
-function ownersIn({ owners, replicas, pending }: WireTopology, partition: number): Set<number> {
+/** The replicas of a partition, and those after a pending change. */
+function replicasIn({ owners, replicas, pending }: WireTopology, partition: number): Set<number> {
   const nodes = new Set(rowOf(owners, replicas, partition));
   if (pending !== undefined) for (const node of rowOf(pending.owners, pending.replicas, partition)) nodes.add(node);
   return nodes;

@@ -11,7 +11,7 @@ const INITIAL_CAPACITY = 256;
 
 /**
  * Writes waiting for their replicas, in the order of their LSNs: a ring of columns, no object per write. All entries of
- * one queue need the same number of acknowledgements from the same owners, so that one commit point releases all
+ * one queue need the same number of acknowledgements from the same replicas, so that one commit point releases all
  * writes before it. Hot.
  */
 export class PendingWrites {
@@ -23,9 +23,9 @@ export class PendingWrites {
   #deadlineMs: Float64Array = new Float64Array(INITIAL_CAPACITY);
   #correlation: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   #opcode: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
-  /** Bit per position in the replica set: that owner refused this stamp as superseded. */
+  /** Bit per position in the replica set: that replica refused this stamp as superseded. */
   #refused: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
-  /** The highest counter among the newer versions for which owners refused. */
+  /** The highest counter among the newer versions for which replicas refused. */
   #above: Float64Array = new Float64Array(INITIAL_CAPACITY);
   /** 1: the first serial round of the key may adopt this write under an earlier stamp. */
   #mayBeAdopted: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
@@ -115,7 +115,7 @@ export class PendingWrites {
   noteMayBeAdopted(): void {
     this.#mayBeAdopted[this.slotAt(this.#size - 1)] = 1;
   }
-  /** An owner refused the stamp because it holds one with this counter. */
+  /** A replica refused the stamp because it holds one with this counter. */
   refuse(slot: number, memberIndex: number, counter: number): void {
     this.#refused[slot] |= 1 << memberIndex;
     if (counter > this.#above[slot]) this.#above[slot] = counter;
@@ -171,7 +171,7 @@ export class PendingWrites {
   }
 
   /** Whether a write of `session` to a key with this hash is not answered yet. */
-  isUnderWay(session: object, hash: number): boolean {
+  isInFlight(session: object, hash: number): boolean {
     for (let index = 0; index < this.#size; index++) {
       const slot = this.slotAt(index);
       if (this.#hash[slot] === hash && this.#target[slot]?.session === session) return true;

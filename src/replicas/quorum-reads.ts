@@ -8,16 +8,16 @@ import { READ_TIMEOUT, READ_UNAVAILABLE } from '../replies/read-errors.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
 import { unavailable } from '../replies/write-errors.js';
-import { Question, Questions, type QuestionsOptions } from './questions.js';
+import { QuorumRequest, QuorumRequests, type QuorumRequestsOptions } from './quorum-requests.js';
 
-export interface QuorumReadsOptions extends QuestionsOptions {
+export interface QuorumReadsOptions extends QuorumRequestsOptions {
   readonly replies: Replies;
   readonly turn: Turn;
   readonly traces: Traces;
 }
 
-/** A client's request, and what the owners have answered. */
-export class QuorumRead extends Question {
+/** A client's request, and what the replicas have answered. */
+export class QuorumRead extends QuorumRequest {
   target: ReplyTarget | undefined;
   opcode = 0;
   correlation = 0;
@@ -25,18 +25,18 @@ export class QuorumRead extends Question {
   partition = 0;
   deadlineMs = 0;
   askedMs = 0;
-  /** A quorum has answered, and the result is being written back to the owners that lack it. */
+  /** A quorum has answered, and the result is being written back to the replicas that lack it. */
   writesBack = false;
-  /** Owners that durably hold the merged result. */
+  /** Replicas that durably hold the merged result. */
   holders = 0;
-  /** Owners that were sent a write-back. */
+  /** Replicas that were sent a write-back. */
   given = 0;
   /** This node's own answer waits until its log is durable up to here; 0: it does not wait. */
   awaitedLsn = 0;
-  /** What the client is told when too few owners answer. */
+  /** What the client is told when too few replicas answer. */
   refusal: ReplyError = READ_UNAVAILABLE;
 
-  /** Whether all owners are asked at once, and not just a quorum. */
+  /** Whether all replicas are asked at once, and not just a quorum. */
   get asksAll(): boolean {
     return false;
   }
@@ -65,14 +65,14 @@ export class QuorumRead extends Question {
 }
 
 /**
- * The base of all reads from a quorum: of plain keys, of counters and of scans. It asks just enough owners, further
+ * The base of all reads from a quorum: of plain keys, of counters and of scans. It asks just enough replicas, further
  * ones in place of those that are lost or slow, and starts again in a new epoch. If too few hold the merged result, it
  * is written back before the client is answered, so that no later read sees less. A subclass defines the question, and
  * how answers are merged.
  *
  * Invariant: a quorum durably holds what a client is told, or something newer.
  */
-export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
+export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R> {
   readonly #options: QuorumReadsOptions;
   #awaiting: R[] = [];
 
@@ -87,13 +87,13 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
   /** Counts this node's own answer, at once or later. */
   protected abstract askSelf(read: R): void;
 
-  /** Merges what an owner answered: the body is `bytes[start, end)`. Throws `ProtocolError` when it is malformed. */
+  /** Merges what a replica answered: the body is `bytes[start, end)`. Throws `ProtocolError` when it is malformed. */
   protected abstract merge(read: R, at: number, bytes: Uint8Array, view: DataView, start: number, end: number): void;
 
   /** Answers the client, once a quorum holds the result. */
   protected abstract finish(read: R): void;
 
-  /** Writes the result back to another owner. */
+  /** Writes the result back to another replica. */
   protected give(_read: R, _link: PeerLink, _at: number): void {}
 
   /** Writes the result back to this node's store. */
@@ -104,7 +104,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     this.askSelf(read);
   }
 
-  /** Further owners were asked, because the first ones have not answered. */
+  /** Further replicas were asked, because the first ones have not answered. */
   protected onHedged(): void {}
 
   /** The deadline has come, or the client has gone. */
@@ -117,9 +117,9 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     return read.isEnough(read.answered);
   }
 
-  /** The owners that are worth waiting for. By default all, since one that is away may be back before the deadline. */
+  /** The replicas that are worth waiting for. By default all, since one that is away may be back before the deadline. */
   protected awaitable({ set }: R): number {
-    return set.owners | set.next;
+    return set.currentMask | set.next;
   }
 
   /** Reads that are not answered yet. */
@@ -127,7 +127,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     return this.asking;
   }
 
-  /** Asks the owners in the epoch in force. Earlier answers do not count. */
+  /** Asks the replicas in the epoch in force. Earlier answers do not count. */
   protected start(read: R): void {
     const { sets, turn } = this.#options;
     const set = sets.ofPartition(read.partition);
@@ -147,7 +147,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
       const at = members.indexOf(preference[place]);
       if ((alive & (1 << at)) !== 0) this.#ask(read, at);
     }
-    // Then the new owners of a pending change.
+    // Then the new replicas of a pending change.
     for (let at = 0; at < members.length && this.#asksMore(read); at++) {
       if ((alive & (1 << at)) !== 0) this.#ask(read, at);
     }
@@ -171,7 +171,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     this.advance(read);
   }
 
-  /** An owner has durably stored a write-back. */
+  /** A replica has durably stored a write-back. */
   onGiven(link: PeerLink, view: DataView, start: number, end: number): void {
     const read = this.heard(link, view, start, end);
     if (read?.writesBack !== true) return;
@@ -192,7 +192,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     }
   }
 
-  /** Ends reads past their deadline, and asks more owners for those that wait long. */
+  /** Ends reads past their deadline, and asks more replicas for those that wait long. */
   sweep(nowMs: number): void {
     for (const read of this.all()) {
       if (read.deadlineMs <= nowMs || read.target?.closed === true) this.expire(read);
@@ -206,23 +206,23 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     this.#awaiting.push(read);
   }
 
-  /** Begins the write-back once enough owners have answered, and finishes once enough hold the result. */
+  /** Begins the write-back once enough replicas have answered, and finishes once enough hold the result. */
   protected advance(read: R): void {
     if (!read.writesBack) {
       if (!this.hasHeardEnough(read)) return;
       read.writesBack = true;
       read.target?.trace?.mark('quorum');
-      if (!read.isEnough(read.holders)) this.writeBack(read, read.answered);
+      if (!read.isEnough(read.holders)) this.readRepair(read, read.answered);
     }
     if (read.id !== 0 && read.isEnough(read.holders)) this.finish(read);
   }
 
   /** Writes the result back to those of `owners` that lack it. */
-  protected writeBack(read: R, owners: number): void {
+  protected readRepair(read: R, replicas: number): void {
     const { id, set } = read;
     for (let at = 0; at < set.members.length && read.id === id; at++) {
       const bit = 1 << at;
-      if ((owners & bit) === 0 || ((read.holders | read.given) & bit) !== 0) continue;
+      if ((replicas & bit) === 0 || ((read.holders | read.given) & bit) !== 0) continue;
       if (at === set.selfIndex) {
         read.given |= bit;
         this.giveSelf(read);
@@ -236,7 +236,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     }
   }
 
-  /** An owner will not answer: others are asked instead. */
+  /** A replica will not answer: others are asked instead. */
   protected override lose(read: R, at: number): void {
     const { id } = read;
     read.failed |= 1 << at;
@@ -279,10 +279,10 @@ export abstract class QuorumReads<R extends QuorumRead> extends Questions<R> {
     return true;
   }
 
-  /** Asks all remaining owners, or writes back to them. */
+  /** Asks all remaining replicas, or writes back to them. */
   #askMore(read: R): void {
     const { members } = read.set;
-    if (read.writesBack) this.writeBack(read, (1 << members.length) - 1);
+    if (read.writesBack) this.readRepair(read, (1 << members.length) - 1);
     else {
       let asked = false;
       for (let at = 0; at < members.length; at++) asked = this.#ask(read, at) || asked;

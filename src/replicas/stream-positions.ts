@@ -13,8 +13,8 @@ interface Logged {
 }
 
 /**
- * The durable state of the streams (docs/design/copies.md#streams): for each peer the LSN up to which it has everything
- * (its cursor), and for each new owner the LSN after which it gets writes by stream.
+ * The durable state of the streams (docs/design/replication.md#streams): for each peer the LSN up to which it has everything
+ * (its cursor), and for each new replica the LSN after which it gets writes by stream.
  *
  * Invariant: a saved cursor is never ahead of what the peer has acknowledged in the epoch in force. So before a new
  * epoch is in force, cursors are lowered below the writes that it counts anew, and until then none is raised.
@@ -39,17 +39,17 @@ export class StreamPositions {
   }
 
   /**
-   * The LSN after which an owner of a partition gets this node's writes by stream. Records from before this node
+   * The LSN after which a replica of a partition gets this node's writes by stream. Records from before this node
    * dropped the partition are left out: they were handed over, and may be deleted and purged by now. Hot during
    * catch-up.
    */
-  from(owner: number, partition: number): number {
-    return Math.max(this.#ownedSince.of(owner, partition), this.#store.droppedLsn(partition));
+  from(replica: number, partition: number): number {
+    return Math.max(this.#ownedSince.of(replica, partition), this.#store.droppedLsn(partition));
   }
 
   /**
    * An epoch is about to be logged after `lsn`, and after the records that this method writes. `oldest` has the lowest
-   * LSN of an unanswered write by partition; those writes will need the owners of the new epoch.
+   * LSN of an unanswered write by partition; those writes will need the replicas of the new epoch.
    */
   onLogging(current: WireTopology, next: WireTopology, lsn: number, oldest: ReadonlyMap<number, number>): void {
     const lowest = Math.min(lsn + 1, ...oldest.values());

@@ -19,27 +19,27 @@ export interface WriteQueuesOptions {
 
 /** The consistencies that have queues: `one`, `quorum` and `all`. */
 export const CONSISTENCIES = 3;
-const OWNERS_MAX = 16;
+const REPLICAS_MAX = 16;
 
 /**
- * Holds the writes that this node coordinates until enough owners have acknowledged them. Each **lane**, a pair of
+ * Holds the writes that this node coordinates until enough replicas have acknowledged them. Each **lane**, a pair of
  * replica set and consistency, has its own queue, so that one position in the log, the commit point, releases all
  * writes before it (docs/design/quorum.md#writes).
  *
- * Invariant: a write is acknowledged once as many owners hold it durably as its consistency asks for, and while an
- * epoch changes as many of the next owners too. No acknowledgement counts for another stamp, or in another epoch.
+ * Invariant: a write is acknowledged once as many replicas hold it durably as its consistency asks for, and while an
+ * epoch changes as many of the next replicas too. No acknowledgement counts for another stamp, or in another epoch.
  */
 export abstract class WriteQueues {
   readonly #options: WriteQueuesOptions;
   protected queues: PendingWrites[] = [];
   protected quorums: Quorum[] = [];
   protected load: WriteLoad = new WriteLoad();
-  /** By replica set: the owners that can be reached, as bits. */
+  /** By replica set: the replicas that can be reached, as bits. */
   #reachable: Uint32Array = new Uint32Array(0);
-  /** By lane: 1 if enough owners can be reached. */
+  /** By lane: 1 if enough replicas can be reached. */
   #available: Uint8Array = new Uint8Array(0);
-  /** Scratch space for the owners' acknowledged LSNs, the highest first. */
-  readonly #acknowledged: Float64Array = new Float64Array(OWNERS_MAX);
+  /** Scratch space for the replicas' acknowledged LSNs, the highest first. */
+  readonly #acknowledged: Float64Array = new Float64Array(REPLICAS_MAX);
 
   constructor(options: WriteQueuesOptions) {
     this.#options = options;
@@ -52,7 +52,7 @@ export abstract class WriteQueues {
   protected abstract readonly timeout: ReplyError;
   protected abstract readonly timeouts: Counter;
 
-  /** Too few owners hold this write, since others have a newer version and refused it. */
+  /** Too few replicas hold this write, since others have a newer version and refused it. */
   protected supersede(_queue: PendingWrites, _slot: number, _lane: number): void {}
 
   /** The write with this LSN was acknowledged. */
@@ -67,8 +67,8 @@ export abstract class WriteQueues {
   }
 
   /**
-   * Another epoch is in force. Writes under way keep their stamps, and need acknowledgements from the owners in the new
-   * epoch (docs/design/owners.md#epochs). A node that is no owner any more still completes the writes that it began.
+   * Another epoch is in force. Writes under way keep their stamps, and need acknowledgements from the replicas in the new
+   * epoch (docs/design/membership.md#epochs). A node that is no replica any more still completes the writes that it began.
    */
   onEpoch(): void {
     const { sets } = this.#options;
@@ -96,7 +96,7 @@ export abstract class WriteQueues {
     });
   }
 
-  /** Why a write could not be acknowledged now; undefined while enough owners can be reached. Hot. */
+  /** Why a write could not be acknowledged now; undefined while enough replicas can be reached. Hot. */
   protected unavailable(lane: number): ReplyError | undefined {
     if (this.#available[lane] === 1) return undefined;
     const set = this.setAt(lane);
@@ -134,15 +134,15 @@ export abstract class WriteQueues {
   }
 
   /** Whether a write of `session` to a key with this hash is not answered yet. */
-  isUnderWay(session: object, hash: number): boolean {
+  isInFlight(session: object, hash: number): boolean {
     const first = this.#options.sets.ofHash(hash).index * CONSISTENCIES;
     for (let lane = first; lane < first + CONSISTENCIES; lane++) {
-      if (this.queues[lane].isUnderWay(session, hash)) return true;
+      if (this.queues[lane].isInFlight(session, hash)) return true;
     }
     return false;
   }
 
-  /** The lowest LSN of a write that waits for these owners; infinity when there is none. Hot. */
+  /** The lowest LSN of a write that waits for these replicas; infinity when there is none. Hot. */
   oldestLsnOf({ index }: ReplicaSet): number {
     let lowest = Number.POSITIVE_INFINITY;
     for (let lane = index * CONSISTENCIES; lane < (index + 1) * CONSISTENCIES; lane++) {
@@ -152,7 +152,7 @@ export abstract class WriteQueues {
     return lowest;
   }
 
-  /** Answers the writes that enough owners hold now. Called after a sync or a peer's acknowledgement. Hot. */
+  /** Answers the writes that enough replicas hold now. Called after a sync or a peer's acknowledgement. Hot. */
   release(): void {
     for (let lane = 0; lane < this.queues.length; lane++) {
       if (this.queues[lane].size !== 0) this.#release(this.queues[lane], lane);
@@ -170,7 +170,7 @@ export abstract class WriteQueues {
       if (target !== undefined) {
         const lsn = queue.lsn(slot);
         if (lsn > commitLsn) return;
-        // The commit point counts owners that refused the write, so the others are counted one by one. To wait for more
+        // The commit point counts replicas that refused the write, so the others are counted one by one. To wait for more
         // of them would hold up all writes behind this one, and they may be down.
         if (queue.refused(slot) !== 0 && !isEnough(set, this.#holders(set, lsn, queue.refused(slot)), quorum)) {
           this.supersede(queue, slot, lane);
@@ -183,18 +183,18 @@ export abstract class WriteQueues {
     }
   }
 
-  /** The LSN up to which a quorum of the owners has everything, and while an epoch changes of the next owners too. */
+  /** The LSN up to which a quorum of the replicas has everything, and while an epoch changes of the next replicas too. */
   #commitPoint(set: ReplicaSet, quorum: Quorum): number {
-    const lsn = this.#commitPointAmong(set, set.owners, quorum.owners);
+    const lsn = this.#commitPointAmong(set, set.currentMask, quorum.replicas);
     return quorum.next === 0 ? lsn : Math.min(lsn, this.#commitPointAmong(set, set.next, quorum.next));
   }
 
-  /** The `needed`-th highest LSN that these owners (as bits) have acknowledged. */
-  #commitPointAmong(set: ReplicaSet, owners: number, needed: number): number {
+  /** The `needed`-th highest LSN that these replicas (as bits) have acknowledged. */
+  #commitPointAmong(set: ReplicaSet, replicas: number, needed: number): number {
     const sorted = this.#acknowledged;
     let count = 0;
     for (let at = 0; at < set.members.length; at++) {
-      if ((owners & (1 << at)) === 0) continue;
+      if ((replicas & (1 << at)) === 0) continue;
       const lsn = this.#heldLsn(set, at);
       let rank = count++;
       for (; rank > 0 && sorted[rank - 1] < lsn; rank--) sorted[rank] = sorted[rank - 1];
@@ -203,7 +203,7 @@ export abstract class WriteQueues {
     return sorted[needed - 1];
   }
 
-  /** The owners that hold exactly the record with this LSN durably, as bits. */
+  /** The replicas that hold exactly the record with this LSN durably, as bits. */
   #holders(set: ReplicaSet, lsn: number, refused: number): number {
     let holders = 0;
     for (let at = 0; at < set.members.length; at++) {

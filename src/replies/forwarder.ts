@@ -1,5 +1,5 @@
 import {
-  carriesDeadline,
+  carriesExpiry,
   copyBytes,
   ErrorCode,
   Feature,
@@ -12,7 +12,7 @@ import {
   Opcode,
   OutgoingBuffer,
   RequestOption,
-  replaceDeadlineByTtl,
+  replaceExpiryByTtl,
   STAMP_BYTES,
   TraceAbout,
   viewOf,
@@ -23,7 +23,7 @@ import { SERIAL_VALUES_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
-import type { Asker } from './request.js';
+import type { ReplyContext } from './request.js';
 import { SERIAL_UNKNOWN } from './serial-errors.js';
 import type { Traces } from './traces.js';
 
@@ -36,7 +36,7 @@ export interface ForwarderOptions {
 }
 
 /** What the forwarder needs to know of a serial operation. */
-export interface SerialForwarded extends Omit<Asker, 'target'> {
+export interface SerialForwarded extends Omit<ReplyContext, 'target'> {
   readonly target: ReplyTarget | undefined;
   readonly hash: number;
   readonly isWrite: boolean;
@@ -44,14 +44,14 @@ export interface SerialForwarded extends Omit<Asker, 'target'> {
   readonly isRepeated: boolean;
 }
 
-/** Sends serial operations through the forwarder. If an owner is lost, they go on under the same id at another one. */
+/** Sends serial operations through the forwarder. If a replica is lost, they go on under the same id at another one. */
 export interface SerialSender<Operation> {
   /** Appends the body of the request. */
   write(operation: Operation, out: OutgoingBuffer): void;
   /** The client has got its reply; `isAnswered` if that was no error. */
   onEnded(operation: Operation, isAnswered: boolean): void;
   /** The node at which the operation can go on if `lost` fails, maybe this one; 0 for none. */
-  nextOwner(operation: Operation, lost: number): number;
+  nextReplica(operation: Operation, lost: number): number;
   onLost(operation: Operation, next: number): void;
 }
 
@@ -68,12 +68,12 @@ export interface Forwarded<Operation> {
   /** See `HashChains`. */
   following: Forwarded<Operation> | undefined;
   deadlineMs: number;
-  owners: Uint16Array | undefined;
-  /** Kept for a plain read, which may be sent again to another owner. */
+  replicas: Uint16Array | undefined;
+  /** Kept for a plain read, which may be sent again to another replica. */
   body: Uint8Array | undefined;
   /** Length of the body, kept or not. */
   bytes: number;
-  /** Sequence number, so that requests keep their order when they move to another owner. */
+  /** Sequence number, so that requests keep their order when they move to another replica. */
   order: number;
   /** Set for a serial operation. */
   operation: Operation | undefined;
@@ -82,13 +82,13 @@ export interface Forwarded<Operation> {
 /** Requests forwarded at once: a slot number is the low half of the correlation id. */
 const FORWARDED_MAX = 65_536;
 /**
- * An owner is silent when it has owed an answer for half a second and sent no byte, as for clients. Sweeps are counted,
+ * A replica is silent when it has owed an answer for half a second and sent no byte, as for clients. Sweeps are counted,
  * and not time, so that a pause of this node is not held against it.
  */
 const SILENT_SWEEPS: number = 500 / SWEEP_INTERVAL_MS;
 /** So many bytes may take long on a slow line. Then only the node's usual failure detection counts. */
 const SLOW_BYTES: number = 256 * 1024;
-const NO_OWNERS = new Uint16Array(0);
+const NO_REPLICAS = new Uint16Array(0);
 /** A power of two. */
 const BUCKETS = 2048;
 /** The reply to an applied write has at most a stamp and a number. A longer reply carries a value. */
@@ -101,7 +101,7 @@ const DECIDED: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Forwards requests to an owner of their key, and the replies back.
+ * Forwards requests to a replica of their key, and the replies back.
  *
  * A plain write that was sent is never sent again, because its first copy may be late and hide a newer write of another
  * client (docs/design/quorum.md#a-sent-write-is-never-sent-again). Reads fail over freely.
@@ -113,9 +113,9 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   readonly #slots: Forwarded<Operation>[] = [];
   readonly #free: number[] = [];
   /** Unanswered requests by the hash of their key. */
-  readonly underWay: HashChains<Forwarded<Operation>> = new HashChains(BUCKETS);
+  readonly inFlight: HashChains<Forwarded<Operation>> = new HashChains(BUCKETS);
   /** How many of them are serial operations. */
-  serialUnderWay = 0;
+  serialInFlight = 0;
   /** By member: when it was last heard, and for how many sweeps since then it has owed an answer. */
   readonly #silences: ({ readonly heardMs: number; readonly sweeps: number } | undefined)[] = [];
   #order = 0;
@@ -132,20 +132,20 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   }
 
   /** Whether every node that is connected takes a write with a deadline. Others get the time that is left. */
-  get carriesDeadlines(): boolean {
+  get carriesExpiry(): boolean {
     return this.#options.links.every((link) => link?.isUp !== true || (link.features & Feature.expiresAt) !== 0);
   }
 
   /** Sends a request with this body, on a key with this hash, to the first of `owners` that can be reached. */
-  forward(asker: Asker, owners: Uint16Array, hash: number, body: OutgoingBuffer): void {
-    const { target, opcode, correlation } = asker;
-    const member = this.choose(owners);
-    const forwarded = member === 0 ? undefined : this.#take(asker, target, hash, body.end);
+  forward(replyTo: ReplyContext, replicas: Uint16Array, hash: number, body: OutgoingBuffer): void {
+    const { target, opcode, correlation } = replyTo;
+    const member = this.choose(replicas);
+    const forwarded = member === 0 ? undefined : this.#take(replyTo, target, hash, body.end);
     if (forwarded === undefined) {
-      this.#refuse(target, opcode, correlation, false, member === 0 ? NO_OWNER : TOO_MANY);
+      this.#refuse(target, opcode, correlation, false, member === 0 ? NO_REPLICA : TOO_MANY);
       return;
     }
-    forwarded.owners = owners;
+    forwarded.replicas = replicas;
     if (isRead(opcode)) forwarded.body = body.bytes.slice(0, body.end);
     this.#send(forwarded, member, body.bytes, body.view);
   }
@@ -160,11 +160,11 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     const forwarded = mayGo ? this.#take(operation, target, hash, body.end) : undefined;
     if (forwarded === undefined) {
       if (target !== undefined)
-        this.#refuse(target, opcode, correlation, isWrite && isRepeated, member === 0 ? NO_OWNER : TOO_MANY);
+        this.#refuse(target, opcode, correlation, isWrite && isRepeated, member === 0 ? NO_REPLICA : TOO_MANY);
       this.sender.onEnded(operation, false);
     } else {
       forwarded.operation = operation;
-      this.serialUnderWay++;
+      this.serialInFlight++;
       this.#serialBytes += body.end;
       this.#send(forwarded, member, body.bytes, body.view);
     }
@@ -173,7 +173,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
 
   /** Fills a free slot; undefined if there is none. */
   #take(
-    { opcode, correlation, deadlineMs }: Omit<Asker, 'target'>,
+    { opcode, correlation, deadlineMs }: Omit<ReplyContext, 'target'>,
     target: ReplyTarget,
     hash: number,
     bytes: number,
@@ -188,11 +188,11 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     forwarded.deadlineMs = deadlineMs;
     forwarded.bytes = bytes;
     forwarded.order = ++this.#order;
-    this.underWay.add(forwarded);
+    this.inFlight.add(forwarded);
     return forwarded;
   }
 
-  /** A reply of an owner to a forwarded request. */
+  /** A reply of a replica to a forwarded request. */
   onReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
     const forwarded = this.#slots[correlation & 0xffff];
@@ -222,16 +222,16 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   /** The link to a member went down. Reads and serial operations fail over; plain writes end as `unknown`. */
   onLost(member: number): void {
     for (const forwarded of this.#sentTo(member)) {
-      const { opcode, operation, owners = NO_OWNERS } = forwarded;
-      const next = operation === undefined ? this.choose(owners, member) : this.sender.nextOwner(operation, member);
+      const { opcode, operation, replicas = NO_REPLICAS } = forwarded;
+      const next = operation === undefined ? this.choose(replicas, member) : this.sender.nextReplica(operation, member);
       if (this.#failOver(forwarded, next)) continue;
       this.#fail(forwarded, isRead(opcode) ? LOST_READ : operation === undefined ? LOST_WRITE : SERIAL_UNKNOWN);
     }
   }
 
-  /** Fails the requests that are past their deadline. Those that may be repeated leave an owner that is silent. */
+  /** Fails the requests that are past their deadline. Those that may be repeated leave a replica that is silent. */
   sweep(nowMs: number): void {
-    if (this.underWay.size === 0) return;
+    if (this.inFlight.size === 0) return;
     /** By member: the bytes of the requests that it owes an answer. */
     const awaited = new Map<number, number>();
     for (const forwarded of this.#slots) {
@@ -248,8 +248,9 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
       this.#silences[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
       if (this.answers(member)) continue;
       for (const forwarded of this.#sentTo(member)) {
-        const { operation, owners = NO_OWNERS } = forwarded;
-        const next = operation === undefined ? this.choose(owners, member) : this.sender.nextOwner(operation, member);
+        const { operation, replicas = NO_REPLICAS } = forwarded;
+        const next =
+          operation === undefined ? this.choose(replicas, member) : this.sender.nextReplica(operation, member);
         if (!this.#isSilent(next)) this.#failOver(forwarded, next);
       }
     }
@@ -289,7 +290,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
       hash: 0,
       following: undefined,
       deadlineMs: 0,
-      owners: undefined,
+      replicas: undefined,
       body: undefined,
       bytes: 0,
       order: 0,
@@ -302,8 +303,8 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
    * Whether a forwarded request of `session` on this hash has to end before a later one may begin at `member`
    * (`KeyRouter`). Hot while nothing is under way.
    */
-  isUnderWay(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
-    for (let earlier = this.underWay.first(hash); earlier !== undefined; earlier = earlier.following) {
+  isInFlight(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
+    for (let earlier = this.inFlight.first(hash); earlier !== undefined; earlier = earlier.following) {
       if (earlier.hash !== hash || earlier.target?.session !== session) continue;
       const isSameRoute = earlier.member === member && (earlier.operation !== undefined) === isSerial;
       if (isRead(earlier.opcode) ? isWrite : !(isSameRoute && (isWrite || isSerial))) return true;
@@ -316,10 +317,10 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     return this.#options.reachable(member) && !this.#isSilent(member);
   }
 
-  /** The first of these owners that answers, or else that can be reached; 0 if there is none. */
-  choose(owners: Uint16Array, except = 0): number {
-    for (const member of owners) if (member !== except && this.answers(member)) return member;
-    for (const member of owners) if (member !== except && this.#options.reachable(member)) return member;
+  /** The first of these replicas that answers, or else that can be reached; 0 if there is none. */
+  choose(replicas: Uint16Array, except = 0): number {
+    for (const member of replicas) if (member !== except && this.answers(member)) return member;
+    for (const member of replicas) if (member !== except && this.#options.reachable(member)) return member;
     return 0;
   }
 
@@ -335,7 +336,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   #send(forwarded: Forwarded<Operation>, member: number, bytes: Uint8Array, view: DataView): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) {
-      this.#fail(forwarded, mayBeApplied(forwarded) ? SERIAL_UNKNOWN : NO_OWNER);
+      this.#fail(forwarded, mayBeApplied(forwarded) ? SERIAL_UNKNOWN : NO_REPLICA);
       return;
     }
     forwarded.use = (forwarded.use + 1) & 0xffff;
@@ -349,11 +350,11 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     }
     const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, forwarded.bytes);
     copyBytes(link.out.bytes, link.out.view, at, bytes, view, 0, forwarded.bytes);
-    // An owner of an older release cannot tell the time of expiry, so it is not asked to.
+    // A replica of an older release cannot tell the time of expiry, so it is not asked to.
     const mayTell = forwarded.opcode === Opcode.get || forwarded.opcode === Opcode.quorumGet;
     if (mayTell && (link.features & Feature.deadline) === 0) link.out.bytes[at + 1] &= ~RequestOption.deadline;
-    if ((link.features & Feature.expiresAt) === 0 && carriesDeadline(forwarded.opcode, link.out.view, at)) {
-      replaceDeadlineByTtl(forwarded.opcode, link.out.view, at, this.#options.turn.beginMs);
+    if ((link.features & Feature.expiresAt) === 0 && carriesExpiry(forwarded.opcode, link.out.view, at)) {
+      replaceExpiryByTtl(forwarded.opcode, link.out.view, at, this.#options.turn.beginMs);
     }
   }
 
@@ -370,11 +371,11 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   }
 
   #release(forwarded: Forwarded<Operation>): void {
-    this.underWay.remove(forwarded);
+    this.inFlight.remove(forwarded);
     forwarded.target = undefined;
-    forwarded.owners = undefined;
+    forwarded.replicas = undefined;
     if (forwarded.operation !== undefined) {
-      this.serialUnderWay--;
+      this.serialInFlight--;
       this.#serialBytes -= forwarded.bytes;
     }
     forwarded.body = undefined;
@@ -383,12 +384,12 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   }
 }
 
-/** Whether the request was sent to another owner before, so that it may be applied even if this one refuses it. */
+/** Whether the request was sent to another replica before, so that it may be applied even if this one refuses it. */
 function mayBeApplied({ operation }: Forwarded<SerialForwarded>): boolean {
   return operation?.isWrite === true && operation.isRepeated;
 }
 
-const NO_OWNER: ReplyError = refusal(
+const NO_REPLICA: ReplyError = refusal(
   'unavailable',
   'no replica of this key can be reached from this node; start one, or ask another node',
 );

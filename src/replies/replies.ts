@@ -12,7 +12,7 @@ import {
   writeStamp,
 } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { expiryBytes, writeDeadline } from '../model/record.js';
+import { expiryBytes, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { FailureCounts } from './failure-counts.js';
 import type { Trace } from './traces.js';
@@ -33,7 +33,7 @@ export interface ReplyTarget {
   /** Set if the operation is sampled. */
   readonly trace?: Trace | undefined;
   /** The read asked when the value expires, so the reply ends with that time. */
-  readonly tellsDeadline?: boolean;
+  readonly returnsExpiry?: boolean;
   /** End of turn: sends what stands in `out`. */
   flush(): void;
 }
@@ -115,13 +115,13 @@ export class Replies {
       this.error(target, opcode, correlation, saturation);
       return;
     }
-    const told = toldDeadline(target, expiresAtMs);
+    const told = returnedExpiryMs(target, expiresAtMs);
     const bodyBytes = STAMP_BYTES + length + expiryBytes(told);
     const at = this.begin(target, opcode, told === 0 ? 0 : Flag.expires, correlation, bodyBytes);
     const { out } = target;
     writeStamp(out.view, at, counter, node);
     copyBytes(out.bytes, out.view, at + STAMP_BYTES, bytes, view, 0, length);
-    if (told !== 0) writeDeadline(out.view, at + STAMP_BYTES + length, told);
+    if (told !== 0) writeExpiry(out.view, at + STAMP_BYTES + length, told);
   }
 
   error(target: ReplyTarget, opcode: number, correlation: number, error: ReplyError): void {
@@ -172,7 +172,7 @@ export class Replies {
       this.error(target, Opcode.quorumGet, correlation, saturation);
       return;
     }
-    const told = { ...reply, expiresAtMs: toldDeadline(target, reply.expiresAtMs) };
+    const told = { ...reply, expiresAtMs: returnedExpiryMs(target, reply.expiresAtMs) };
     writeQuorumGetReply(target.out, correlation, this.#lamport.current, this.#epoch(), told);
     this.#answered(target);
   }
@@ -198,8 +198,8 @@ export class Replies {
 }
 
 /** The time of expiry that ends the reply to a read; 0 if there is none, or the client did not ask. Hot. */
-export function toldDeadline(target: ReplyTarget, expiresAtMs: number): number {
-  return expiresAtMs !== 0 && target.tellsDeadline === true ? expiresAtMs : 0;
+export function returnedExpiryMs(target: ReplyTarget, expiresAtMs: number): number {
+  return expiresAtMs !== 0 && target.returnsExpiry === true ? expiresAtMs : 0;
 }
 
 /** Refusal of a read whose connection does not take the replies that it has already. */

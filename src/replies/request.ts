@@ -20,12 +20,12 @@ export class Request {
   deadlineMs = 0;
   /** The client's Lamport counter: it may have seen every version up to there. */
   token = 0;
-  /** Another node forwarded it to this one as an owner of the key, so it is not forwarded again. */
+  /** Another node forwarded it to this one as a replica of the key, so it is not forwarded again. */
   isForwarded = false;
   /** The epoch of the forwarding node; 0 if the request was not forwarded. */
   epoch = 0;
   /** The client of a read wants to know when the value expires. */
-  tellsDeadline = false;
+  returnsExpiry = false;
   /** The read begins a read-modify-write, so like a write it waits for the earlier reads of its connection. */
   precedesWrite = false;
   /** Time to live of a written value, 0 for none. The coordinator turns it into `keyValue.expiresAtMs`. */
@@ -43,18 +43,18 @@ export class Request {
 }
 
 /** The fields of a request that are needed to answer it. */
-export type Asker = Pick<Request, 'target' | 'opcode' | 'correlation' | 'deadlineMs'>;
+export type ReplyContext = Pick<Request, 'target' | 'opcode' | 'correlation' | 'deadlineMs'>;
 
 /** Wraps the reply target for one request that is traced, or whose reply is to include the time of expiry. */
 export class RequestTarget implements ReplyTarget {
-  readonly tellsDeadline: boolean;
+  readonly returnsExpiry: boolean;
   readonly trace: Trace | undefined;
   readonly #target: ReplyTarget;
   readonly #onAnswer: (() => void) | undefined;
 
-  constructor(target: ReplyTarget, tellsDeadline: boolean, trace?: Trace, onAnswer?: () => void) {
+  constructor(target: ReplyTarget, returnsExpiry: boolean, trace?: Trace, onAnswer?: () => void) {
     this.#target = target;
-    this.tellsDeadline = tellsDeadline;
+    this.returnsExpiry = returnsExpiry;
     this.trace = trace;
     this.#onAnswer = onAnswer;
   }

@@ -68,7 +68,7 @@ export const VALUE_TOO_LONG: ReplyError = refusal(
   'the value would become longer than limits.max_value; nothing was appended',
 );
 
-export const UNTOLD: ReplyError = {
+export const RESULT_LOST: ReplyError = {
   code: 'operation-forgotten',
   outcome: 'unknown',
   message:

@@ -8,7 +8,7 @@ import type { LogFields } from '../ports/telemetry.js';
 import type { Store } from '../storage/store.js';
 import type { OperationLog } from './operation-log.js';
 
-/** Two for each of seven owners, and some rounds. */
+/** Two for each of seven replicas, and some rounds. */
 const STAGES_MAX = 32;
 
 export type RequestId = Pick<WireTrace, 'node' | 'start' | 'sequence'>;

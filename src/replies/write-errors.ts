@@ -7,10 +7,10 @@ import { type ReplyError, refusal } from './replies.js';
 
 /** `reachable`: the members of the set that can be reached, as bits. */
 export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet): ReplyError {
-  // While a change is pending there are two sets of owners; the error names the one that lacks members.
-  const lacksOwners = bitCount(reachable & set.owners) < quorum.owners;
-  const among = lacksOwners || set.next === 0 ? set.owners : set.next;
-  const needed = among === set.owners ? quorum.owners : quorum.next;
+  // While a change is pending there are two sets of replicas; the error names the one that lacks members.
+  const lacksReplicas = bitCount(reachable & set.currentMask) < quorum.replicas;
+  const among = lacksReplicas || set.next === 0 ? set.currentMask : set.next;
+  const needed = among === set.currentMask ? quorum.replicas : quorum.next;
   const members = set.members.filter((_, at) => (among & (1 << at)) !== 0);
   return refusal(
     'unavailable',
@@ -20,7 +20,7 @@ export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet):
 
 const OR_EVICT = 'or set storage.eviction: "lru" evicts plain keys, and "allkeys-lru" serial keys too';
 
-export const NO_ROOM: Record<'busy' | 'disk-full' | 'memory-full', ReplyError> = {
+export const REFUSAL_BY_ADMISSION: Record<'busy' | 'disk-full' | 'memory-full', ReplyError> = {
   busy: refusal('overloaded', 'the next log segment is still being prepared; try again in a moment'),
   'disk-full': refusal(
     'storage-full',

@@ -21,11 +21,11 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
-import { accept, acceptAgain, hasAccepted, promise, toldAt } from '../model/acceptor-rules.js';
+import { accept, acceptAgain, hasAccepted, promise, reportedAt } from '../model/acceptor-rules.js';
 import { nameHash, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
-import { NO_ROOM } from '../replies/write-errors.js';
+import { REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
 
@@ -117,19 +117,19 @@ export class SerialAcceptor {
   prepare(namespace: number, hash: number, key: Uint8Array, ballot: Ballot, answer: OnAnswer): void {
     const held = this.#stateOf(namespace, hash, key);
     const state = ownSerialState(held);
-    const floor = this.#store.serial.floorOf(namespace, hash);
-    const next = promise(state, ballot, floor.serial?.counter);
+    const watermark = this.#store.serial.watermarkOf(namespace, hash);
+    const next = promise(state, ballot, watermark.serial?.counter);
     this.#ballots.contend(hash, this.#turn.nowMs);
-    if (next === undefined) this.#refuse(state, floor.serial?.counter, answer);
+    if (next === undefined) this.#refuse(state, watermark.serial?.counter, answer);
     else if (this.#keep(namespace, hash, key, next, state, answer)) {
       const told = { kind: 'state', state: this.#told(next) } as const;
-      this.#whenSynced(() => answer(floor.serial === undefined ? told : { ...told, floor }));
+      this.#whenSynced(() => answer(watermark.serial === undefined ? told : { ...told, floor: watermark }));
     }
   }
 
   #told(state: SerialState): SerialState {
     // Only a value that expires needs the clock.
-    return state.expiresAtMs === 0 ? state : toldAt(state, this.#turn.wallMs);
+    return state.expiresAtMs === 0 ? state : reportedAt(state, this.#turn.wallMs);
   }
 
   /** Copies what it keeps of the key and of `proposal`, since both may stand in a buffer that is used again. */
@@ -139,12 +139,12 @@ export class SerialAcceptor {
       const next = acceptAgain(state, proposal);
       if (next !== undefined && !this.#keep(namespace, hash, key, next, state, answer)) return;
     } else {
-      const floor = this.#store.serial.floorOf(namespace, hash).serial?.counter;
+      const watermark = this.#store.serial.watermarkOf(namespace, hash).serial?.counter;
       // Unlike a record on a stream, this proposal may be in no log, so a purge has not waited for it.
       const isClosed = this.#ballots.isClosed(hash, proposal.accepted.counter, fillSerialHead(new SerialHead(), state));
-      const next = isClosed && namespace === Namespace.key ? undefined : accept(state, proposal, floor);
+      const next = isClosed && namespace === Namespace.key ? undefined : accept(state, proposal, watermark);
       if (next === undefined) {
-        this.#refuse(state, floor, answer);
+        this.#refuse(state, watermark, answer);
         return;
       }
       if (!this.#keep(namespace, hash, key, next, state, answer)) return;
@@ -153,8 +153,8 @@ export class SerialAcceptor {
   }
 
   /** The promise that causes the refusal is synced too before it is reported. */
-  #refuse(state: SerialState, floor: number | undefined, answer: OnAnswer): void {
-    const promised = state.promised.counter === 0 ? { ...state.promised, counter: floor ?? 0 } : state.promised;
+  #refuse(state: SerialState, watermark: number | undefined, answer: OnAnswer): void {
+    const promised = state.promised.counter === 0 ? { ...state.promised, counter: watermark ?? 0 } : state.promised;
     this.#whenSynced(() => answer({ kind: 'refused', promised }));
   }
 
@@ -173,8 +173,8 @@ export class SerialAcceptor {
   ): boolean {
     const store = this.#store;
     // Like a repair, consensus may exceed the memory limit.
-    const room = store.room(store.serial.bytesOf(key.length, next), RecordKind.tombstone);
-    if (room !== 'ok') answer(NO_ROOM[room]);
+    const room = store.admission(store.serial.bytesOf(key.length, next), RecordKind.tombstone);
+    if (room !== 'ok') answer(REFUSAL_BY_ADMISSION[room]);
     else store.serial.keep(namespace, hash, key, next, held);
     return room === 'ok';
   }

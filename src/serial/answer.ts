@@ -11,14 +11,22 @@ import {
 import { OUT_OF_RANGE, OVERFLOW } from '../counters/errors.js';
 import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
 import type { Replies, ReplyTarget } from '../replies/replies.js';
-import { CANCELLED, FORGOTTEN, NO_NUMBER, OVERTAKEN, STALE, UNTOLD, VALUE_TOO_LONG } from '../replies/serial-errors.js';
+import {
+  CANCELLED,
+  FORGOTTEN,
+  NO_NUMBER,
+  OVERTAKEN,
+  RESULT_LOST,
+  STALE,
+  VALUE_TOO_LONG,
+} from '../replies/serial-errors.js';
 import type { SerialOperation } from './operation.js';
 
 /** Results of a round that are answered as errors. */
 const FAILURES = {
   'no-number': NO_NUMBER,
   'too-long': VALUE_TOO_LONG,
-  untold: UNTOLD,
+  untold: RESULT_LOST,
   overflow: OVERFLOW,
   cancelled: CANCELLED,
   overtaken: OVERTAKEN,

@@ -1,7 +1,7 @@
 import { Opcode, Resolution, SerialContent, SerialVerdict } from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
 import { applyChangeTo } from '../model/apply-change.js';
-import { NUMBER_MAX, NUMBER_MIN, Tells } from '../model/change.js';
+import { NUMBER_MAX, NUMBER_MIN, Returns } from '../model/change.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { Span } from '../model/span.js';
 import type { SerialDraft } from './draft.js';
@@ -101,8 +101,9 @@ function answerApplied(draft: SerialDraft, operation: SerialOperation, index: nu
   if (operation.isElsewhere) remembered.noteRepeated(index);
   const { counter, node } = result.set('applied', remembered.counterAt(index), remembered.nodeAt(index));
   if (task === 'add') result.number = remembered.numbers[index];
-  else if (change.tells === Tells.after && counter === head.stampCounter && node === head.stampNode) draft.tell(result);
-  else if (change.tells === Tells.after || change.tells === Tells.before) result.kind = 'untold';
+  else if (change.returns === Returns.after && counter === head.stampCounter && node === head.stampNode)
+    draft.tell(result);
+  else if (change.returns === Returns.after || change.returns === Returns.before) result.kind = 'untold';
 }
 
 /** An earlier attempt had no effect, for a reason that is lost. If this one has none either, its reason is the answer. */
@@ -112,17 +113,17 @@ function answerFailed(draft: SerialDraft, operation: SerialOperation): void {
   const [triedHead, triedValue] = [Object.assign(new SerialHead(), head), new Span().pointLike(draft.value)];
   const kind = task === 'change' ? applyChangeTo(triedHead, triedValue, change, valueBytesMax) : 'overflow';
   result.set(kind === 'applied' ? 'cancelled' : kind, head.stampCounter, head.stampNode);
-  if (kind === 'unmet' && change.tells !== Tells.nothing) draft.tell(result);
+  if (kind === 'unmet' && change.returns !== Returns.nothing) draft.tell(result);
 }
 
 function change(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
   const { result, change } = operation;
-  const { tells } = change;
-  if (tells === Tells.before) draft.tell(result);
+  const { returns } = change;
+  if (returns === Returns.before) draft.tell(result);
   result.kind = applyChangeTo(draft.head, draft.value, change, operation.valueBytesMax);
   if (result.kind === 'applied') written(draft, operation, stamper);
   else keepFailure(draft, operation);
-  if (tells === Tells.after || (tells === Tells.refused && result.kind === 'unmet')) draft.tell(result);
+  if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet')) draft.tell(result);
 }
 
 function add(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {

@@ -1,5 +1,5 @@
 import { partitionOfHash, SerialContent } from '@memdb/protocol';
-import { type SerialHead } from '@memdb/protocol/internal';
+import type { SerialHead } from '@memdb/protocol/internal';
 import { SERIAL_CONTENDED_MS } from '../model/limits.js';
 
 /** A power of two. */
@@ -31,7 +31,7 @@ export class Ballots {
     this.#closedMs[partition] = Math.max(this.#closedMs[partition], cutoffMs);
   }
 
-  /** Whether other owners may have purged a key with this state, and with it their promise of the ballot `counter`. */
+  /** Whether other replicas may have purged a key with this state, and with it their promise of the ballot `counter`. */
   isClosed(hash: number, counter: number, { acceptedCounter, content, expiresAtMs }: SerialHead): boolean {
     const partition = partitionOfHash(hash, this.#closedCounters.length);
     if (counter >= this.#closedCounters[partition]) return false;

@@ -16,10 +16,10 @@ import { HashChains } from '../model/hash-chains.js';
 import { SERIAL_POOLED_MAX, SERIAL_VALUES_BYTES_MAX, SERIAL_WAITING_MAX } from '../model/limits.js';
 import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
-import { Questions, type QuestionsOptions } from '../replicas/questions.js';
+import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
 import { SERIAL_NOT_APPLIED, SERIAL_UNKNOWN, TOO_LONG_WAITING, TOO_MANY_WAITING } from '../replies/serial-errors.js';
-import { ENTRIES_FULL, NO_ROOM } from '../replies/write-errors.js';
+import { ENTRIES_FULL, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
 import { answer } from './answer.js';
 import { Memory } from './memory.js';
 import { OperationPool, type SerialOperation } from './operation.js';
@@ -30,7 +30,7 @@ import { StreamedProposals } from './streamed-proposals.js';
 /** A power of two: keys with operations in flight are found among so many lists. */
 const KEY_BUCKETS = 4096;
 
-export interface SerialCoordinatorOptions extends RoundOptions, QuestionsOptions {
+export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOptions {
   /** The most operations that a key remembers. */
   readonly operationsMax: number;
   readonly replies: Replies;
@@ -39,15 +39,15 @@ export interface SerialCoordinatorOptions extends RoundOptions, QuestionsOptions
 
 /**
  * Keeps a `RoundDriver` for each serial key with waiting operations, and answers the operations
- * (docs/design/serial-keys.md#rounds). Any owner may drive rounds; `SerialRouter` sees to it that one does at a time.
+ * (docs/design/serial-keys.md#rounds). Any replica may drive rounds; `SerialRouter` sees to it that one does at a time.
  */
-export class SerialCoordinator extends Questions<RoundDriver> implements SerialContext {
+export class SerialCoordinator extends QuorumRequests<RoundDriver> implements SerialContext {
   readonly options: SerialCoordinatorOptions;
   readonly proposer: Proposer;
   readonly streamed: StreamedProposals;
   readonly pool: OperationPool = new OperationPool();
   /** The keys and registers with operations in flight. */
-  readonly underWay: HashChains<RoundDriver> = new HashChains(KEY_BUCKETS);
+  readonly inFlight: HashChains<RoundDriver> = new HashChains(KEY_BUCKETS);
   /** Operations that wait here for a round, or for its end. */
   pending = 0;
   readonly #memory: Memory;
@@ -88,7 +88,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     if (driver === undefined) {
       driver = this.#idle.pop() ?? new RoundDriver(this);
       driver.start(operation);
-      this.underWay.add(driver);
+      this.inFlight.add(driver);
     }
     this.#heldBytes += operation.heldBytes;
     this.pending++;
@@ -113,8 +113,8 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     const { namespace, key, hash, writtenBytes, isRepeated } = operation;
     if (writtenBytes === 0 || isRepeated) return undefined;
     const { store } = this.options;
-    if (store.room(recordBytes(key.length, writtenBytes), RecordKind.value) === 'memory-full') {
-      return NO_ROOM['memory-full'];
+    if (store.admission(recordBytes(key.length, writtenBytes), RecordKind.value) === 'memory-full') {
+      return REFUSAL_BY_ADMISSION['memory-full'];
     }
     if (namespace !== Namespace.key || !store.isFull) return undefined;
     const has = store.lookup(hash, key.view, key.start, key.length);
@@ -123,17 +123,17 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
 
   /** The driver that serves the operation's key. Hot. */
   driverOf({ namespace, key, hash }: SerialOperation): RoundDriver | undefined {
-    let found = this.underWay.first(hash);
+    let found = this.inFlight.first(hash);
     while (found !== undefined && !(found.hash === hash && found.namespace === namespace && found.key.equals(key))) {
       found = found.following;
     }
     return found;
   }
 
-  /** See `RoundDriver.isUnderWay`. Hot. */
-  isUnderWay(session: object, hash: number, reads: boolean, writes: boolean): boolean {
-    for (let driver = this.underWay.first(hash); driver !== undefined; driver = driver.following) {
-      if (driver.hash === hash && driver.isUnderWay(session, reads, writes)) return true;
+  /** See `RoundDriver.isInFlight`. Hot. */
+  isInFlight(session: object, hash: number, reads: boolean, writes: boolean): boolean {
+    for (let driver = this.inFlight.first(hash); driver !== undefined; driver = driver.following) {
+      if (driver.hash === hash && driver.isInFlight(session, reads, writes)) return true;
     }
     return false;
   }
@@ -141,7 +141,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   /** The lowest `RoundDriver.oldestCounter` in the partition; undefined if no operation is in flight there. */
   oldestIn(partition: number): number | undefined {
     const { partitions } = this.options.sets;
-    const drivers = this.underWay.all().filter(({ hash }) => partitionOfHash(hash, partitions) === partition);
+    const drivers = this.inFlight.all().filter(({ hash }) => partitionOfHash(hash, partitions) === partition);
     if (drivers.length === 0) return undefined;
     return drivers.reduce((oldest, driver) => Math.min(oldest, driver.oldestCounter), Number.POSITIVE_INFINITY);
   }
@@ -188,17 +188,17 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
     ballots.doubtAll(store.lastLsn);
     this.#majorities = sets.sets.map((set) => quorumOf(set, Consistency.quorum));
     this.streamed.onEpoch();
-    for (const driver of this.underWay.all()) driver.onEpoch();
+    for (const driver of this.inFlight.all()) driver.onEpoch();
   }
 
   /** Fails all operations, because this node is no member any more. */
   giveUp(why: ReplyError): void {
-    for (const driver of this.underWay.all()) driver.abandon(why);
+    for (const driver of this.inFlight.all()) driver.abandon(why);
   }
 
   override onLost(member: number): void {
     this.expectRetries();
-    for (const driver of this.underWay.all()) {
+    for (const driver of this.inFlight.all()) {
       const at = driver.set.members.indexOf(member);
       if (at !== -1) driver.lose(at);
     }
@@ -206,12 +206,12 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
 
   sweep(nowMs: number): void {
     this.#memory.sweep(nowMs, this.options.lamport.current);
-    for (const driver of this.underWay.all()) driver.sweep(nowMs);
+    for (const driver of this.inFlight.all()) driver.sweep(nowMs);
   }
 
   stop(): void {
     this.streamed.stop();
-    for (const driver of this.underWay.all()) driver.stop();
+    for (const driver of this.inFlight.all()) driver.stop();
   }
 
   protected override canReach(member: number): boolean {
@@ -278,7 +278,7 @@ export class SerialCoordinator extends Questions<RoundDriver> implements SerialC
   }
 
   done(driver: RoundDriver): void {
-    this.underWay.remove(driver);
+    this.inFlight.remove(driver);
     if (this.#idle.length < SERIAL_POOLED_MAX) this.#idle.push(driver);
   }
 }

@@ -114,7 +114,7 @@ export class SerialDraft {
     const { head, remembered } = this;
     head.operations = remembered.count;
     head.isVote = true;
-    // The stamp of a key that was never written is the floor of one owner, and is not stored.
+    // The stamp of a key that was never written is the floor of one replica, and is not stored.
     if (head.content === SerialContent.never) this.head.stampCounter = this.head.stampNode = 0;
     if (!this.#isRegister || head.content !== SerialContent.value) return;
     const { view } = this.value.pointToAll(new Uint8Array((1 + remembered.count) * REGISTER_NUMBER_BYTES));

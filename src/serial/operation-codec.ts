@@ -16,7 +16,7 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import { ANSWERED_BYTES } from '@memdb/protocol/internal';
-import { Condition, Effect, Expiry, isCounter, Tells } from '../model/change.js';
+import { Condition, Effect, Expiry, isCounter, Returns } from '../model/change.js';
 import type { Request } from '../replies/request.js';
 import type { SerialOperation } from './operation.js';
 
@@ -70,7 +70,7 @@ function readHead(
   at += operation.key.point(bytes, view, at, view.getUint16(start + 2, true)).length;
   const hasId = (options & RequestOption.operation) !== 0;
   const hasRange = hasId && task === 'change' && (options & RequestOption.answered) !== 0;
-  request.tellsDeadline = isRead && (options & RequestOption.deadline) !== 0;
+  request.returnsExpiry = isRead && (options & RequestOption.deadline) !== 0;
   if ((options & EXPIRY_OPTIONS) !== 0) {
     if (at + TTL_BYTES > end || !isCounter(view, at)) return -1;
     if ((options & RequestOption.ttl) !== 0) request.ttlMs = readCounter(view, at);
@@ -110,11 +110,11 @@ function readValues(
   }
   const effect = deletes ? Effect.remove : Effect.put;
   if (opcode === Opcode.cas) {
-    change.reset(mustExist ? Condition.value : Condition.absent, effect, Expiry.at, Tells.refused);
+    change.reset(mustExist ? Condition.value : Condition.absent, effect, Expiry.at, Returns.refused);
     if (at + 4 > end || view.getUint32(at, true) > (mustExist ? end - at - 4 : 0)) return false;
     at += 4 + change.compared.point(bytes, view, at + 4, view.getUint32(at, true)).length;
   } else if (opcode === Opcode.set || opcode === Opcode.delete) {
-    change.reset(Condition.none, effect, Expiry.at, Tells.nothing);
+    change.reset(Condition.none, effect, Expiry.at, Returns.nothing);
   } else return at === end;
   if (!deletes) at += change.value.point(bytes, view, at, end - at).length;
   return at === end;
@@ -139,7 +139,7 @@ export function writeOperation(operation: SerialOperation, out: OutgoingBuffer):
     (isCas && change.effect === Effect.remove ? RequestOption.deletes : 0) |
     (operation.namespace === Namespace.counter ? RequestOption.counter : 0) |
     (hasRange ? RequestOption.answered : 0) |
-    (task === 'read' && operation.target?.tellsDeadline === true ? RequestOption.deadline : 0);
+    (task === 'read' && operation.target?.returnsExpiry === true ? RequestOption.deadline : 0);
   const idBytes = (sequence === 0 ? 0 : OPERATION_ID_BYTES) + (hasRange ? ANSWERED_BYTES : 0);
   const valueBytes = opcode === Opcode.change ? change.bytes : (isCas ? 4 : 0) + operation.heldBytes;
   const start = out.reserve(KEY_REQUEST_FIXED_BYTES + key.length + (expires ? TTL_BYTES : 0) + idBytes + valueBytes);

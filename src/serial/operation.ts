@@ -1,9 +1,9 @@
 import { briefBytes, Namespace, Opcode, REGISTER_NUMBER_BYTES, viewOf } from '@memdb/protocol';
-import { Change, Condition, Effect, Expiry, Tells } from '../model/change.js';
+import { Change, Condition, Effect, Expiry, Returns } from '../model/change.js';
 import { SERIAL_POOLED_BYTES_MAX, SERIAL_POOLED_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../replies/replies.js';
-import type { Asker } from '../replies/request.js';
+import type { ReplyContext } from '../replies/request.js';
 import { type ProposedResult, SerialResult } from './result.js';
 
 /**
@@ -91,12 +91,12 @@ export class SerialOperation {
   /** Makes it a set or a delete, by the opcode. A set needs its value yet. */
   resetToWrite(opcode: number, expiresAtMs: number): this {
     const effect = opcode === Opcode.delete ? Effect.remove : Effect.put;
-    this.reset('change', Namespace.key).change.reset(Condition.none, effect, Expiry.at, Tells.nothing);
+    this.reset('change', Namespace.key).change.reset(Condition.none, effect, Expiry.at, Returns.nothing);
     this.change.expiresAtMs = expiresAtMs;
     return this;
   }
 
-  answerTo({ target, opcode, correlation, deadlineMs }: Asker): this {
+  answerTo({ target, opcode, correlation, deadlineMs }: ReplyContext): this {
     this.target = target;
     this.opcode = opcode;
     this.correlation = correlation;

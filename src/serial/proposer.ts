@@ -67,7 +67,7 @@ export class Proposer {
     if (found.serial) return this.#continue(round);
     // The key's record must be stored here, since nothing else can carry an opening.
     const isPossible = mayOpen && this.#isCompact && namespace === Namespace.key && set.next === 0;
-    if (!isPossible || store.room(RECORD_HEADER_BYTES, RecordKind.tombstone) !== 'ok') return false;
+    if (!isPossible || store.admission(RECORD_HEADER_BYTES, RecordKind.tombstone) !== 'ok') return false;
     this.draft.loadPlain(has, found, turn.wallMs);
     this.draft.inherit(store.serial.forgottenOf(hash));
     this.#make(round, FRESH, true);
@@ -126,10 +126,10 @@ export class Proposer {
       if (head.acceptedCounter === 0) draft.remembered.addPlainWrite(head.stampCounter, head.stampNode);
       else if (this.#isCompact) draft.remembered.addVersion(head.stampCounter, head.stampNode);
     }
-    const isOwner = round.set.selfIndex !== -1 && this.#lookup(round) && store.found.serial;
+    const isReplica = round.set.selfIndex !== -1 && this.#lookup(round) && store.found.serial;
     const { promisedCounter, promisedNode } = store.found.head;
-    if (isOwner) store.found.verify();
-    this.#make(round, ballot.counter, isOwner && promisedCounter === ballot.counter && promisedNode === self);
+    if (isReplica) store.found.verify();
+    this.#make(round, ballot.counter, isReplica && promisedCounter === ballot.counter && promisedNode === self);
   }
 
   #make(round: Round, ballot: number, isOwnReady: boolean): void {
@@ -177,7 +177,7 @@ export class Proposer {
   }
 
   /**
-   * Accepts the draft here, and queues its record for the other owners. Returns its LSN; 0 if this node cannot accept
+   * Accepts the draft here, and queues its record for the other replicas. Returns its LSN; 0 if this node cannot accept
    * it, or the cluster's format has no proposals on streams.
    */
   stream({ namespace, hash, key, set }: Round): number {
@@ -188,7 +188,7 @@ export class Proposer {
     const operations = remembered.span;
     const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     // Like a repair, consensus may exceed the memory limit.
-    if (store.room(bytes, RecordKind.tombstone) !== 'ok') return 0;
+    if (store.admission(bytes, RecordKind.tombstone) !== 'ok') return 0;
     const lsn = store.appendSerial(namespace, hash, key, head, operations, value);
     const { appended } = store;
     for (let at = 0; at < members.length; at++) {

@@ -33,7 +33,7 @@ export function decidedState(answers: readonly StateAnswer[], wallMs: number): S
  * key stays plain. Undefined if some have promised, or their versions differ; then a round decides.
  *
  * Deletions agree even if some acceptors have purged them. An acceptor without a version, whose purge watermark is the
- * highest stamp of all, knows that every owner held the deletions below (docs/design/copies.md#purging-deletions).
+ * highest stamp of all, knows that every replica held the deletions below (docs/design/replication.md#purging-deletions).
  */
 function agreedVersion(states: readonly SerialState[]): SerialState | undefined {
   if (states.some(({ promised }) => promised.counter !== 0)) return undefined;
@@ -50,13 +50,13 @@ function agreedVersion(states: readonly SerialState[]): SerialState | undefined 
  * forgotten. A state that any of the acceptors has purged does not count, since plain writes may have followed it there.
  */
 export function baseOf(answers: readonly StateAnswer[]): { readonly state: SerialState; readonly forgotten: number } {
-  const floors = answers.flatMap(({ floor }) => floor ?? []);
+  const watermarks = answers.flatMap(({ floor }) => floor ?? []);
   const states = answers.map(({ state }) => {
-    return floors.some((floor) => isStatePurgedBy(floor, state)) ? FRESH_SERIAL_STATE : state;
+    return watermarks.some((watermark) => isStatePurgedBy(watermark, state)) ? FRESH_SERIAL_STATE : state;
   });
   return {
     state: states.reduce((best, state) => (outranks(state, best) ? state : best)),
-    forgotten: Math.max(0, ...floors.map(({ serial }) => serial?.forgotten ?? 0)),
+    forgotten: Math.max(0, ...watermarks.map(({ serial }) => serial?.forgotten ?? 0)),
   };
 }
 

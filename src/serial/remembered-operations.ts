@@ -8,7 +8,7 @@ import {
   viewOf,
   writeCounter,
 } from '@memdb/protocol';
-import { type SerialHead } from '@memdb/protocol/internal';
+import type { SerialHead } from '@memdb/protocol/internal';
 import { SERIAL_BATCH_IDS_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { SerialOperation } from './operation.js';

@@ -42,7 +42,7 @@ export interface SerialContext {
   readonly options: RoundOptions;
   readonly proposer: Proposer;
   majorityOf(set: ReplicaSet): Quorum;
-  /** The owners that can be asked, as bits. */
+  /** The replicas that can be asked, as bits. */
   reachable(set: ReplicaSet): number;
   /** Begins another question of this driver; answers to the earlier one do not count. */
   begin(driver: RoundDriver): void;
@@ -108,16 +108,16 @@ export class RoundDriver extends Round {
     this.#attempts = 0;
     this.#outbid = 0;
     this.#timeoutMs = SERIAL_PHASE_MS;
-    this.#findOwners();
+    this.#findReplicas();
   }
 
-  #findOwners(): void {
+  #findReplicas(): void {
     this.set = this.#context.options.sets.ofHash(this.hash);
     this.quorum = this.#context.majorityOf(this.set);
   }
 
   /** Whether an operation of `session` is in flight: with `reads` a read, with `writes` a write. */
-  isUnderWay(session: object, reads: boolean, writes: boolean): boolean {
+  isInFlight(session: object, reads: boolean, writes: boolean): boolean {
     if (!writes && (!reads || this.reads === 0)) return false;
     return has(this.waiting.first, session, reads, writes) || has(this.batch.first, session, reads, writes);
   }
@@ -143,13 +143,13 @@ export class RoundDriver extends Round {
   }
 
   /**
-   * Another epoch is in force. The owners that it names are asked anew, in another ballot. What was sent before may
-   * still be accepted, so those operations count as repeated. A node that is no owner any more still completes its
+   * Another epoch is in force. The replicas that it names are asked anew, in another ballot. What was sent before may
+   * still be accepted, so those operations count as repeated. A node that is no replica any more still completes its
    * operations, since it alone knows the results that it has proposed.
    */
   onEpoch(): void {
     this.#giveUp();
-    this.#findOwners();
+    this.#findReplicas();
     this.#goOn();
   }
 
@@ -205,7 +205,7 @@ export class RoundDriver extends Round {
     } else if (!this.#isAsking) return;
     // Too few acceptors could be asked, so no answer can help.
     else if (!this.isEnough(this.#expected)) this.#again();
-    // Unless a reachable owner was not asked, or has refused, another attempt would only add load to slow disks.
+    // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
     else if (nowMs - this.beganMs > this.#timeoutMs && (context.reachable(this.set) & ~this.#expected) !== 0) {
       this.#timeoutMs = Math.min(SERIAL_PHASE_MS_MAX, 2 * this.#timeoutMs);
       this.#again();
@@ -216,7 +216,7 @@ export class RoundDriver extends Round {
     return this.#phase === 'reading' || this.#phase === 'preparing' || this.#phase === 'accepting';
   }
 
-  /** The owners that have answered, or still may. */
+  /** The replicas that have answered, or still may. */
   get #expected(): number {
     return this.asked & ~(this.failed & ~this.answered);
   }
@@ -260,7 +260,7 @@ export class RoundDriver extends Round {
     const context = this.#context;
     const alive = context.reachable(this.set);
     if (!this.isEnough(alive)) {
-      // An operation that may have been accepted somewhere waits for its deadline, or for more owners.
+      // An operation that may have been accepted somewhere waits for its deadline, or for more replicas.
       this.#dropWaiting(({ isSent }) => !isSent, unavailable(alive, this.quorum, this.set));
       if (this.waiting.size === 0) this.#goOn();
       else this.#backOff();
@@ -390,7 +390,7 @@ export class RoundDriver extends Round {
     this.#goOn();
   }
 
-  /** Asks the other owners in a frame, and this node's own acceptor by `askSelf`. */
+  /** Asks the other replicas in a frame, and this node's own acceptor by `askSelf`. */
   #ask(alive: number, opcode: number, body: Uint8Array, askSelf: (answer: OnAnswer) => void): void {
     const context = this.#context;
     const { members, selfIndex } = this.set;

@@ -1,12 +1,12 @@
 import { Namespace } from '@memdb/protocol';
 import { Span } from '../model/span.js';
-import { Question } from '../replicas/questions.js';
+import { QuorumRequest } from '../replicas/quorum-requests.js';
 import { OperationList } from './operation.js';
 
 const NO_KEY = new Span();
 
 /** The operations in flight on one key, or on the register of one counter, and the proposal that carries them. */
-export abstract class Round extends Question {
+export abstract class Round extends QuorumRequest {
   /** A `Namespace`. */
   namespace: number = Namespace.key;
   hash = 0;
@@ -17,7 +17,7 @@ export abstract class Round extends Question {
   stampCounter = 0;
   isOpening = false;
 
-  /** For a proposal on the streams: the LSN of its record, and the owners that have refused it, as bits. */
+  /** For a proposal on the streams: the LSN of its record, and the replicas that have refused it, as bits. */
   lsn = 0;
   refused = 0;
   /** When the present phase began. For an opening that a majority holds: when it stops waiting for the others. */
@@ -37,13 +37,13 @@ export abstract class Round extends Question {
     return this.waiting.size + this.batch.size;
   }
 
-  /** The owners `holders` have the proposal on disk, which decides it. */
+  /** The replicas `holders` have the proposal on disk, which decides it. */
   abstract onDecided(holders: number): void;
 
-  /** A majority has the opening on disk, and the other owners are not worth waiting for. */
+  /** A majority has the opening on disk, and the other replicas are not worth waiting for. */
   abstract onEstablished(): void;
 
-  /** The owner at `at` has refused the proposal, for a promise with this counter. */
+  /** The replica at `at` has refused the proposal, for a promise with this counter. */
   abstract onRefused(at: number, promised: number): void;
 }
 

@@ -6,7 +6,7 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { SERIAL_EARLY_MAX, SERIAL_VALUES_BYTES_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import type { Forwarder, SerialSender } from '../replies/forwarder.js';
-import type { Asker, Request } from '../replies/request.js';
+import type { ReplyContext, Request } from '../replies/request.js';
 import { TOO_MANY_EARLY } from '../replies/serial-errors.js';
 import { LEASE_SHORT } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
@@ -37,11 +37,11 @@ interface EarlyOperation {
 
 /**
  * Sends a serial operation to the node that drives its key, so that operations share rounds and do not outbid each other
- * (docs/design/serial-keys.md#who-drives-a-key). If that node is lost, it goes on here or at another owner, under the
+ * (docs/design/serial-keys.md#who-drives-a-key). If that node is lost, it goes on here or at another replica, under the
  * same id.
  *
  * Invariant: a forwarded operation is forwarded again only in an epoch that is not older than the sender's. So
- * operations do not circle between nodes that know different owners.
+ * operations do not circle between nodes that know different replicas.
  */
 export class SerialRouter implements SerialSender<SerialOperation> {
   readonly #options: SerialRouterOptions;
@@ -50,7 +50,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   #early: EarlyOperation[] = [];
   /** Bytes of the values in `#early`. */
   #earlyBytes = 0;
-  /** By session. An id names its connection, so that an owner can tell when a retry comes after a later write. */
+  /** By session. An id names its connection, so that a replica can tell when a retry comes after a later write. */
   readonly #numbers: WeakMap<object, number> = new WeakMap();
   #lastNumber = 0;
 
@@ -126,7 +126,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     this.#options.coordinator.pool.release(operation);
   }
 
-  nextOwner({ hash }: SerialOperation, lost: number): number {
+  nextReplica({ hash }: SerialOperation, lost: number): number {
     const { self, sets, forwarder } = this.#options;
     return sets.ofHash(hash).coordinates ? self : forwarder.choose(sets.preferenceOfHash(hash), lost);
   }
@@ -157,14 +157,14 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   }
 
   /** As `operationOf`, for a read of a key or the sum of a counter. */
-  readOf(asker: Asker, namespace: number, key: Uint8Array, hash: number): SerialOperation {
+  readOf(replyTo: ReplyContext, namespace: number, key: Uint8Array, hash: number): SerialOperation {
     const described = this.#described.reset(namespace === Namespace.key ? 'read' : 'sum', namespace);
     described.key.pointToAll(key);
     described.hash = hash;
-    return this.#options.coordinator.pool.copyOf(described.answerTo(asker));
+    return this.#options.coordinator.pool.copyOf(described.answerTo(replyTo));
   }
 
-  /** Turns a plain write into a serial one. With an `id` it was sent to other owners before, and may be applied. Hot. */
+  /** Turns a plain write into a serial one. With an `id` it was sent to other replicas before, and may be applied. Hot. */
   submitWrite(request: Request, id: OperationId | undefined): void {
     const operation = this.operationOf(request);
     if (id !== undefined) {
@@ -178,8 +178,8 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   }
 
   /** Finishes the quorum read of a counter: reads its register, and adds `entries`, the sum of its entries. */
-  submitSum(asker: Asker, key: Uint8Array, hash: number, entries: bigint): void {
-    const operation = this.readOf(asker, Namespace.counter, key, hash);
+  submitSum(replyTo: ReplyContext, key: Uint8Array, hash: number, entries: bigint): void {
+    const operation = this.readOf(replyTo, Namespace.counter, key, hash);
     operation.amount = entries;
     // It stays here, because another node would read the entries again.
     this.submit(operation, this.proposerOf(operation, true), 0);
@@ -194,26 +194,26 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     // A serial quorumGet has no encoding in which it could be forwarded.
     if (isChosen || set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
     const isOpened = sets.format >= FORMAT_SERIAL_STREAMS;
-    if (isOpened && ballots.isContended(hash, turn.nowMs)) return this.preferredOwner(hash);
+    if (isOpened && ballots.isContended(hash, turn.nowMs)) return this.preferredReplica(hash);
     if (coordinator.driverOf(operation) !== undefined) return self;
-    if (!isOpened) return this.preferredOwner(hash);
+    if (!isOpened) return this.preferredReplica(hash);
     if (!store.lookup(hash, key.view, key.start, key.length, operation.namespace) || !store.found.serial) return self;
     const driver = store.found.head.promisedNode;
     if (driver === self) return self;
-    // MemDB's own clients ask the preferred owner, so it takes their keys back rather than forward for good.
+    // MemDB's own clients ask the preferred replica, so it takes their keys back rather than forward for good.
     if (operation.isFromClient && sets.preferenceOfHash(hash)[0] === self) return self;
-    return this.isDriver(driver, hash) ? driver : this.preferredOwner(hash);
+    return this.isDriver(driver, hash) ? driver : this.preferredReplica(hash);
   }
 
-  /** Whether the member is a live owner of a key with this hash. Hot. */
+  /** Whether the member is a live replica of a key with this hash. Hot. */
   isDriver(member: number, hash: number): boolean {
-    const { members, owners } = this.#options.sets.ofHash(hash);
+    const { members, currentMask } = this.#options.sets.ofHash(hash);
     const at = members.indexOf(member);
-    return at !== -1 && (owners & (1 << at)) !== 0 && this.#isLive(member);
+    return at !== -1 && (currentMask & (1 << at)) !== 0 && this.#isLive(member);
   }
 
-  /** The first live owner of a key that this node owns. */
-  preferredOwner(hash: number): number {
+  /** The first live replica of a key that this node owns. */
+  preferredReplica(hash: number): number {
     const { self, sets } = this.#options;
     return sets.preferenceOfHash(hash).find((member) => this.#isLive(member)) ?? self;
   }

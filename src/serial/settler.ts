@@ -1,6 +1,6 @@
 import { Namespace } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import { Condition, Effect, Expiry, Tells } from '../model/change.js';
+import { Condition, Effect, Expiry, Returns } from '../model/change.js';
 import { SERIAL_LAGGING_AFTER_MS, SERIAL_SETTLE_KEYS_PER_TICK } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
 import { headAt } from '../model/serial-record.js';
@@ -25,7 +25,7 @@ export interface SerialSettlerOptions {
 const SETTLE_TIMEOUT_MS = 2000;
 
 /**
- * Runs maintenance rounds, which no client asked for. They bring an owner up to date whose promise makes it refuse the
+ * Runs maintenance rounds, which no client asked for. They bring a replica up to date whose promise makes it refuse the
  * state that the others have, and delete values that have expired or are evicted.
  */
 export class SerialSettler {
@@ -64,7 +64,7 @@ export class SerialSettler {
     const { self, sets, router } = this.#options;
     const driver = headAt(view, offset).promisedNode;
     return (
-      sets.ofHash(hash).coordinates && (router.isDriver(driver, hash) ? driver : router.preferredOwner(hash)) === self
+      sets.ofHash(hash).coordinates && (router.isDriver(driver, hash) ? driver : router.preferredReplica(hash)) === self
     );
   }
 
@@ -73,7 +73,7 @@ export class SerialSettler {
     const { change, key } = this.#described.reset('change', Namespace.key);
     const { stampCounter, stampNode } = headAt(view, offset);
     key.point(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
-    change.reset(Condition.stamp, Effect.remove, Expiry.keep, Tells.nothing);
+    change.reset(Condition.stamp, Effect.remove, Expiry.keep, Returns.nothing);
     change.stampCounter = stampCounter;
     change.stampNode = stampNode;
     return this.#begin(hash);

@@ -15,7 +15,7 @@ export interface StreamedProposalsOptions {
   readonly streams: readonly (OutgoingStream | undefined)[];
 }
 
-/** The proposals to one set of owners. */
+/** The proposals to one set of replicas. */
 interface Lane {
   readonly set: ReplicaSet;
   /** Those that wait for a majority, and the openings that have one and wait for the rest. */
@@ -24,10 +24,10 @@ interface Lane {
 }
 
 /**
- * Counts the acknowledgements of the proposals that travel on the streams. An owner has accepted a proposal if it has
+ * Counts the acknowledgements of the proposals that travel on the streams. A replica has accepted a proposal if it has
  * acknowledged its LSN without refusing it.
  *
- * Invariant: a firm proposal is decided by a quorum, and an opening only by all owners. Hot.
+ * Invariant: a firm proposal is decided by a quorum, and an opening only by all replicas. Hot.
  */
 export class StreamedProposals {
   readonly #options: StreamedProposalsOptions;
@@ -83,7 +83,7 @@ export class StreamedProposals {
     }
   }
 
-  /** Goes on with the proposals that enough owners hold now. Called after a sync or a peer's acknowledgement. */
+  /** Goes on with the proposals that enough replicas hold now. Called after a sync or a peer's acknowledgement. */
   release(): void {
     const lanes = this.#lanes;
     for (let index = 0; index < lanes.length; index++) {
@@ -101,8 +101,8 @@ export class StreamedProposals {
       const holders = reached & ~round.refused;
       if (round.isEnough(holders)) {
         proposed.remove(round);
-        if (!round.isOpening || holders === set.owners) round.onDecided(holders);
-        else if (this.#mayCome(round, set.owners & ~holders)) this.#await(established, round);
+        if (!round.isOpening || holders === set.currentMask) round.onDecided(holders);
+        else if (this.#mayCome(round, set.currentMask & ~holders)) this.#await(established, round);
         else round.onEstablished();
       }
       round = later;
@@ -111,21 +111,21 @@ export class StreamedProposals {
 
   #releaseEstablished({ set, established }: Lane): void {
     for (let round = established.first; round !== undefined; round = established.first) {
-      if (this.#reached(set, round.lsn) !== set.owners) return;
+      if (this.#reached(set, round.lsn) !== set.currentMask) return;
       established.remove(round);
-      if (round.refused === 0) round.onDecided(set.owners);
+      if (round.refused === 0) round.onDecided(set.currentMask);
       else round.onEstablished();
     }
   }
 
-  /** The owners that have acknowledged this LSN, as bits. */
+  /** The replicas that have acknowledged this LSN, as bits. */
   #reached(set: ReplicaSet, lsn: number): number {
     let reached = 0;
     for (let at = 0; at < set.members.length; at++) if (this.#heldLsn(set, at) >= lsn) reached |= 1 << at;
     return reached;
   }
 
-  /** Whether these owners are likely to accept the opening soon. */
+  /** Whether these replicas are likely to accept the opening soon. */
   #mayCome({ set, asked, failed }: Round, missing: number): boolean {
     if ((missing & ~(asked & ~failed)) !== 0) return false;
     const { members } = set;

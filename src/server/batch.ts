@@ -19,7 +19,7 @@ import { BATCH_FULL } from './refusals.js';
 const ITEM = { value: 0, absent: 1, error: 2 } as const;
 
 /** Bytes of the results that wait for the last item of their batch, summed over all batches of a node. */
-export interface BatchRoom {
+export interface BatchMemory {
   bytes: number;
 }
 
@@ -40,11 +40,11 @@ export class Batch implements ReplyTarget {
   readonly #correlation: number;
   readonly #results: (Uint8Array | undefined)[];
   #unanswered: number;
-  readonly #room: BatchRoom;
+  readonly #room: BatchMemory;
   /** Size of the results so far. */
   #bytes = 0;
 
-  constructor(replies: Replies, room: BatchRoom, { target, opcode, correlation }: Request, count: number) {
+  constructor(replies: Replies, room: BatchMemory, { target, opcode, correlation }: Request, count: number) {
     this.#replies = replies;
     this.#room = room;
     this.#target = target;

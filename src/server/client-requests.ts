@@ -29,26 +29,26 @@ import {
 } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
-import { isDeadline } from '../model/record.js';
+import { isValidExpiry } from '../model/record.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
 import { SerialOperation } from '../serial/operation.js';
 import { readOperation, setOperationId } from '../serial/operation-codec.js';
 import type { BackupRequests } from './backup-requests.js';
-import { Batch, type BatchRoom } from './batch.js';
-import type { ChangeRequests } from './change-requests.js';
+import { Batch, type BatchMemory } from './batch.js';
 import type { Operations } from './operations.js';
+import type { ReconfigurationRequests } from './reconfiguration-requests.js';
 import {
   ADMINS_ONLY,
   BAD_OPERATION_ID,
-  badDeadline,
+  badExpiry,
   badTtl,
   batchTooLarge,
   CLOCK_AHEAD,
   frameTooLarge,
   isSoundTtl,
   NO_OPTIONS,
-  NOT_FOUNDED,
+  NOT_BOOTSTRAPPED,
   PEERS_ONLY,
   type RequestLimits,
   requestTooLarge,
@@ -69,7 +69,7 @@ export interface ClientRequestsOptions {
   readonly closing: () => ReplyError | undefined;
   readonly status: () => object;
   readonly backups: BackupRequests;
-  readonly changes: ChangeRequests;
+  readonly reconfigurer: ReconfigurationRequests;
 }
 
 /** Fixed bytes of the body of a batch, as of a request on one key: consistency, options, number of items. */
@@ -82,7 +82,7 @@ export class ClientRequests {
   readonly #options: ClientRequestsOptions;
   readonly #request: Request = new Request();
   readonly #operation: SerialOperation = new SerialOperation();
-  readonly #batchRoom: BatchRoom = { bytes: 0 };
+  readonly #batchMemory: BatchMemory = { bytes: 0 };
 
   constructor(options: ClientRequestsOptions) {
     this.#options = options;
@@ -119,7 +119,7 @@ export class ClientRequests {
     request.token = frameCounter(view, start);
     request.isForwarded = (frameFlags(view, start) & Flag.forwarded) !== 0;
     request.epoch = request.isForwarded ? frameEpoch(view, start) : 0;
-    request.tellsDeadline = false;
+    request.returnsExpiry = false;
     request.ttlMs = 0;
     request.expiresAtMs = 0;
     return request;
@@ -135,11 +135,11 @@ export class ClientRequests {
   /** Dispatches a request, or returns why it is refused. */
   #run(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): ReplyError | undefined {
     const { target, opcode, correlation } = request;
-    const { replies, backups, changes, status } = this.#options;
+    const { replies, backups, reconfigurer, status } = this.#options;
     const operation = operationOf(opcode);
     const body = start + FRAME_HEADER_BYTES;
-    if (operation?.asker === 'node') return PEERS_ONLY;
-    if (operation?.asker === 'admin') return ADMINS_ONLY;
+    if (operation?.requiredRole === 'node') return PEERS_ONLY;
+    if (operation?.requiredRole === 'admin') return ADMINS_ONLY;
     switch (operation?.part) {
       case 'keys':
         if (end > body && view.getUint8(body) === Consistency.serial && opcode !== Opcode.quorumGet) {
@@ -160,7 +160,7 @@ export class ClientRequests {
         return undefined;
       case 'acceptor': {
         const replication = this.#options.replication();
-        if (replication === undefined) return NOT_FOUNDED;
+        if (replication === undefined) return NOT_BOOTSTRAPPED;
         replication.serial.acceptor.inspect(target, bytes, view, start, end);
         return undefined;
       }
@@ -168,7 +168,7 @@ export class ClientRequests {
         backups.onRequest(target, bytes, view, start, end);
         return undefined;
       case 'changes':
-        changes.onRequest(target, bytes, view, start, end);
+        reconfigurer.onRequest(target, bytes, view, start, end);
         return undefined;
       case 'self':
         if (opcode === Opcode.ping) replies.body(target, opcode, 0, correlation, bytes.subarray(body, end));
@@ -191,9 +191,9 @@ export class ClientRequests {
     keyValue.keyLength = keyRequestKeyLength(view, start);
     keyValue.valueStart = keyValue.keyStart + keyValue.keyLength;
     if (options !== 0) {
-      request.tellsDeadline =
+      request.returnsExpiry =
         options === RequestOption.deadline && (opcode === Opcode.get || opcode === Opcode.quorumGet);
-      if (!request.tellsDeadline) {
+      if (!request.returnsExpiry) {
         const refusal =
           opcode === Opcode.set ? readExpiry(request, options, view, keyValue.valueStart, end) : NO_OPTIONS;
         if (refusal !== undefined) return refusal;
@@ -265,18 +265,18 @@ export class ClientRequests {
       at += TTL_BYTES;
     }
     request.consistency = view.getUint8(body);
-    // Its items may be forwarded, each to an owner of its key.
+    // Its items may be forwarded, each to a replica of its key.
     request.isForwarded = false;
     keyValue.bytes = bytes;
     keyValue.view = view;
     operations.metrics.count(opcode, request.consistency);
-    new Batch(replies, this.#batchRoom, request, count).run(operations, request, at, end);
+    new Batch(replies, this.#batchMemory, request, count).run(operations, request, at, end);
     return undefined;
   }
 
   #tellTopology({ target, opcode, correlation }: Request): ReplyError | undefined {
     const topology = this.#options.topology();
-    if (topology === undefined) return NOT_FOUNDED;
+    if (topology === undefined) return NOT_BOOTSTRAPPED;
     this.#options.replies.report(target, opcode, correlation, encodeTopology(topology));
     return undefined;
   }
@@ -297,7 +297,7 @@ function readExpiry(
     return isSoundTtl(request.ttlMs) ? undefined : badTtl(request.ttlMs);
   }
   request.expiresAtMs = readCounter(view, at);
-  return isDeadline(request.expiresAtMs) ? undefined : badDeadline(request.expiresAtMs);
+  return isValidExpiry(request.expiresAtMs) ? undefined : badExpiry(request.expiresAtMs);
 }
 
 function json(value: object): Uint8Array {

@@ -20,7 +20,7 @@ import { ORDER_WAITING_BYTES_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { Forwarder } from '../replies/forwarder.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
-import type { Asker, Request } from '../replies/request.js';
+import type { ReplyContext, Request } from '../replies/request.js';
 import type { Traces } from '../replies/traces.js';
 import type { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
@@ -56,10 +56,10 @@ interface WaitingOperation {
 }
 
 /** The waiting operations of one session on one key hash, in order. */
-interface Line {
+interface KeyQueue {
   readonly session: object;
   readonly hash: number;
-  following: Line | undefined;
+  following: KeyQueue | undefined;
   waiting: WaitingOperation[];
 }
 
@@ -79,7 +79,7 @@ const KEY = new Span();
  */
 export class KeyRouter {
   readonly #options: KeyRouterOptions;
-  readonly #lines: HashChains<Line> = new HashChains(LINE_BUCKETS);
+  readonly #lines: HashChains<KeyQueue> = new HashChains(LINE_BUCKETS);
   #waitingBytes = 0;
   /** The body of a request that is forwarded. */
   readonly #body: OutgoingBuffer = new OutgoingBuffer();
@@ -93,7 +93,7 @@ export class KeyRouter {
     return this.#lines.all().reduce((sum, { waiting }) => sum + waiting.length, 0);
   }
 
-  /** A get, set, delete, contains or quorumGet without an operation id; `set` has the owners of its key. Hot. */
+  /** A get, set, delete, contains or quorumGet without an operation id; `set` has the replicas of its key. Hot. */
   run(request: Request, set: ReplicaSet): void {
     // The usual case: no earlier operation can conflict.
     const isPlain = request.consistency !== Consistency.serial;
@@ -107,7 +107,7 @@ export class KeyRouter {
   #mayHaveToWait(request: Request, set: ReplicaSet): boolean {
     const { opcode, keyValue } = request;
     if (opcode === Opcode.set) return this.#awaitsRoom(request);
-    return opcode !== Opcode.delete && !isLocalRead(request, set) && this.#options.writes.mayBeUnderWay(keyValue, set);
+    return opcode !== Opcode.delete && !isLocalRead(request, set) && this.#options.writes.mayBeInFlight(keyValue, set);
   }
 
   /** Hot. */
@@ -173,10 +173,10 @@ export class KeyRouter {
    * Continues a plain read as a serial one, because its key turned out to be serial. Earlier plain writes of its
    * session may become rounds at another node, so the read waits for them, in front of the operations that wait for it.
    */
-  onSerial(asker: Asker, key: Uint8Array, hash: number): void {
-    const operation = this.#options.router.readOf(asker, Namespace.key, key, hash);
-    if (!this.#beginSerially(operation, asker.target, false, 0))
-      this.#waitSerially(operation, asker.target, false, 0, true);
+  onSerial(replyTo: ReplyContext, key: Uint8Array, hash: number): void {
+    const operation = this.#options.router.readOf(replyTo, Namespace.key, key, hash);
+    if (!this.#beginSerially(operation, replyTo.target, false, 0))
+      this.#waitSerially(operation, replyTo.target, false, 0, true);
   }
 
   /** Begins the operation; false if an earlier one of its session has to end first. Hot. */
@@ -231,7 +231,7 @@ export class KeyRouter {
   #forward(request: Request): void {
     const { target, opcode, correlation, keyValue } = request;
     const { forwarder, sets, replies } = this.#options;
-    // This node was still an owner when the request began to wait.
+    // This node was still a replica when the request began to wait.
     if (request.isForwarded) {
       replies.error(target, opcode, correlation, NOT_REPLICA);
       return;
@@ -248,9 +248,9 @@ export class KeyRouter {
     const { coordinator, forwarder, reads } = this.#options;
     return (
       this.#lines.hasNone(hash) &&
-      coordinator.underWay.hasNone(hash) &&
-      forwarder.underWay.hasNone(hash) &&
-      reads.underWay.hasNone(hash)
+      coordinator.inFlight.hasNone(hash) &&
+      forwarder.inFlight.hasNone(hash) &&
+      reads.inFlight.hasNone(hash)
     );
   }
 
@@ -262,7 +262,7 @@ export class KeyRouter {
   /**
    * Whether an operation may begin at `member` while its session has unanswered operations on the key. Two reads may
    * overlap. A write may follow a write on the same route (both plain or both serial, at the same node), and so may a
-   * serial read. A plain read may not, since other owners may answer it before they have the write. No write may follow
+   * serial read. A plain read may not, since other replicas may answer it before they have the write. No write may follow
    * a read, since a read that is repeated would see it.
    *
    * `isForwarded`: the session belongs to another node, which has already ordered the operations of each client. Hot.
@@ -277,12 +277,12 @@ export class KeyRouter {
   ): boolean {
     const { self, writes, reads, coordinator, forwarder } = this.#options;
     const isHere = member === self;
-    if (forwarder.isUnderWay(session, hash, isWrite, isSerial, member)) return false;
-    if (!(isHere && isSerial) && coordinator.isUnderWay(session, hash, isWrite, true)) return false;
+    if (forwarder.isInFlight(session, hash, isWrite, isSerial, member)) return false;
+    if (!(isHere && isSerial) && coordinator.isInFlight(session, hash, isWrite, true)) return false;
     if (isForwarded) return true;
-    if (isWrite && (reads.isUnderWay(session, hash) || coordinator.isUnderWay(session, hash, true, false)))
+    if (isWrite && (reads.isInFlight(session, hash) || coordinator.isInFlight(session, hash, true, false)))
       return false;
-    return (isHere && !isSerial && isWrite) || !writes.isUnderWay(session, hash);
+    return (isHere && !isSerial && isWrite) || !writes.isInFlight(session, hash);
   }
 
   /** Queues an operation behind the others of its session on this hash, or with `isFirst` in front of them. */
@@ -326,24 +326,24 @@ export class KeyRouter {
     }
   }
 
-  #lineOf(session: object, hash: number): Line | undefined {
+  #lineOf(session: object, hash: number): KeyQueue | undefined {
     let line = this.#lines.first(hash);
     while (line !== undefined && !(line.hash === hash && line.session === session)) line = line.following;
     return line;
   }
 }
 
-/** Whether this node's replica alone answers a read. With one owner and no pending change it is the quorum. Hot. */
+/** Whether this node's replica alone answers a read. With one replica and no pending change it is the quorum. Hot. */
 function isLocalRead({ opcode, consistency }: Request, { majority, nextMajority }: ReplicaSet): boolean {
   return opcode !== Opcode.quorumGet && ((majority === 1 && nextMajority === 0) || consistency === Consistency.one);
 }
 
 /** Writes the body of a get, set, delete, contains or quorumGet as clients send it. */
 function writeKeyBody(out: OutgoingBuffer, request: Request): void {
-  const { consistency, ttlMs, expiresAtMs, tellsDeadline, keyValue } = request;
+  const { consistency, ttlMs, expiresAtMs, returnsExpiry, keyValue } = request;
   const { bytes, view, keyStart, keyLength, valueStart, valueLength } = keyValue;
   const expiry = expiryOption(ttlMs, expiresAtMs);
-  const options = expiry | (tellsDeadline ? RequestOption.deadline : 0);
+  const options = expiry | (returnsExpiry ? RequestOption.deadline : 0);
   const at = out.reserve(KEY_REQUEST_FIXED_BYTES);
   out.view.setUint32(at, consistency | (options << 8) | (keyLength << 16), true);
   out.appendRange(bytes, view, keyStart, keyLength);

@@ -28,7 +28,7 @@ import {
   type WatchRequest,
 } from '@memdb/protocol';
 import type { KeyContent } from '../model/apply-change.js';
-import { EXPIRY_BYTES, readDeadline } from '../model/record.js';
+import { EXPIRY_BYTES, readExpiry } from '../model/record.js';
 import type { ReplyError, ReplyTarget } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
 import { SerialOperation } from '../serial/operation.js';
@@ -87,7 +87,7 @@ export class LocalClient implements ReplyTarget {
 
   get(key: Uint8Array, consistency: number, receiver: Receiver<KeyContent>): void {
     const request = this.#begin(Opcode.get, contentOf, receiver);
-    request.tellsDeadline = true;
+    request.returnsExpiry = true;
     this.#operations.run(withKey(request, consistency, key, NO_BYTES));
   }
 
@@ -100,7 +100,7 @@ export class LocalClient implements ReplyTarget {
     const start = out.end;
     const request = this.#begin(Opcode.get, contentOf, receiver);
     const { correlation } = request;
-    request.tellsDeadline = true;
+    request.returnsExpiry = true;
     request.precedesWrite = true;
     this.#operations.run(withKey(request, Consistency.one, key, NO_BYTES));
     if (out.end === start || frameCorrelation(out.view, start) !== correlation) return;
@@ -174,7 +174,7 @@ export class LocalClient implements ReplyTarget {
     request.correlation = correlation;
     request.deadlineMs = this.#operations.deadlineOf(0);
     request.token = this.#token();
-    request.tellsDeadline = false;
+    request.returnsExpiry = false;
     request.precedesWrite = false;
     request.expiresAtMs = 0;
     return request;
@@ -218,5 +218,5 @@ function contentOf(bytes: Uint8Array, view: DataView, body: number, end: number,
   const expires = (flags & Flag.expires) !== 0;
   const valueEnd = expires ? end - EXPIRY_BYTES : end;
   const value = briefCopy(bytes, body + STAMP_BYTES, valueEnd);
-  return { value, expiresAtMs: expires ? readDeadline(view, valueEnd) : 0, stamp };
+  return { value, expiresAtMs: expires ? readExpiry(view, valueEnd) : 0, stamp };
 }

@@ -76,7 +76,7 @@ export class OperationMetrics {
     this.#nextId = undefined;
     const { opcode, consistency, keyValue } = request;
     const trace = new Trace(this.#clock, id, opcode, consistency, keyValue.hash);
-    request.target = new RequestTarget(request.target, request.tellsDeadline, trace, () => this.#end(trace, path));
+    request.target = new RequestTarget(request.target, request.returnsExpiry, trace, () => this.#end(trace, path));
   }
 
   #countFirst(opcode: number, level: number, slot: number): void {

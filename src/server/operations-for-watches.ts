@@ -55,7 +55,7 @@ export class OperationsForWatches implements WatchReads {
         appendWatchedVersion(out, version);
         name.end = out.end;
       }
-      // A sole owner answers at once, so `done` waits for the end of the turn: clients are served between two waves.
+      // A sole replica answers at once, so `done` waits for the end of the turn: clients are served between two waves.
       if (--missing === 0) this.#timers.endOfTurn(done);
     };
     for (const name of names) {

@@ -13,7 +13,7 @@ import {
 } from '@memdb/protocol';
 import { Expiry } from '../model/change.js';
 import { levelOf } from '../model/operation-table.js';
-import { deadlineAfter, isDeadline } from '../model/record.js';
+import { expiryAfter, isValidExpiry } from '../model/record.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
@@ -25,13 +25,13 @@ import type { Watches } from '../watch/watches.js';
 import { OperationMetrics } from './operation-metrics.js';
 import {
   BAD_CONSISTENCY,
-  badDeadline,
+  badExpiry,
   badTtl,
   isSoundTtl,
   KEY_EMPTY,
   keyTooLarge,
   NO_OPTIONS,
-  NOT_FOUNDED,
+  NOT_BOOTSTRAPPED,
   NOT_REPLICA,
   type RequestLimits,
   valueTooLarge,
@@ -77,22 +77,22 @@ export class Operations {
     return this.#options.turn.nowMs + timeout;
   }
 
-  /** See `KeyWrites.isHeldUp`. Hot. */
-  isHeldUp(inflight: number, bytes: number): boolean {
-    return this.#options.replication()?.writes.isHeldUp(inflight, bytes) === true;
+  /** See `KeyWrites.isThrottled`. Hot. */
+  isThrottled(inflight: number, bytes: number): boolean {
+    return this.#options.replication()?.writes.isThrottled(inflight, bytes) === true;
   }
 
   /** Serial operations that this node drives, or has forwarded. Hot. */
-  get serialUnderWay(): number {
+  get serialInFlight(): number {
     const replication = this.#options.replication();
     return replication === undefined
       ? 0
-      : replication.serial.coordinator.pending + replication.forwarder.serialUnderWay;
+      : replication.serial.coordinator.pending + replication.forwarder.serialInFlight;
   }
 
   /** Whether a write can carry any deadline to every node that is connected. */
-  get carriesDeadlines(): boolean {
-    return this.#options.replication()?.forwarder.carriesDeadlines !== false;
+  get carriesExpiry(): boolean {
+    return this.#options.replication()?.forwarder.carriesExpiry !== false;
   }
 
   /** See `KeyWrites.takes`. */
@@ -122,15 +122,15 @@ export class Operations {
     if (keyLength > limits.keyBytesMax && opcode === Opcode.set) return keyTooLarge(keyLength, limits);
     if (keyValue.valueLength > limits.valueBytesMax) return valueTooLarge(keyValue.valueLength, limits);
     const replication = this.#options.replication();
-    if (replication === undefined) return NOT_FOUNDED;
+    if (replication === undefined) return NOT_BOOTSTRAPPED;
     const isQuorumGet = opcode === Opcode.quorumGet;
     if (!isQuorumGet && !isConsistency(consistency)) return BAD_CONSISTENCY;
     const hash = keyHash(keyValue.bytes, keyValue.view, keyValue.keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
-    keyValue.expiresAtMs = ttlMs === 0 ? request.expiresAtMs : deadlineAfter(this.#options.turn.beginMs, ttlMs);
+    keyValue.expiresAtMs = ttlMs === 0 ? request.expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
-    if (request.tellsDeadline) request.target = new RequestTarget(request.target, true);
+    if (request.returnsExpiry) request.target = new RequestTarget(request.target, true);
     this.#sample(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     replication.keys.run(request, set);
     return undefined;
@@ -154,14 +154,14 @@ export class Operations {
     const stores = operation.isWrite && opcode !== Opcode.delete;
     if (key.length > limits.keyBytesMax && stores) return keyTooLarge(key.length, limits);
     if (ttlMs !== 0 && !isSoundTtl(ttlMs)) return badTtl(ttlMs);
-    if (expiresAtMs !== 0 && !isDeadline(expiresAtMs)) return badDeadline(Math.max(0, expiresAtMs));
+    if (expiresAtMs !== 0 && !isValidExpiry(expiresAtMs)) return badExpiry(Math.max(0, expiresAtMs));
     const valueLength = Math.max(change.compared.length, change.value.length);
     if (valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);
     const replication = this.#options.replication();
-    if (replication === undefined) return NOT_FOUNDED;
+    if (replication === undefined) return NOT_BOOTSTRAPPED;
     if (namespace !== Namespace.key && task !== 'resolve' && task !== 'add') return NO_OPTIONS;
     if (task === 'change' && change.expiry === Expiry.at && (ttlMs !== 0 || expiresAtMs !== 0)) {
-      change.expiresAtMs = ttlMs === 0 ? expiresAtMs : deadlineAfter(this.#options.turn.beginMs, ttlMs);
+      change.expiresAtMs = ttlMs === 0 ? expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     }
     operation.valueBytesMax = limits.valueBytesMax;
     const { bytes, view, start, length } = key;
@@ -172,7 +172,7 @@ export class Operations {
         : counterHash(bytes, view, start, length, hashSeed);
     request.keyValue.hash = operation.hash;
     request.consistency = Consistency.serial;
-    if (request.tellsDeadline) request.target = new RequestTarget(request.target, true);
+    if (request.returnsExpiry) request.target = new RequestTarget(request.target, true);
     this.#sample(request, 'serial', replication);
     replication.keys.runSerially(operation.answerTo(request), request);
     return undefined;
@@ -192,7 +192,7 @@ export class Operations {
     if (keyLength === 0) return KEY_EMPTY;
     if (amount !== undefined && keyLength > limits.keyBytesMax) return keyTooLarge(keyLength, limits);
     const replication = this.#options.replication();
-    if (replication === undefined) return NOT_FOUNDED;
+    if (replication === undefined) return NOT_BOOTSTRAPPED;
     if (!isConsistency(consistency)) return BAD_CONSISTENCY;
     const hash = counterHash(bytes, view, keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
@@ -217,7 +217,7 @@ export class Operations {
       if (target.trace !== undefined) replication.traces.followWrite(target.trace, set);
       return undefined;
     }
-    // With a single owner and no pending change, a local read is a quorum read.
+    // With a single replica and no pending change, a local read is a quorum read.
     const isAlone = set.majority === 1 && set.nextMajority === 0 && set.members.length === 1;
     if (isAlone || consistency === Consistency.one) reads.readHere(request);
     else reads.read(request);
@@ -228,21 +228,21 @@ export class Operations {
   scan(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.metrics.count(request.opcode, 0);
     const replication = this.#options.replication();
-    if (replication === undefined) this.refuse(request, NOT_FOUNDED);
+    if (replication === undefined) this.refuse(request, NOT_BOOTSTRAPPED);
     else replication.scans.scan(request, bytes, view, start, end);
   }
 
   /** See `Scans.scanCandidates`. */
   scanCandidates(request: Request, place: ScanPlace, prefix: Uint8Array): void {
     const replication = this.#options.replication();
-    if (replication === undefined) this.refuse(request, NOT_FOUNDED);
+    if (replication === undefined) this.refuse(request, NOT_BOOTSTRAPPED);
     else replication.scans.scanCandidates(request, place, prefix);
   }
 
   /** Asks for the changes since a token; the answer may wait for one. */
   watch(request: Request, asked: WatchRequest): void {
     const watches = this.#options.watches();
-    if (watches === undefined) this.refuse(request, NOT_FOUNDED);
+    if (watches === undefined) this.refuse(request, NOT_BOOTSTRAPPED);
     else watches.watch(request, asked);
   }
 

@@ -21,8 +21,8 @@ import {
   type WireTrace,
   writeCounter,
 } from '@memdb/protocol';
+import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import type { Epochs } from '../cluster/epochs/epochs.js';
-import type { Founding } from '../cluster/epochs/founding.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import type { PeerRequest } from '../cluster/links/peer-request.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
@@ -33,7 +33,7 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
 import type { Turn } from '../ports/turn.js';
-import type { ComparisonReplica } from '../replicas/comparison/replica.js';
+import type { AntiEntropyResponder } from '../replicas/anti-entropy/responder.js';
 import { IncomingStream } from '../replicas/incoming-stream.js';
 import type { Purger } from '../replicas/purge/purger.js';
 import type { HeldReplies } from '../replies/held-replies.js';
@@ -44,7 +44,7 @@ import type { Store } from '../storage/store.js';
 import type { LogPages } from '../watch/log-pages.js';
 import type { ClientRequests } from './client-requests.js';
 import type { Operations } from './operations.js';
-import { NOT_FOUNDED } from './refusals.js';
+import { NOT_BOOTSTRAPPED } from './refusals.js';
 import type { Session } from './session.js';
 
 export interface PeerRequestsOptions {
@@ -54,7 +54,7 @@ export interface PeerRequestsOptions {
   readonly held: HeldReplies;
   readonly clientRequests: ClientRequests;
   readonly operations: Operations;
-  readonly founding: Founding;
+  readonly bootstrap: Bootstrap;
   /** Undefined until the cluster is founded. */
   readonly epochs: () => Epochs | undefined;
   readonly transfers: () => Transfers | undefined;
@@ -67,7 +67,7 @@ export interface PeerRequestsOptions {
   readonly replica: () => Replica | undefined;
   readonly counters: () => CounterReplica | undefined;
   readonly acceptor: () => SerialAcceptor | undefined;
-  readonly audit: ComparisonReplica;
+  readonly audit: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
   readonly logPages: () => LogPages | undefined;
   /** A member reports by how many keys it exceeds its limits. */
@@ -83,7 +83,7 @@ const CLOCK_BYTES = 8;
 
 /**
  * Dispatches the requests of other nodes. A request about data is refused unless it was made in exactly this node's
- * epoch (docs/design/owners.md#epochs).
+ * epoch (docs/design/membership.md#epochs).
  */
 export class PeerRequests {
   readonly #options: PeerRequestsOptions;
@@ -96,7 +96,7 @@ export class PeerRequests {
 
   /** One request frame of a peer node. Throws `ProtocolError` when it is malformed. Hot. */
   onRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const { lamport, replies, store, founding } = this.#options;
+    const { lamport, replies, store, bootstrap } = this.#options;
     lamport.observe(frameCounter(view, start));
     if (frameEpoch(view, start) !== this.#options.epoch()) this.#onOtherEpoch(session, frameEpoch(view, start));
     const opcode = frameOpcode(view, start);
@@ -159,11 +159,11 @@ export class PeerRequests {
         session.inflight++;
         const epochs = this.#options.epochs();
         if (opcode === Opcode.pledge) {
-          founding.onPledgeRequest(this.#request(session, view, start), bytes.slice(body, end));
+          bootstrap.onPledgeRequest(this.#request(session, view, start), bytes.slice(body, end));
         } else if (epochs !== undefined && (opcode === Opcode.announceEpoch || this.#options.epoch() !== 0)) {
           epochs.onRequest(this.#request(session, view, start), bytes, view, body, end);
         } else if (opcode === Opcode.announceEpoch) {
-          founding.onAnnounced(this.#request(session, view, start), bytes.slice(body, end));
+          bootstrap.onAnnounced(this.#request(session, view, start), bytes.slice(body, end));
         } else this.#refuseEpoch(session, view, start);
         return;
       }
@@ -174,7 +174,7 @@ export class PeerRequests {
         this.#onPurge(session, bytes, view, start, end);
         return;
       case 'comparison':
-        this.#onAudit(session, view, start, end);
+        this.#onAntiEntropy(session, view, start, end);
         return;
       default:
         if (this.#announced?.session === session && this.#announced.trace.place === correlation) {
@@ -232,11 +232,11 @@ export class PeerRequests {
   #onTopology(session: Session, correlation: number): void {
     session.inflight++;
     const epochs = this.#options.epoch() === 0 ? undefined : this.#options.epochs();
-    if (epochs === undefined) this.#options.replies.error(session, Opcode.topology, correlation, NOT_FOUNDED);
+    if (epochs === undefined) this.#options.replies.error(session, Opcode.topology, correlation, NOT_BOOTSTRAPPED);
     else this.#options.replies.body(session, Opcode.topology, 0, correlation, encodeTopology(epochs.current));
   }
 
-  #onAudit(session: Session, view: DataView, start: number, end: number): void {
+  #onAntiEntropy(session: Session, view: DataView, start: number, end: number): void {
     session.inflight++;
     const { audit, replica, epoch } = this.#options;
     const asked = frameEpoch(view, start);

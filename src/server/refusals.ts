@@ -1,4 +1,4 @@
-import { BATCH_ITEMS_MAX, DEADLINE_MS_MAX, TTL_MS_MAX } from '@memdb/protocol';
+import { BATCH_ITEMS_MAX, EXPIRES_AT_MS_MAX, TTL_MS_MAX } from '@memdb/protocol';
 import { type ReplyError, refusal } from '../replies/replies.js';
 
 /** Limits on the requests of clients; each can change while the node runs. */
@@ -12,7 +12,7 @@ export interface RequestLimits {
 }
 
 export const KEY_EMPTY: ReplyError = refusal('key-empty', 'a key has at least 1 byte');
-export const NOT_FOUNDED: ReplyError = refusal(
+export const NOT_BOOTSTRAPPED: ReplyError = refusal(
   'not-founded',
   'this node does not serve yet: too few other nodes of its cluster are running, or in a new cluster not all founders; /readyz on its http address says what it waits for',
 );
@@ -90,10 +90,10 @@ export function isSoundTtl(ttlMs: number): boolean {
 export function badTtl(ttlMs: number): ReplyError {
   return refusal('bad-request', `ttlMs is ${ttlMs}; it must be from 1 to ${TTL_MS_MAX} milliseconds (10 years)`);
 }
-export function badDeadline(expiresAtMs: number): ReplyError {
+export function badExpiry(expiresAtMs: number): ReplyError {
   return refusal(
     'bad-request',
-    `expiresAt is ${expiresAtMs}; it must be from 1 to ${DEADLINE_MS_MAX} Unix milliseconds`,
+    `expiresAt is ${expiresAtMs}; it must be from 1 to ${EXPIRES_AT_MS_MAX} Unix milliseconds`,
   );
 }
 

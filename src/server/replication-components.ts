@@ -26,7 +26,7 @@ import type { Random } from '../ports/random.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
-import { Comparison } from '../replicas/comparison/comparison.js';
+import { AntiEntropy } from '../replicas/anti-entropy/anti-entropy.js';
 import { CURSOR_SAVE_INTERVAL_MS } from '../replicas/cursors.js';
 import { OutgoingStream } from '../replicas/outgoing-stream.js';
 import { Purger } from '../replicas/purge/purger.js';
@@ -94,7 +94,7 @@ export class ReplicationComponents {
   };
   readonly #settler: SerialSettler;
   readonly keys: KeyRouter;
-  readonly audit: Comparison;
+  readonly antiEntropy: AntiEntropy;
   readonly purger: Purger;
   readonly #expiry: Expiry;
   readonly #evictor: Evictor | undefined;
@@ -140,7 +140,7 @@ export class ReplicationComponents {
     this.#settler = new SerialSettler({ ...shared, coordinator, router });
 
     this.writes = new KeyWrites({ ...shared, onSerial: (request, id) => router.submitWrite(request, id) });
-    this.reads = new KeyReads({ ...shared, onSerial: (asker, key, hash) => this.keys.onSerial(asker, key, hash) });
+    this.reads = new KeyReads({ ...shared, onSerial: (replyTo, key, hash) => this.keys.onSerial(replyTo, key, hash) });
     const { writes, reads } = this;
     this.purger = new Purger({
       ...shared,
@@ -162,7 +162,7 @@ export class ReplicationComponents {
       replica: new CounterReplica(store, replies, hashSeed, onReturned),
     };
 
-    this.audit = new Comparison(shared);
+    this.antiEntropy = new AntiEntropy(shared);
     options.replica.onStored = (node) => {
       if (node === self) onReturned();
     };
@@ -182,8 +182,8 @@ export class ReplicationComponents {
 
   /**
    * An epoch is in force; links to its members exist already. Every quorum operation under way starts again under it,
-   * and keeps its stamp (docs/design/owners.md#epochs). A node that the epoch does not name stops coordinating: no
-   * owner compares with it any more, so a deletion that is newer than its writes may be purged already
+   * and keeps its stamp (docs/design/membership.md#epochs). A node that the epoch does not name stops coordinating: no
+   * replica compares with it any more, so a deletion that is newer than its writes may be purged already
    * (test/node/departure.sim.test.ts).
    */
   onEpoch(topology: WireTopology): void {
@@ -210,7 +210,7 @@ export class ReplicationComponents {
     this.serial.coordinator.onEpoch();
     this.serial.router.onEpoch();
     this.scans.onEpoch();
-    this.audit.onEpoch(topology);
+    this.antiEntropy.onEpoch(topology);
     this.purger.onEpoch(topology);
     this.#evictor?.onLiveness();
     this.writes.release();
@@ -234,9 +234,9 @@ export class ReplicationComponents {
     return hasRound || writes.hasPendingIn(partition) || counters.adds.hasPendingIn(partition);
   }
 
-  /** The LSN after which an owner of a partition gets this node's writes by stream. The simulator checks it. */
-  owedFrom(owner: number, partition: number): number {
-    return this.#positions.from(owner, partition);
+  /** The LSN after which a replica of a partition gets this node's writes by stream. The simulator checks it. */
+  owedFrom(replica: number, partition: number): number {
+    return this.#positions.from(replica, partition);
   }
 
   /** Requests of clients that are not answered yet. */
@@ -270,7 +270,7 @@ export class ReplicationComponents {
     const { timers } = this.#options;
     if (this.#sweepTimer !== undefined) timers.stop(this.#sweepTimer);
     if (this.#cursorTimer !== undefined) timers.stop(this.#cursorTimer);
-    this.audit.stop();
+    this.antiEntropy.stop();
     this.purger.stop();
     this.#evictor?.stop();
     this.scanPages.stop();
@@ -280,12 +280,12 @@ export class ReplicationComponents {
 
   onUp(link: PeerLink): void {
     this.streams[link.number]?.open(link);
-    this.audit.onUp(link);
+    this.antiEntropy.onUp(link);
   }
 
   onDown(link: PeerLink): void {
     this.streams[link.number]?.close();
-    this.audit.onDown(link);
+    this.antiEntropy.onDown(link);
     this.purger.onDown(link.number);
     this.serial.coordinator.onLost(link.number);
   }
@@ -354,7 +354,7 @@ export class ReplicationComponents {
         this.scans.onReply(link, bytes, view, start, end);
         return true;
       case 'comparison':
-        this.audit.onReply(link, bytes, view, start, end);
+        this.antiEntropy.onReply(link, bytes, view, start, end);
         return true;
       case 'purge':
         this.purger.onReply(link, bytes, view, start, end);

@@ -1,6 +1,6 @@
 import type { ServerHandshakeOptions, ServerHandshakeResult } from '@memdb/protocol';
 import {
-  carriesDeadline,
+  carriesExpiry,
   FEATURES_KNOWN,
   Feature,
   FRAME_HEADER_BYTES,
@@ -83,7 +83,7 @@ export class Server {
   }
 
   /** The connections of clients and administrators. */
-  get guests(): Session[] {
+  get clientSessions(): Session[] {
     return [...this.#sessions].filter(({ role }) => role !== 0 && role !== Role.node);
   }
 
@@ -136,7 +136,7 @@ export class Server {
             throw new ProtocolError('bad-request', start, 'needs a feature that was not agreed on');
           clientRequests.refuse(session, view, start, NO_OPTIONS);
         } else if (role === Role.node) peerRequests.onRequest(session, bytes, view, start, end);
-        else if (role === Role.admin && operationOf(frameOpcode(view, start))?.asker === 'admin') {
+        else if (role === Role.admin && operationOf(frameOpcode(view, start))?.requiredRole === 'admin') {
           adminRequests.onRequest(session, bytes, view, start, end);
         } else clientRequests.onRequest(session, bytes, view, start, end);
       },
@@ -197,7 +197,7 @@ function isAgreed(features: number, view: DataView, start: number, end: number):
   if (needed !== 0) return (features & needed) !== 0;
   const options = start + FRAME_HEADER_BYTES + 1;
   if (end <= options) return true;
-  if (carriesDeadline(opcode, view, options - 1)) return (features & Feature.expiresAt) !== 0;
+  if (carriesExpiry(opcode, view, options - 1)) return (features & Feature.expiresAt) !== 0;
   if (opcode !== Opcode.get && opcode !== Opcode.quorumGet) return true;
   return (view.getUint8(options) & RequestOption.deadline) === 0 || (features & Feature.deadline) !== 0;
 }

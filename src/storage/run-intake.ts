@@ -33,7 +33,7 @@ export interface RecordRun {
   readonly offset: number;
   /**
    * How serial states count. On a `stream` they are the sender's own proposals, so each is an Accept. A `copy` is a
-   * relayed Accept. In a `transfer` this node is joining the owners: it keeps states below its promise too, as no vote,
+   * relayed Accept. In a `transfer` this node is joining the replicas: it keeps states below its promise too, as no vote,
    * and takes over their promises.
    */
   readonly source: 'stream' | 'copy' | 'transfer';

@@ -1,5 +1,5 @@
 import { copyBytes, Namespace, type SerialState, viewOf } from '@memdb/protocol';
-import { type SerialHead } from '@memdb/protocol/internal';
+import type { SerialHead } from '@memdb/protocol/internal';
 import { contentHash, copyHashed } from '../model/content-hash.js';
 import { EVICTION_CEILING_START_PART, entriesSlack } from '../model/limits.js';
 import {
@@ -11,7 +11,7 @@ import {
   RecordKind,
   recordBytes,
   recordSalt,
-  writeDeadline,
+  writeExpiry,
   writeRecordHeader,
 } from '../model/record.js';
 import type { Span } from '../model/span.js';
@@ -33,17 +33,17 @@ import { ActiveLog, type LogFiles } from './log/active-log.js';
 import { BufferPool } from './log/buffer-pool.js';
 import { LogCursor } from './log/log-cursor.js';
 import { type LogSnapshot, takeSnapshot } from './log/log-snapshot.js';
-import type { Appended, Durability, Room, StorageBounds, StoreOptions, StoreStats } from './log/options.js';
+import type { Admission, Appended, Durability, StorageBounds, StoreOptions, StoreStats } from './log/options.js';
 import { SegmentSizes } from './log/segment-sizes.js';
+import { PartitionVersions } from './partition-versions.js';
 import { closeLogFiles, makeLogFiles } from './recovery/make-log-files.js';
 import { openLog } from './recovery/open-log.js';
 import type { RecoveredLog } from './recovery/recovery.js';
 import { type OnRefused, type RecordRun, RunIntake } from './run-intake.js';
 import { Scrub } from './scrub/scrub.js';
 import { storeStats } from './store-stats.js';
-import { VersionAudit } from './version-audit.js';
 
-export type { Durability, Room, StoreOptions, StoreStats } from './log/options.js';
+export type { Admission, Durability, StoreOptions, StoreStats } from './log/options.js';
 export type { OnRefused } from './run-intake.js';
 
 const UTF_8 = new TextEncoder();
@@ -76,7 +76,7 @@ export class Store {
   /** This node's acceptor state for serial keys. */
   readonly serial: SerialStates;
   /** Digests, version lists and purging, for the comparison with other replicas. */
-  readonly audit: VersionAudit;
+  readonly partitionVersions: PartitionVersions;
   /** The result of the last `lookup`. */
   readonly found: FoundRecord = new FoundRecord();
   readonly expired: ExpiredKeys;
@@ -108,7 +108,9 @@ export class Store {
     this.#options = options;
     this.bounds = { memoryBytesMax: options.memoryBytesMax, entriesMax: options.entriesMax };
     this.#directory = recovered.directory;
-    this.audit = new VersionAudit(recovered.directory, this, (...key) => this.#serialIntake.onBarePromise(...key));
+    this.partitionVersions = new PartitionVersions(recovered.directory, this, (...key) =>
+      this.#serialIntake.onBarePromise(...key),
+    );
     this.expired = new ExpiredKeys(recovered.directory);
     this.candidates = new EvictionCandidates(recovered.directory, options.eviction === 'allkeys-lru');
     if (options.eviction !== 'reject') recovered.directory.index.trackUse();
@@ -218,11 +220,11 @@ export class Store {
     const { index, segments } = this.#directory;
     const location = this.#directory.locate(hash, view, keyStart, keyLength, namespace);
     const { found } = this;
-    if (location === 0) return found.miss(this.#directory.floors, index.foundPartition);
+    if (location === 0) return found.miss(this.#directory.watermarks, index.foundPartition);
     found.read(segments.segmentAt(location), segments.offsetAt(location), keyLength);
     // A stamp above all admitted ones is rare: a plain version under a bare promise, or a flipped bit. A flipped bit
     // would push the clocks of all nodes ahead for good.
-    if (found.counter > this.#directory.highestCounter) found.verify();
+    if (found.counter > this.#directory.highestLamportCounter) found.verify();
     found.durable = found.lsn <= this.durableLsn;
     if (found.kind === RecordKind.value) index.noteRead();
     return true;
@@ -234,21 +236,21 @@ export class Store {
   }
 
   /** Whether a record of `bytes` (with header) can be appended now. Tombstones may exceed the memory bound. Hot. */
-  room(bytes: number, kind: number): Room {
+  admission(bytes: number, kind: number): Admission {
     const size = paddedRecordBytes(bytes);
     const max = this.bounds.memoryBytesMax;
-    let room: Room = this.#closed ? 'busy' : this.#log.room(size);
-    if (room === 'ok' && kind !== RecordKind.tombstone) {
+    let admission: Admission = this.#closed ? 'busy' : this.#log.admission(size);
+    if (admission === 'ok' && kind !== RecordKind.tombstone) {
       // The last segment that the table allows is reserved for deletions, since only they can make room then.
-      if ((max > 0 && this.accountedBytes + size > max) || !this.#directory.segments.mayGrow) room = 'memory-full';
+      if ((max > 0 && this.accountedBytes + size > max) || !this.#directory.segments.mayGrow) admission = 'memory-full';
     }
-    if (room !== 'ok') this.#refused = true;
-    return room;
+    if (admission !== 'ok') this.#refused = true;
+    return admission;
   }
 
   /** As `room`, for a client's write. The last prepared space is reserved for records from other nodes. Hot. */
-  roomForClient(bytes: number, kind: number): Room {
-    return this.#log.isScarce ? 'busy' : this.room(bytes, kind);
+  admissionForClient(bytes: number, kind: number): Admission {
+    return this.#log.isScarce ? 'busy' : this.admission(bytes, kind);
   }
 
   /** Keys with a value. */
@@ -275,7 +277,7 @@ export class Store {
 
   /** Whether the disk has no space even for the smallest record. */
   get isDiskFull(): boolean {
-    return this.#log.room(RECORD_HEADER_BYTES) === 'disk-full';
+    return this.#log.admission(RECORD_HEADER_BYTES) === 'disk-full';
   }
 
   /** Whether the memory bound is near. A node that evicts stays in this state. */
@@ -325,7 +327,7 @@ export class Store {
     writeRecordHeader(view, offset, kind, length, keyLength, counter, node, flags);
     const keyAt = offset + RECORD_HEADER_BYTES;
     copyBytes(own, view, keyAt, bytes, this.#keyView, keyStart, keyLength);
-    if (expiry !== 0) writeDeadline(view, keyAt + keyLength, expiresAtMs);
+    if (expiry !== 0) writeExpiry(view, keyAt + keyLength, expiresAtMs);
     copyBytes(own, view, keyAt + keyLength + expiry, valueBytes, this.#valueView, valueStart, valueLength);
     const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(segment.generation, offset, lsnLow);
     view.setInt32(offset + 4, checksum | 0, true);
@@ -429,7 +431,7 @@ export class Store {
    */
   ingestRun(run: RecordRun, onRefused: OnRefused): boolean {
     const size = this.#intake.verify(run);
-    if (this.#closed || this.#log.roomForRun(size, this.#intake.largest) !== 'ok') {
+    if (this.#closed || this.#log.admissionForRun(size, this.#intake.largest) !== 'ok') {
       this.#refused = true;
       return false;
     }
@@ -443,7 +445,7 @@ export class Store {
     return this.#intake.bringsSerial;
   }
 
-  /** Stores the state of a serial key or counter register that a former owner hands over. Call `room` first. */
+  /** Stores the state of a serial key or counter register that a former replica hands over. Call `room` first. */
   takeTransferred(namespace: number, hash: number, key: Uint8Array, copy: SerialState): void {
     this.#serialIntake.takeTransferred(namespace, hash, key, copy);
   }
@@ -476,7 +478,7 @@ export class Store {
     this.entries.open(partition);
     this.putMeta(dropMetaName(partition), encodeDrop(this.#log.lastLsn));
     directory.dropped[partition] = this.#log.lastLsn;
-    directory.floors.forget(partition);
+    directory.watermarks.forget(partition);
     this.#drops.begin(partition, done);
   }
 
@@ -511,8 +513,8 @@ export class Store {
   }
 
   /** The highest counter of any stamp or ballot that was in the log. */
-  highestCounter(): number {
-    return this.#directory.highestCounter;
+  highestLamportCounter(): number {
+    return this.#directory.highestLamportCounter;
   }
 
   /** A cursor over the records in memory with an LSN above `afterLsn`. */

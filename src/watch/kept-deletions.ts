@@ -28,8 +28,8 @@ export class KeptDeletions {
     const keptMs = this.#keptNowMs;
     if (nowMs - this.#followedMs > keptMs) {
       this.#marks = [];
-      this.#store.audit.purgeableLsn = Number.POSITIVE_INFINITY;
-      this.#store.audit.expiredKeptMs = 0;
+      this.#store.partitionVersions.purgeableLsn = Number.POSITIVE_INFINITY;
+      this.#store.partitionVersions.expiredKeptMs = 0;
       return false;
     }
     while (this.#marks.length > 1 && nowMs - this.#marks[1].atMs >= keptMs) this.#marks.shift();
@@ -39,8 +39,8 @@ export class KeptDeletions {
 
   #mark(atMs: number): void {
     this.#marks.push({ atMs, lsn: this.#store.lastLsn });
-    this.#store.audit.purgeableLsn = this.#marks[0].lsn;
-    this.#store.audit.expiredKeptMs = this.#keptNowMs;
+    this.#store.partitionVersions.purgeableLsn = this.#marks[0].lsn;
+    this.#store.partitionVersions.expiredKeptMs = this.#keptNowMs;
   }
 
   get #keptNowMs(): number {

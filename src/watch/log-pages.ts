@@ -66,7 +66,7 @@ class Walk {
 
 /** A request that is answered once the log has something for it. */
 interface Waiting {
-  readonly asker: object;
+  readonly replyTo: object;
   readonly namespace: number;
   readonly walk: Walk;
   readonly untilMs: number;
@@ -93,7 +93,7 @@ export class LogPages {
   }
 
   /** Calls `done` with the body of the reply, in this turn or a later one. `asker` identifies the connection. */
-  answer(asker: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
+  answer(replyTo: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
     const { turn, timers, limits } = this.#options;
     const { namespace } = request;
     if (namespace === Namespace.key) this.#deletions.onFollowed(turn.nowMs);
@@ -103,9 +103,9 @@ export class LogPages {
       this.#makePage(walk, namespace, done);
       return;
     }
-    this.#answerWaiting((earlier) => earlier.asker === asker && earlier.namespace === namespace);
+    this.#answerWaiting((earlier) => earlier.replyTo === replyTo && earlier.namespace === namespace);
     if (walk.next() || walk.isLong) done(NO_BYTES);
-    else this.#waiting.push({ asker, namespace, walk, untilMs: turn.nowMs + LOG_WAIT_MS, done });
+    else this.#waiting.push({ replyTo, namespace, walk, untilMs: turn.nowMs + LOG_WAIT_MS, done });
   }
 
   /** The log has grown. */
@@ -144,14 +144,14 @@ export class LogPages {
   #erasedLsn(namespace: number): number {
     const { store, sets } = this.#options;
     if (this.#dropped.epoch !== sets.epoch) {
-      // An owner never drops anything, so this stays as it is all through an epoch.
+      // A replica never drops anything, so this stays as it is all through an epoch.
       let lsn = 0;
       for (let partition = 0; partition < sets.partitions; partition++) {
         if (sets.ofPartition(partition).coordinates) lsn = Math.max(lsn, store.droppedLsn(partition));
       }
       this.#dropped = { epoch: sets.epoch, lsn };
     }
-    return Math.max(this.#dropped.lsn, namespace === Namespace.key ? store.audit.purgedLsn : 0);
+    return Math.max(this.#dropped.lsn, namespace === Namespace.key ? store.partitionVersions.purgedLsn : 0);
   }
 
   /** A cursor at this LSN, or not far before it. */

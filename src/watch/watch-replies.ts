@@ -18,7 +18,7 @@ import type { Watcher } from './watcher.js';
  * is raised just before each reply lowers it.
  */
 export class WatchReplies {
-  /** For the owners in the epoch in force. */
+  /** For the replicas in the epoch in force. */
   tokens: WatchTokens;
   readonly #replies: Replies;
   readonly #turn: Turn;

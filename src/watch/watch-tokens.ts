@@ -32,8 +32,8 @@ function positionsIn(token: Uint8Array): number[] {
 }
 
 /**
- * Encodes and decodes tokens for one assignment of partitions to owners. A token has a hash of its scope: the cluster,
- * the owners, the prefix and the namespace. If that hash differs, the watch goes on with a gap.
+ * Encodes and decodes tokens for one assignment of partitions to replicas. A token has a hash of its scope: the cluster,
+ * the replicas, the prefix and the namespace. If that hash differs, the watch goes on with a gap.
  */
 export class WatchTokens {
   /** Numbers of the members whose logs are followed, in the order of the positions: all that own a partition. */
@@ -45,7 +45,7 @@ export class WatchTokens {
     const bytes = new Uint8Array(clusterId.length + 2 * owners.length);
     const view = viewOf(bytes);
     bytes.set(clusterId);
-    for (const [at, owner] of owners.entries()) view.setUint16(clusterId.length + 2 * at, owner, true);
+    for (const [at, replica] of owners.entries()) view.setUint16(clusterId.length + 2 * at, replica, true);
     this.#seeds = [replicas, ~replicas].map((seed) => keyHash(bytes, view, 0, bytes.length, seed));
   }
 

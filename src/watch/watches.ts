@@ -3,7 +3,7 @@ import { WATCH_SWEEP_MS, WATCHERS_BYTES_MAX } from '../model/limits.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timer } from '../ports/timers.js';
 import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
-import type { Asker } from '../replies/request.js';
+import type { ReplyContext } from '../replies/request.js';
 import { LogPages, type LogPagesOptions } from './log-pages.js';
 import { MemberLogs, type MemberLogsOptions } from './member-logs.js';
 import { WatchLoop } from './watch-loop.js';
@@ -55,7 +55,7 @@ export class Watches {
   }
 
   /** A client asks what has changed. */
-  watch({ target, correlation, deadlineMs }: Asker, request: WatchRequest): void {
+  watch({ target, correlation, deadlineMs }: ReplyContext, request: WatchRequest): void {
     const { turn, timers } = this.#options;
     const watcher = new Watcher(request, target, correlation);
     // Watchers have their own limit and do not count as in flight, since a client abandons them without notice.
@@ -72,7 +72,7 @@ export class Watches {
     this.#timer ??= timers.start(WATCH_SWEEP_MS, this.#sweep);
   }
 
-  /** Another epoch is in force. If it has other owners, the positions of all watchers become invalid. */
+  /** Another epoch is in force. If it has other replicas, the positions of all watchers become invalid. */
   onEpoch(topology: WireTopology): void {
     const tokens = new WatchTokens(topology);
     if (tokens.isSameAs(this.#answers.tokens)) return;

@@ -3,8 +3,8 @@ import test from 'ava';
 import { bringCounter } from '../../src/cli/exchange/bring-counter.js';
 
 /** A cluster with one counter, to which an add of an earlier run is under way: the next add has it decided first. */
-function clusterWith(value: bigint, underWay: bigint) {
-  const cluster = { value, underWay };
+function clusterWith(value: bigint, inFlight: bigint) {
+  const cluster = { value, underWay: inFlight };
   const counter = () => ({
     get: async () => cluster.value,
     add: async (amount: bigint) => {

@@ -1,6 +1,5 @@
 import test from 'ava';
 import { formatClusterFile, parseClusterFile } from '../../src/cli/cluster/cluster-file.js';
-import type { CliIo } from '../../src/terminal/cli-io.js';
 import {
   nodeConfigText,
   nodeEnvironment,
@@ -12,6 +11,7 @@ import {
 import { commandName, servingText, withoutRedisText } from '../../src/cli/dev/dev-text.js';
 import { KeyRing } from '../../src/config/key-ring.js';
 import { loadConfig } from '../../src/config/load-config.js';
+import type { CliIo } from '../../src/terminal/cli-io.js';
 
 const directory = '/srv/dev';
 

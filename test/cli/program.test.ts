@@ -3,11 +3,11 @@ import { MemDbError } from '@memdb/client';
 import { newNodeUuid, parseUrl } from '@memdb/protocol';
 import test from 'ava';
 import { commandsFor } from '../../src/cli/command-table.js';
-import { CliError } from '../../src/terminal/cli-error.js';
-import type { CliIo } from '../../src/terminal/cli-io.js';
 import { runCli } from '../../src/cli/program.js';
 import { parseKeys } from '../../src/config/key-ring.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
+import { CliError } from '../../src/terminal/cli-error.js';
+import type { CliIo } from '../../src/terminal/cli-io.js';
 import { SETTLED } from '../harness/support/settled.js';
 import { testUuid } from '../harness/support/test-keys.js';
 

@@ -1,7 +1,7 @@
 import test from 'ava';
-import type { CliIo } from '../../src/terminal/cli-io.js';
 import { Report } from '../../src/cli/context/report.js';
 import { splitWords } from '../../src/cli/shell/split-words.js';
+import type { CliIo } from '../../src/terminal/cli-io.js';
 
 /** What a report writes; standard error behind standard output. */
 function written(outputIsTerminal: boolean, json: boolean, write: (report: Report) => void): string {

@@ -12,9 +12,16 @@ const KEYS = 2000;
 
 test('a log whose files were compacted and compressed is saved whole, and nothing in it is called damaged', async (t) => {
   const world = new StorageWorld(1, { compression: true });
-  const founders = UUIDS.map((uuid) => ({ uuid, address: `${uuid}:1`, http: '', zone: '', host: uuid, weight: 1 }));
+  const initialMembers = UUIDS.map((uuid) => ({
+    uuid,
+    address: `${uuid}:1`,
+    http: '',
+    zone: '',
+    host: uuid,
+    weight: 1,
+  }));
   const placing = { partitions: 16, replicationFactor: 3 };
-  world.store.putMeta(EPOCH_META, encodeTopology(composeFirstEpoch(new Uint8Array(16), founders, placing, 7)));
+  world.store.putMeta(EPOCH_META, encodeTopology(composeFirstEpoch(new Uint8Array(16), initialMembers, placing, 7)));
   for (let round = 1; round <= 2; round++) {
     for (let key = 0; key < KEYS; key++) {
       world.set(`key ${key}`, `round ${round} of the key with the number ${key}. `.repeat(4), round);

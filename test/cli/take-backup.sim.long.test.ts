@@ -224,9 +224,13 @@ test('a second backup takes what is new, and what was deleted, compacted and pur
   t.deepEqual([...found].sort(), expected.sort());
 });
 
-test('what is deleted after its partition moved stays deleted, whatever the former owner has in its log', async (t) => {
-  const founders = ['n1', 'n2', 'n3'];
-  const { world, db, settle, cluster } = await running(11, { nodes: 4, founders: 3, replicationFactor: 1 }, founders);
+test('what is deleted after its partition moved stays deleted, whatever the former replica has in its log', async (t) => {
+  const initialMembers = ['n1', 'n2', 'n3'];
+  const { world, db, settle, cluster } = await running(
+    11,
+    { nodes: 4, initialMembers: 3, replicationFactor: 1 },
+    initialMembers,
+  );
   const disk = world.createPorts('backup').disk;
   const values = rows('k', 1600, 'x'.repeat(500));
   await settle(put(db, values));
@@ -254,9 +258,13 @@ test('what is deleted after its partition moved stays deleted, whatever the form
   t.like(await settle(restore(undefined, disk)), { keys: values.length - gone.length });
 });
 
-test('a backup by somebody who has not heard of a new owner holds what only that one has', async (t) => {
-  const founders = ['n1', 'n2', 'n3'];
-  const { world, db, settle, cluster } = await running(12, { nodes: 4, founders: 3, replicationFactor: 1 }, founders);
+test('a backup by somebody who has not heard of a new replica holds what only that one has', async (t) => {
+  const initialMembers = ['n1', 'n2', 'n3'];
+  const { world, db, settle, cluster } = await running(
+    12,
+    { nodes: 4, initialMembers: 3, replicationFactor: 1 },
+    initialMembers,
+  );
   const disk = world.createPorts('backup').disk;
   const stale = db.topology;
   cluster.start(['n4']);

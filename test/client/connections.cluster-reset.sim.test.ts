@@ -61,7 +61,7 @@ for (const [title, [before, after]] of Object.entries(PINNED)) {
 }
 
 test('a client stays with its cluster when a restarted node founds another one of the same name', async (t) => {
-  const { world, cluster, db, settle, events } = await connected({ ...DISKLESS, nodes: 3, founders: 1 });
+  const { world, cluster, db, settle, events } = await connected({ ...DISKLESS, nodes: 3, initialMembers: 1 });
   const { clusterId } = db.topology ?? {};
   cluster.crash('n1');
   for (const name of ['n2', 'n3']) world.cut('n1', name);

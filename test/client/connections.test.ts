@@ -96,16 +96,16 @@ test('a key that is refused by all who answer is reported soon, whoever else is 
 
 test('a cluster that is not founded yet is asked until it is', async (t) => {
   const fake = new FakeWorld();
-  let isFounded = false;
+  let isBootstrapped = false;
   for (const server of fake.cluster.servers) {
     server.script = (request) => {
-      if (request.opcode !== Opcode.topology || isFounded) return undefined;
+      if (request.opcode !== Opcode.topology || isBootstrapped) return undefined;
       request.session.sendError(request, 'not-founded');
       return 'handled';
     };
   }
   fake.world.at(1500, () => {
-    isFounded = true;
+    isBootstrapped = true;
   });
   const db = await fake.connect();
   t.true(fake.world.nowMs >= 1500 && fake.world.nowMs < 3000);

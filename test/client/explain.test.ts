@@ -22,7 +22,7 @@ function state(accepted: number, promised: number, value: string | undefined, is
   };
 }
 
-/** As `explain` tells it when the owners are in those states; the read before saw `read`. */
+/** As `explain` tells it when the replicas are in those states; the read before saw `read`. */
 async function explained(states: readonly (SerialState | undefined)[], read = 'read') {
   const result = { bytes: Buffer.from(read), stamp: { counter: 3, node: 1 }, agreed: true, responses: [] };
   return await explain(
@@ -52,7 +52,7 @@ test('a ballot that a majority accepted by vote is decided, whoever is behind or
   );
 });
 
-test('what was streamed to a joining owner is no vote, and what no majority accepted is not said to be decided', async (t) => {
+test('what was streamed to a joining replica is no vote, and what no majority accepted is not said to be decided', async (t) => {
   const { why, bytes, owners } = await explained([state(7, 7, 'new'), state(7, 9, 'new', false), undefined]);
   t.regex(why, /accepted by 1 of the 3 owners, which is no majority/);
   t.is(`${bytes}`, 'read');
@@ -77,7 +77,7 @@ test('a bare promise makes a key serial, and a deletion can be decided', async (
   t.false((await explained([state(0, 0, 'a'), state(0, 0, 'a'), state(0, 0, 'a')])).isSerial);
 });
 
-test('an owner that holds nothing is behind only if the key has a version', async (t) => {
+test('a replica that holds nothing is behind only if the key has a version', async (t) => {
   const never = (accepted: number) => ({
     ...state(accepted, accepted, undefined),
     content: SerialContent.never,
@@ -91,7 +91,7 @@ test('an owner that holds nothing is behind only if the key has a version', asyn
   t.regex(lagging.why, /Node 3 is behind/);
 });
 
-test('a plain version that an owner lacks is not said to be held by all', async (t) => {
+test('a plain version that a replica lacks is not said to be held by all', async (t) => {
   const stamp = { counter: 3, node: 1 };
   const responses = [1, 2, 3].map((node) => ({ node, stamp: node === 2 ? { counter: 0, node: 0 } : stamp }));
   const result = { bytes: Buffer.from('v'), stamp, agreed: false, responses } as unknown as QuorumGetResult;

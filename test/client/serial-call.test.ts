@@ -22,7 +22,7 @@ function answer(request: FakeRequest, applied: boolean): void {
   request.session.sendBody(request, encodeCasReply({ stamp: { counter: 9, node: 1 }, applied, actual: undefined }));
 }
 
-test('a serial call that no owner answers asks each once, and its error names the time of the caller', async (t) => {
+test('a serial call that no replica answers asks each once, and its error names the time of the caller', async (t) => {
   const { fake, db, asked } = await scripted(() => {});
   const startMs = fake.world.nowMs;
   const error = await fake.failure(db.cas('k', 'a', 'b'));
@@ -42,7 +42,7 @@ test('a hedge that fails for good does not end a serial call whose first attempt
   t.is(db.stats.inProgress, 0);
 });
 
-test('the only owner is not asked twice, so its slow refusal counts', async (t) => {
+test('the only replica is not asked twice, so its slow refusal counts', async (t) => {
   const slowly = (request: FakeRequest) => fake.world.at(fake.world.nowMs + 1900, () => answer(request, false));
   const { fake, db, asked } = await scripted(slowly, 1);
   t.false(await fake.settle(db.cas('k', 'a', 'b')));

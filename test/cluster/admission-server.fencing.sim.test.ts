@@ -6,7 +6,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 function running(seed: number) {
   const world = new SimWorld(seed);
-  const cluster = new SimCluster(world, { nodes: 4, founders: 3 });
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   cluster.start(['n1', 'n2', 'n3']);
   cluster.awaitReady();
   const until = (what: () => boolean) => world.runUntil(what, world.nowMs + 10_000);

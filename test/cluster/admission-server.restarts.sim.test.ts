@@ -15,10 +15,10 @@ interface Running {
 /** Three founders, and room for a fourth machine. */
 function running(seed: number, nodes = 4): Running {
   const world = new SimWorld(seed);
-  const cluster = new SimCluster(world, { nodes, founders: 3 });
-  const founders = ['n1', 'n2', 'n3'];
-  cluster.start(founders);
-  cluster.awaitReady(founders);
+  const cluster = new SimCluster(world, { nodes, initialMembers: 3 });
+  const initialMembers = ['n1', 'n2', 'n3'];
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
   return { cluster, world, session: new SimSession(cluster) };
 }
 

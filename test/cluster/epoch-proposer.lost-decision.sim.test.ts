@@ -1,5 +1,5 @@
 import test from 'ava';
-import { withSetting } from '../../src/cluster/changes/epoch-change.js';
+import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 

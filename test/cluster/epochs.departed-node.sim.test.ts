@@ -1,6 +1,6 @@
 import { encodeTopology } from '@memdb/protocol';
 import test from 'ava';
-import { withSetting } from '../../src/cluster/changes/epoch-change.js';
+import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
@@ -14,7 +14,7 @@ test('a node that left and hears of the next epoch while its log is closed has l
   cluster.ports('n4').telemetry.onLine = ({ event }): void => {
     if (event === 'departed') departures++;
   };
-  t.is(cluster.node('n1').changes?.ask({ kind: 'leave', node: cluster.node('n4').number }, false), undefined);
+  t.is(cluster.node('n1').reconfigurer?.ask({ kind: 'leave', node: cluster.node('n4').number }, false), undefined);
   const isGone = (): boolean => cluster.node('n1').topology?.nodes.length === 3;
   t.true(world.runUntil(isGone, world.nowMs + 20_000));
   t.is(departures, 0);

@@ -5,7 +5,7 @@ import { PLAIN_RULES, type PlainRules, plainModel } from '../harness/models/plai
 import { ROUNDS_RULES, type RoundsRules, roundsModel } from '../harness/models/rounds-model.js';
 import { votersModel } from '../harness/models/voters-model.js';
 
-test('no read misses an acknowledged write while a key changes owners', (t) => {
+test('no read misses an acknowledged write while a key changes replicas', (t) => {
   const { states, broken, trace } = explore(plainModel(PLAIN_RULES));
   t.log(`${states} states`);
   t.is(broken, undefined, trace.join('\n'));

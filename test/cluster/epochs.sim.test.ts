@@ -1,6 +1,6 @@
 import test from 'ava';
-import { withSetting } from '../../src/cluster/changes/epoch-change.js';
 import type { Epochs } from '../../src/cluster/epochs/epochs.js';
+import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';

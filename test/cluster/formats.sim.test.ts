@@ -7,18 +7,18 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-const FOUNDERS = ['n1', 'n2', 'n3'];
+const INITIAL_MEMBERS = ['n1', 'n2', 'n3'];
 /** Longer than any voter waits before it proposes in place of the driver. */
 const LONG_MS = 25_000;
 const REFUSAL = /The cluster has format \d, and .* offers only format \d\. .*version.*without setting cluster\.format/;
 
 /** Three founders and room for a fourth node. The `older` ones offer only the first format. */
-function running(seed: number, older: readonly string[], founders = FOUNDERS) {
+function running(seed: number, older: readonly string[], initialMembers = INITIAL_MEMBERS) {
   const world = new SimWorld(seed);
   const formats = new Map(older.map((name) => [name, FORMAT_FIRST]));
-  const cluster = new SimCluster(world, { nodes: 4, founders: founders.length, formats });
-  cluster.start(founders);
-  cluster.awaitReady(founders);
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: initialMembers.length, formats });
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
   const formatAt = (name: string) => cluster.node(name).replication?.sets.format;
   const until = (what: () => boolean, ms = 5000) => world.runUntil(what, world.nowMs + ms);
   return {
@@ -30,7 +30,7 @@ function running(seed: number, older: readonly string[], founders = FOUNDERS) {
       formats.set(name, format);
       cluster.start([name]);
     },
-    switches: (names = founders, ms = 5000) =>
+    switches: (names = initialMembers, ms = 5000) =>
       until(() => names.every((name) => formatAt(name) === FORMAT_HIGHEST), ms),
     staysInFirst: () => !until(() => formatOf(cluster.topology ?? { settings: [] }) !== FORMAT_FIRST, LONG_MS),
   };
@@ -61,11 +61,11 @@ test('the first epoch has the highest format that all founders offer', (t) => {
 });
 
 test('one epoch raises the format when the last node is upgraded, and the data stays', (t) => {
-  for (const founders of [FOUNDERS, FOUNDERS.slice(0, 1)]) {
-    const run = running(2, founders, founders);
+  for (const initialMembers of [INITIAL_MEMBERS, INITIAL_MEMBERS.slice(0, 1)]) {
+    const run = running(2, initialMembers, initialMembers);
     const session = new SimSession(run.cluster);
     t.is(session.set('n1', 'key', 'value').error, undefined);
-    for (const name of founders) {
+    for (const name of initialMembers) {
       t.true(run.staysInFirst());
       run.restart(name, FORMAT_HIGHEST);
     }
@@ -84,7 +84,7 @@ test('a node that is away holds the format back, whatever it offered, until it r
     run.restart('n2', FORMAT_HIGHEST);
     t.true(run.staysInFirst());
     if (how === 'returns') run.restart('n3', FORMAT_HIGHEST);
-    else t.is(run.cluster.node('n1').changes?.ask({ kind: 'remove', node: 3 }, false), undefined);
+    else t.is(run.cluster.node('n1').reconfigurer?.ask({ kind: 'remove', node: 3 }, false), undefined);
     t.true(run.switches(['n1', 'n2']), how);
   }
 });
@@ -94,7 +94,7 @@ test('a joining node that offers only the first format holds the format back', (
   const { cluster, until } = run;
   run.restart('n4', FORMAT_FIRST);
   t.true(until(() => cluster.node('n1').topology?.pending !== undefined));
-  t.is(cluster.node('n1').changes?.ask({ kind: 'pause' }, false), undefined);
+  t.is(cluster.node('n1').reconfigurer?.ask({ kind: 'pause' }, false), undefined);
   cluster.crash('n2');
   t.true(until(() => cluster.topology?.pending?.isPaused === true));
   run.restart('n2', FORMAT_HIGHEST);
@@ -108,7 +108,7 @@ test('a voter that reaches all nodes raises the format when the driver does not 
   const run = running(5, ['n3']);
   run.world.cut('n1', 'n3');
   run.restart('n3', FORMAT_HIGHEST);
-  t.true(run.switches(FOUNDERS, LONG_MS));
+  t.true(run.switches(INITIAL_MEMBERS, LONG_MS));
 });
 
 test('the format rises when a network partition heals that hid the last upgrade', (t) => {
@@ -134,7 +134,7 @@ test('a request to join that an older node made before the switch is dropped, an
   const { cluster, until } = run;
   cluster.crash('n3');
   run.restart('n4', FORMAT_FIRST);
-  t.true(until(() => cluster.node('n1').changes?.waiting.length === 1));
+  t.true(until(() => cluster.node('n1').reconfigurer?.waiting.length === 1));
   run.restart('n3', FORMAT_HIGHEST);
   t.true(run.switches());
   ends(t, run, 'n4', 'unsupported-version');

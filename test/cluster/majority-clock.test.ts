@@ -1,5 +1,5 @@
 import test from 'ava';
-import { CLOCKS_AGREE_MS, MajorityClock, type ToldClock } from '../../src/cluster/links/majority-clock.js';
+import { CLOCKS_AGREE_MS, MajorityClock, type ReportedClock } from '../../src/cluster/links/majority-clock.js';
 
 const NOON_MS = Date.UTC(2030, 0, 1, 12);
 const HOUR_MS = 3_600_000;
@@ -7,7 +7,7 @@ const HOUR_MS = 3_600_000;
 const NOW_MS = 50_000;
 
 /** A node's own clock, `aheadMs` before noon or after it, and those that it was told just now. */
-function clockOf(aheadMs: number, others: readonly number[], change: Partial<ToldClock> = {}): MajorityClock {
+function clockOf(aheadMs: number, others: readonly number[], change: Partial<ReportedClock> = {}): MajorityClock {
   const clock = new MajorityClock({ monotonicMs: () => NOW_MS, wallMs: () => NOON_MS + aheadMs });
   const told = others.map((ms) => ({
     wallMs: NOON_MS + ms,

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { withSetting } from '../../src/cluster/changes/epoch-change.js';
+import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
@@ -125,7 +125,7 @@ test('a node of another protocol version says so and stays outside, nobody else 
   const versions = { n4: { min: 2, max: 2 } };
   const cluster = new SimCluster(world, {
     nodes: 4,
-    founders: 3,
+    initialMembers: 3,
     seeds: ['n1', 'n2', 'n3'],
     protocolVersions: versions,
     onLine: (name, line) => lines.push({ name, line }),

@@ -1,12 +1,12 @@
 import { decodeTopology, encodeTopology, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
-import { beginChange, refusalOf } from '../../src/cluster/changes/epoch-change.js';
-import { type NextEpochFacts, nextEpoch } from '../../src/cluster/changes/next-epoch.js';
-import { previewChange } from '../../src/cluster/changes/preview.js';
-import { QUEUED_REQUESTS_MAX, RequestQueue } from '../../src/cluster/changes/request-queue.js';
+import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
-import type { NodeRecord } from '../../src/cluster/epochs/founding-messages.js';
+import { beginReconfiguration, refusalOf } from '../../src/cluster/reconfiguration/epoch-transitions.js';
+import { type NextEpochFacts, nextEpoch } from '../../src/cluster/reconfiguration/next-epoch.js';
+import { previewReconfiguration } from '../../src/cluster/reconfiguration/preview.js';
+import { QUEUED_REQUESTS_MAX, RequestQueue } from '../../src/cluster/reconfiguration/request-queue.js';
 import { viewOf } from '../harness/support/protocol-frames.js';
 
 const PARTITIONS = 32;
@@ -16,8 +16,8 @@ function record(name: number): NodeRecord {
   return { uuid, address: `h${name}:1`, http: '', zone: '', host: `h${name}`, weight: 1 };
 }
 
-function founded(founders: number, replicationFactor = 3): WireTopology {
-  const records = Array.from({ length: founders }, (_, index) => record(index + 1));
+function bootstrapped(initialMembers: number, replicationFactor = 3): WireTopology {
+  const records = Array.from({ length: initialMembers }, (_, index) => record(index + 1));
   return composeFirstEpoch(new Uint8Array(16).fill(7), records, { partitions: PARTITIONS, replicationFactor }, 5);
 }
 
@@ -68,10 +68,10 @@ const request: fc.Arbitrary<WireRequest> = fc.oneof(
 
 test('whatever is asked together comes to an end, and what can be done is', (t) => {
   fc.assert(
-    fc.property(fc.integer({ min: 1, max: 6 }), fc.array(request, { maxLength: 8 }), (founders, asked) => {
+    fc.property(fc.integer({ min: 1, max: 6 }), fc.array(request, { maxLength: 8 }), (initialMembers, asked) => {
       // As a queue keeps them: the latest of a kind about a node.
       const queue = new RequestQueue();
-      const first = founded(founders);
+      const first = bootstrapped(initialMembers);
       for (const one of asked) queue.add(first, one, false, 0);
       const requests = queue.all.map((queued) => queued.request);
       const last = run(first, requests);
@@ -91,8 +91,8 @@ test('whatever is asked together comes to an end, and what can be done is', (t) 
   );
 });
 
-test('a pending change is committed only when all new owners are complete, and not while it is paused', (t) => {
-  const pending = next(founded(3), [join(9)]);
+test('a pending change is committed only when all new replicas are complete, and not while it is paused', (t) => {
+  const pending = next(bootstrapped(3), [join(9)]);
   if (pending === undefined) throw new Error('nothing began');
   t.not(pending.pending, undefined);
   t.is(next(pending, [], false), undefined);
@@ -111,7 +111,7 @@ test('a pending change is committed only when all new owners are complete, and n
 });
 
 test('an abort goes before everything else, and what waits begins after it', (t) => {
-  const pending = next(founded(3), [join(9)]);
+  const pending = next(bootstrapped(3), [join(9)]);
   if (pending === undefined) throw new Error('nothing began');
   const aborted = next(pending, [{ kind: 'leave', node: 2 }, { kind: 'abort' }], true);
   t.is(aborted?.pending, undefined);
@@ -122,7 +122,7 @@ test('an abort goes before everything else, and what waits begins after it', (t)
 });
 
 test('a replacement waits for a node that joins, and goes in the same change', (t) => {
-  const first = founded(3);
+  const first = bootstrapped(3);
   t.is(next(first, [{ kind: 'replace', node: 2 }]), undefined);
   const begun = next(first, [{ kind: 'replace', node: 2 }, join(9)], false);
   t.deepEqual(begun?.pending?.changes, [
@@ -132,7 +132,7 @@ test('a replacement waits for a node that joins, and goes in the same change', (
 });
 
 test('of two that cannot both go, one goes', (t) => {
-  const last = run(founded(2), [
+  const last = run(bootstrapped(2), [
     { kind: 'leave', node: 1 },
     { kind: 'leave', node: 2 },
   ]);
@@ -140,7 +140,7 @@ test('of two that cannot both go, one goes', (t) => {
 });
 
 test('a queue keeps the latest of what is about one thing, and no more than it may', (t) => {
-  const topology = founded(3);
+  const topology = bootstrapped(3);
   const queue = new RequestQueue();
   queue.add(topology, { kind: 'weigh', node: 1, weight: 2 }, false, 0);
   queue.add(topology, { kind: 'weigh', node: 1, weight: 3 }, false, 10);
@@ -158,8 +158,8 @@ test('a queue keeps the latest of what is about one thing, and no more than it m
 });
 
 test('what an operator asked for waits as long as a change is pending; who joins or passes on has to go on asking', (t) => {
-  const settled = founded(4);
-  const changing = beginChange(settled, [{ kind: 'leave', node: 3 }]);
+  const settled = bootstrapped(4);
+  const changing = beginReconfiguration(settled, [{ kind: 'leave', node: 3 }]);
   const queue = new RequestQueue();
   const replicate: WireRequest = { kind: 'replicate', replicationFactor: 2 };
   queue.add(changing, replicate, false, 0);
@@ -184,7 +184,7 @@ test('what an operator asked for waits as long as a change is pending; who joins
 });
 
 test('what is asked about one change does not strike the next one', (t) => {
-  const first = beginChange(founded(3), [{ kind: 'leave', node: 3 }]);
+  const first = beginReconfiguration(bootstrapped(3), [{ kind: 'leave', node: 3 }]);
   const queue = new RequestQueue();
   queue.add(first, { kind: 'abort' }, false, 0);
   queue.sweep(first, 1);
@@ -196,11 +196,11 @@ test('what is asked about one change does not strike the next one', (t) => {
 
 test('a preview says what a change moves, and that is what it moves', (t) => {
   fc.assert(
-    fc.property(fc.integer({ min: 2, max: 8 }), fc.integer({ min: 1, max: 8 }), (founders, node) => {
-      const topology = founded(founders);
-      const asked: WireRequest[] = [join(20), { kind: 'leave', node: 1 + (node % founders) }];
+    fc.property(fc.integer({ min: 2, max: 8 }), fc.integer({ min: 1, max: 8 }), (initialMembers, node) => {
+      const topology = bootstrapped(initialMembers);
+      const asked: WireRequest[] = [join(20), { kind: 'leave', node: 1 + (node % initialMembers) }];
       for (const one of asked) {
-        const preview = previewChange(topology, one, {
+        const preview = previewReconfiguration(topology, one, {
           bytesOf: () => 100,
           reachable: () => true,
           freshUuid: record(30).uuid,
@@ -211,7 +211,7 @@ test('a preview says what a change moves, and that is what it moves', (t) => {
         for (let partition = 0; partition < PARTITIONS && pending !== undefined; partition++) {
           const before = owners.subarray(partition * replicas, (partition + 1) * replicas);
           const after = pending.owners.subarray(partition * pending.replicas, (partition + 1) * pending.replicas);
-          moved += after.filter((owner) => !before.includes(owner)).length;
+          moved += after.filter((replica) => !before.includes(replica)).length;
         }
         t.is(preview.copies, moved);
         t.is(preview.bytes, moved * 100);
@@ -223,17 +223,17 @@ test('a preview says what a change moves, and that is what it moves', (t) => {
 });
 
 test('a preview names partitions that would be without a quorum, and a change that is refused', (t) => {
-  const topology = founded(5);
+  const topology = bootstrapped(5);
   const facts = { bytesOf: () => 0, reachable: (node: number) => node > 2, freshUuid: record(30).uuid };
-  const { withoutQuorum } = previewChange(topology, { kind: 'remove', node: 1 }, facts);
+  const { withoutQuorum } = previewReconfiguration(topology, { kind: 'remove', node: 1 }, facts);
   t.true(withoutQuorum.count > 0);
   t.true(withoutQuorum.partitions.length > 0);
-  t.throws(() => previewChange(topology, { kind: 'leave', node: 9 }, facts), { instanceOf: RangeError });
-  t.throws(() => previewChange(topology, { kind: 'abort' }, facts), { message: /no change is pending/ });
+  t.throws(() => previewReconfiguration(topology, { kind: 'leave', node: 9 }, facts), { instanceOf: RangeError });
+  t.throws(() => previewReconfiguration(topology, { kind: 'abort' }, facts), { message: /no change is pending/ });
 });
 
-test('an owner that died is taken out of the pending change, and those that join go on joining', (t) => {
-  const pending = next(founded(4), [join(9)]);
+test('a replica that died is taken out of the pending change, and those that join go on joining', (t) => {
+  const pending = next(bootstrapped(4), [join(9)]);
   if (pending === undefined) throw new Error('nothing began');
   const amended = next(pending, [{ kind: 'remove', node: 2 }], false);
   t.is(amended?.pending?.begun, amended?.epoch);
@@ -252,7 +252,7 @@ test('an owner that died is taken out of the pending change, and those that join
 });
 
 test('a node that is back while its removal is pending stays, and the rest of the change goes on', (t) => {
-  const dead = nextEpoch(founded(4), {
+  const dead = nextEpoch(bootstrapped(4), {
     ...NOTHING_KNOWN,
     requests: [{ kind: 'replace', node: 2 }, { kind: 'remove', node: 3 }, join(9)],
     reachable: (node) => node !== 2 && node !== 3,
@@ -266,17 +266,17 @@ test('a node that is back while its removal is pending stays, and the rest of th
   t.true(second?.pending?.owners.includes(2));
   const both = second === undefined ? undefined : nextEpoch(second, { ...NOTHING_KNOWN, isComplete: true });
   t.deepEqual(both?.pending?.changes, [{ kind: 'join', node: 5 }]);
-  const alone = nextEpoch(founded(4), { ...NOTHING_KNOWN, requests: [{ kind: 'remove', node: 3 }] });
+  const alone = nextEpoch(bootstrapped(4), { ...NOTHING_KNOWN, requests: [{ kind: 'remove', node: 3 }] });
   if (alone === undefined) throw new Error('nothing began');
   const aborted = nextEpoch(alone, { ...NOTHING_KNOWN, isComplete: true });
   t.is(aborted?.pending, undefined);
   t.is(aborted?.nodes.length, 4);
 });
 
-test('no change begins that would wait for an owner who is away', (t) => {
+test('no change begins that would wait for a replica who is away', (t) => {
   const facts = { isComplete: false, drained: new Set<number>(), forgets: false, format: 1 };
   const reachable = (node: number): boolean => node !== 2;
-  const first = founded(4);
+  const first = bootstrapped(4);
   t.is(nextEpoch(first, { ...facts, requests: [join(9)], reachable }), undefined);
   const begun = nextEpoch(first, { ...facts, requests: [join(9), { kind: 'replace', node: 2 }], reachable });
   t.not(begun?.pending, undefined);
@@ -290,14 +290,14 @@ test('where nodes keep nothing on disk, one that asks to join at the address of 
     { kind: 'join', node: 4 },
     { kind: 'remove', node: 2 },
   ];
-  t.deepEqual(nextEpoch(founded(3), facts)?.pending?.changes, changes);
-  t.is(nextEpoch(founded(3), { ...facts, forgets: false, format: 1 }), undefined, 'a disk may come back');
-  t.is(nextEpoch(founded(3), { ...facts, requests: [join(9)] }), undefined, 'another address');
-  t.is(nextEpoch(founded(3), { ...facts, reachable: () => true })?.pending?.changes.length, 1, 'it is there');
+  t.deepEqual(nextEpoch(bootstrapped(3), facts)?.pending?.changes, changes);
+  t.is(nextEpoch(bootstrapped(3), { ...facts, forgets: false, format: 1 }), undefined, 'a disk may come back');
+  t.is(nextEpoch(bootstrapped(3), { ...facts, requests: [join(9)] }), undefined, 'another address');
+  t.is(nextEpoch(bootstrapped(3), { ...facts, reachable: () => true })?.pending?.changes.length, 1, 'it is there');
 });
 
 test('a node without a disk that dies while it joins holds up nothing once it is back', (t) => {
-  const joining = nextEpoch(founded(3), { ...NOTHING_KNOWN, requests: [join(9)], forgets: true });
+  const joining = nextEpoch(bootstrapped(3), { ...NOTHING_KNOWN, requests: [join(9)], forgets: true });
   if (joining === undefined) throw new Error('nothing began');
   const again: WireRequest = { kind: 'join', record: { ...record(10), address: 'h9:1' } };
   const facts = { ...NOTHING_KNOWN, requests: [again], reachable: (node: number) => node !== 4, forgets: true };

@@ -26,7 +26,7 @@ for (const [count, partitions] of [
     t.log(`${length} bytes, ${Math.round((user + system) / 1000)} ms of CPU for the placement`);
     t.true(length <= ENCODED_BYTES_MAX);
     const held = new Map<number, number>();
-    for (const owner of topology.owners) held.set(owner, (held.get(owner) ?? 0) + 1);
+    for (const replica of topology.owners) held.set(replica, (held.get(replica) ?? 0) + 1);
     const fair = (partitions * 3) / count;
     t.true(Math.max(...held.values()) <= Math.ceil(fair * 1.05));
     t.is(held.size, count);

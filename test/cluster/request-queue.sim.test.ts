@@ -20,8 +20,8 @@ function withTwoDead(seed: number): { cluster: SimCluster; world: SimWorld } {
 test('dead nodes that were to be removed, and are started again, stay: together or one after the other', (t) => {
   for (const apartMs of [0, 1, 300, 5000]) {
     const { cluster, world } = withTwoDead(1);
-    const { changes } = cluster.node('n1');
-    for (const node of [2, 3]) t.is(changes?.ask({ kind: 'remove', node }, false), undefined);
+    const { reconfigurer } = cluster.node('n1');
+    for (const node of [2, 3]) t.is(reconfigurer?.ask({ kind: 'remove', node }, false), undefined);
     world.run(world.nowMs + 8000);
     for (const name of ['n2', 'n3']) {
       cluster.start([name]);
@@ -32,13 +32,13 @@ test('dead nodes that were to be removed, and are started again, stay: together 
     t.deepEqual([...cluster.members], NODES, `${apartMs} ms apart`);
     t.true(NODES.every((name) => world.isRunning(name)));
     t.is(cluster.topology?.pending, undefined);
-    t.deepEqual(changes?.waiting, []);
+    t.deepEqual(reconfigurer?.waiting, []);
   }
 });
 
 test('a removal that waits for another node begins once that one is back, and nobody follows it', (t) => {
   const { cluster, world } = withTwoDead(2);
-  t.is(cluster.node('n1').changes?.ask({ kind: 'remove', node: 3 }, false), undefined);
+  t.is(cluster.node('n1').reconfigurer?.ask({ kind: 'remove', node: 3 }, false), undefined);
   cluster.start(['n2']);
   const isGone = (): boolean => cluster.members.length === 2 && cluster.topology?.pending === undefined;
   t.true(world.runUntil(isGone, world.nowMs + 30_000), cluster.log());

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { withSetting } from '../../src/cluster/changes/epoch-change.js';
+import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { Mover } from '../harness/simulator/actors/mover.js';
 import { Journal } from '../harness/simulator/checks/journal.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -7,7 +7,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 test('a cluster is at rest once everybody who runs has been let in: what is judged then is not changing', (t) => {
   const world = new SimWorld(1);
-  const cluster = new SimCluster(world, { nodes: 4, founders: 3 });
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const mover = new Mover(world, cluster, new Journal(world, false), { intervalMs: 100, onWiped: () => {} });
   cluster.start();
   cluster.awaitReady();

@@ -1,9 +1,12 @@
 import test from 'ava';
-import { beginChange, type ChangeRequest } from '../../src/cluster/changes/epoch-change.js';
+import {
+  beginReconfiguration,
+  type ReconfigurationRequest,
+} from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { ownersOf } from '../harness/simulator/checks/owner-versions.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
+import { replicasOf } from '../harness/simulator/checks/replica-versions.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
@@ -11,20 +14,20 @@ interface Stage {
   readonly world: SimWorld;
   readonly cluster: SimCluster;
   readonly session: SimSession;
-  readonly change: SimChange;
+  readonly change: SimReconfiguration;
 }
 
 /** Three nodes that form a cluster, and others that wait to join. */
 function staged(seed: number, nodes = 4): Stage {
   const world = new SimWorld(seed);
-  const cluster = new SimCluster(world, { nodes, founders: 3 });
-  const founders = ['n1', 'n2', 'n3'];
-  cluster.start(founders);
-  cluster.awaitReady(founders);
+  const cluster = new SimCluster(world, { nodes, initialMembers: 3 });
+  const initialMembers = ['n1', 'n2', 'n3'];
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
   // Who waits to join is let in by the tests, and not by itself.
-  for (const name of founders) cluster.node(name).changes?.stop();
-  cluster.start(cluster.names.slice(founders.length));
-  return { world, cluster, session: new SimSession(cluster), change: new SimChange(cluster) };
+  for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
+  cluster.start(cluster.names.slice(initialMembers.length));
+  return { world, cluster, session: new SimSession(cluster), change: new SimReconfiguration(cluster) };
 }
 
 function fill(session: SimSession, keys: number, value = 'v'): string[] {
@@ -41,7 +44,7 @@ test('a node that joins holds what it owns, and reads find it there', (t) => {
   change.commit('n2', cluster.names);
   for (const key of keys) {
     t.is(session.get('n4', key, LEVEL.quorum).value, `v ${key}`);
-    for (const version of ownersOf(world, cluster, key))
+    for (const version of replicasOf(world, cluster, key))
       t.true(version !== 'down' && version.text() === `v ${key}`, key);
   }
   for (const name of ['n1', 'n2', 'n3']) change.awaitDrained(name);
@@ -71,7 +74,7 @@ test('a node that leaves hands over what it has, and holds nothing in the end', 
   change.awaitDrained('n2');
   t.is(keysAt(cluster, 'n2'), 0);
   for (const key of keys) {
-    const versions = ownersOf(world, cluster, key);
+    const versions = replicasOf(world, cluster, key);
     t.deepEqual(versions.map((version) => version !== 'down' && version.node).sort(), ['n1', 'n3', 'n4']);
     t.true(versions.every((version) => version !== 'down' && version.text() === `v ${key}`));
   }
@@ -102,7 +105,7 @@ test('a joiner and a source that die on the way go on where they were', (t) => {
   }
 });
 
-test('owners that are not in the pending epoch are no sources, and what they acknowledge meanwhile is not lost', (t) => {
+test('replicas that are not in the pending epoch are no sources, and what they acknowledge meanwhile is not lost', (t) => {
   const { cluster, session, change, world } = staged(8);
   fill(session, 100);
   const late: (() => void)[] = [];
@@ -115,7 +118,7 @@ test('owners that are not in the pending epoch are no sources, and what they ack
     };
   }
   const { current } = change.epochs('n1');
-  change.epochs('n1').propose(beginChange(current, [change.joinOf('n4')]));
+  change.epochs('n1').propose(beginReconfiguration(current, [change.joinOf('n4')]));
   t.true(world.runUntil(() => cluster.node('n4').topology?.epoch === current.epoch + 1, world.nowMs + 20_000));
   for (let index = 0; index < 20; index++) {
     world.run(world.nowMs + 100);
@@ -151,13 +154,17 @@ test('what was filled for a change that was aborted does not count for the next 
   const keys = fill(session, 100);
   move(change, [change.joinOf('n4'), change.joinOf('n5')], names);
   for (const name of names) change.awaitDrained(name);
-  const heavier = (weight: number): ChangeRequest => ({ kind: 'weigh', node: cluster.node('n4').number, weight });
+  const heavier = (weight: number): ReconfigurationRequest => ({
+    kind: 'weigh',
+    node: cluster.node('n4').number,
+    weight,
+  });
   const owned = keysAt(cluster, 'n4');
   change.begin('n1', [heavier(4)], names);
   change.awaitComplete(names);
   t.true(keysAt(cluster, 'n4') > owned);
   change.abort('n1', names);
-  // Deleted and purged while n4 is no owner of them: what it had taken must not come back.
+  // Deleted and purged while n4 is no replica of them: what it had taken must not come back.
   for (const key of keys) session.delete('n1', key);
   t.true(
     world.runUntil(() => ['n1', 'n2', 'n3', 'n4', 'n5'].every((name) => purged(cluster, name)), world.nowMs + 60_000),
@@ -175,7 +182,7 @@ test('a node that was away while it lost its partitions hands over what nobody e
   const keys = Array.from({ length: 40 }, (_, index) => `key-${index}`);
   const { number } = cluster.node('n3');
   const owned = keys.filter((key) =>
-    ownersOf(world, cluster, key).some((held) => held !== 'down' && held.node === 'n3'),
+    replicasOf(world, cluster, key).some((held) => held !== 'down' && held.node === 'n3'),
   );
   for (const name of ['n1', 'n2', 'n4']) cluster.crash(name);
   for (const key of owned) t.is(session.set('n3', key, `only ${key}`, LEVEL.one).error, undefined);
@@ -183,7 +190,7 @@ test('a node that was away while it lost its partitions hands over what nobody e
   cluster.start(['n1', 'n2', 'n4']);
   cluster.awaitReady(['n1', 'n2', 'n4']);
   move(change, [change.joinOf('n5'), change.joinOf('n6'), { kind: 'weigh', node: number, weight: 0.05 }], names);
-  const lost = owned.filter((key) => !ownersOf(world, cluster, key).some((held) => held === 'down'));
+  const lost = owned.filter((key) => !replicasOf(world, cluster, key).some((held) => held === 'down'));
   t.true(lost.length > 0);
   // Nothing of it may be purged while n3 has not said that it is rid of it.
   for (const key of lost) t.true(session.get('n1', key).absent);
@@ -193,19 +200,19 @@ test('a node that was away while it lost its partitions hands over what nobody e
   for (const key of lost) t.is(session.get('n1', key).value, `only ${key}`);
 });
 
-test('while a former owner is away nothing of its partitions is purged; once it is rid of them it is', (t) => {
+test('while a former replica is away nothing of its partitions is purged; once it is rid of them it is', (t) => {
   const { cluster, session, change, world } = staged(7, 4);
   const keys = fill(session, 60);
   cluster.crash('n3');
   const others = ['n1', 'n2', 'n4'];
   move(change, [change.joinOf('n4'), { kind: 'weigh', node: cluster.node('n3').number, weight: 0.05 }], others);
-  const moved = keys.filter((key) => !ownersOf(world, cluster, key).includes('down'));
+  const moved = keys.filter((key) => !replicasOf(world, cluster, key).includes('down'));
   t.true(moved.length > 0);
   for (const key of moved) session.delete('n1', key);
   world.run(world.nowMs + 30_000);
   for (const key of moved) {
     t.true(
-      ownersOf(world, cluster, key).every((held) => held !== 'down' && !held.absent),
+      replicasOf(world, cluster, key).every((held) => held !== 'down' && !held.absent),
       key,
     );
   }
@@ -213,7 +220,7 @@ test('while a former owner is away nothing of its partitions is purged; once it 
   cluster.awaitReady();
   t.true(
     world.runUntil(
-      () => moved.every((key) => ownersOf(world, cluster, key).every((held) => held !== 'down' && held.absent)),
+      () => moved.every((key) => replicasOf(world, cluster, key).every((held) => held !== 'down' && held.absent)),
       world.nowMs + 60_000,
     ),
   );
@@ -221,7 +228,7 @@ test('while a former owner is away nothing of its partitions is purged; once it 
 });
 
 /** A change from its beginning to its end. */
-function move(change: SimChange, requests: readonly ChangeRequest[], names: readonly string[]): void {
+function move(change: SimReconfiguration, requests: readonly ReconfigurationRequest[], names: readonly string[]): void {
   change.begin(names[0], requests, names);
   change.awaitComplete(names);
   change.commit(names[0], names);

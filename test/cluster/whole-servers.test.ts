@@ -2,11 +2,16 @@ import { newNodeUuid, processesOf, processOf, serverOf, serversOf, type WireTopo
 import test from 'ava';
 import fc from 'fast-check';
 import { place } from 'hash-ring-ts';
-import { beginChange, type ChangeRequest, commitChange, refusalOf } from '../../src/cluster/changes/epoch-change.js';
-import { withSiblings } from '../../src/cluster/changes/whole-servers.js';
+import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
 import { rowOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
-import type { NodeRecord } from '../../src/cluster/epochs/founding-messages.js';
+import {
+  beginReconfiguration,
+  commitReconfiguration,
+  type ReconfigurationRequest,
+  refusalOf,
+} from '../../src/cluster/reconfiguration/epoch-transitions.js';
+import { withSiblings } from '../../src/cluster/reconfiguration/whole-servers.js';
 import { testUuid } from '../harness/support/test-keys.js';
 
 const PARTITIONS = 256;
@@ -17,14 +22,14 @@ function record(server: number, process: number): NodeRecord {
   return { uuid, address: `h${server}:${process}`, http: '', zone: '', host: 'h', weight: 1 };
 }
 
-function changed(topology: WireTopology, requests: readonly ChangeRequest[]): WireTopology {
-  const next = beginChange(topology, requests);
-  return next.pending === undefined ? next : commitChange(next);
+function changed(topology: WireTopology, requests: readonly ReconfigurationRequest[]): WireTopology {
+  const next = beginReconfiguration(topology, requests);
+  return next.pending === undefined ? next : commitReconfiguration(next);
 }
 
-function founded(servers: number, replicationFactor = 3): WireTopology {
-  const founders = Array.from({ length: servers }, (_, server) => record(server, 1));
-  return composeFirstEpoch(new Uint8Array(16), founders, { partitions: PARTITIONS, replicationFactor }, 5);
+function bootstrapped(servers: number, replicationFactor = 3): WireTopology {
+  const initialMembers = Array.from({ length: servers }, (_, server) => record(server, 1));
+  return composeFirstEpoch(new Uint8Array(16), initialMembers, { partitions: PARTITIONS, replicationFactor }, 5);
 }
 
 function grown(topology: WireTopology, processes: readonly number[]): WireTopology {
@@ -41,11 +46,11 @@ function grown(topology: WireTopology, processes: readonly number[]): WireTopolo
 function serversHolding({ nodes, owners, replicas }: WireTopology): string[][] {
   const names = new Map(nodes.map(({ number, uuid }) => [number, serverOf(uuid)]));
   return Array.from({ length: PARTITIONS }, (_, partition) =>
-    [...rowOf(owners, replicas, partition)].map((owner) => names.get(owner) ?? '').sort(),
+    [...rowOf(owners, replicas, partition)].map((replica) => names.get(replica) ?? '').sort(),
   );
 }
 
-const countOf = ({ owners }: WireTopology, node: number): number => owners.filter((owner) => owner === node).length;
+const countOf = ({ owners }: WireTopology, node: number): number => owners.filter((replica) => replica === node).length;
 const shapes = fc.array(fc.integer({ min: 1, max: 8 }), { minLength: 1, maxLength: 5 });
 
 test('the UUID of a node says which process of which server it is, and that of a node by itself is a random one', (t) => {
@@ -62,7 +67,7 @@ test('the UUID of a node says which process of which server it is, and that of a
 });
 
 test('nodes that are started separately are placed by the ring alone, several copies on one host included', (t) => {
-  const topology = founded(4);
+  const topology = bootstrapped(4);
   const nodes = topology.nodes.map(({ uuid, weight, zone, host }) => ({ id: uuid, weight, zone, host }));
   const { owners } = place({ nodes, partitions: PARTITIONS, replicas: 3 });
   t.is(topology.replicas, 3);
@@ -75,36 +80,36 @@ test('nodes that are started separately are placed by the ring alone, several co
 test('more processes share the copies of their server evenly, take none from another, and move no more than they get', (t) => {
   fc.assert(
     fc.property(shapes, shapes, fc.integer({ min: 1, max: 4 }), (first, more, copies) => {
-      const before = grown(founded(first.length, copies), first);
+      const before = grown(bootstrapped(first.length, copies), first);
       const after = grown(
         before,
         first.map((count, server) => Math.max(count, more[server] ?? 0)),
       );
       t.is(after.replicas, Math.min(copies, first.length));
-      t.deepEqual(serversHolding(after), serversHolding(founded(first.length, copies)));
-      t.deepEqual(votersOf(after), votersOf(founded(first.length)));
+      t.deepEqual(serversHolding(after), serversHolding(bootstrapped(first.length, copies)));
+      t.deepEqual(votersOf(after), votersOf(bootstrapped(first.length)));
       for (const server of serversOf(after.nodes)) {
         const counts = server.map(({ number }) => countOf(after, number));
         t.true(Math.max(...counts) - Math.min(...counts) <= 1, String(counts));
       }
-      const moved = [...after.owners].filter((owner, at) => {
-        return !rowOf(before.owners, before.replicas, Math.floor(at / after.replicas)).includes(owner);
+      const moved = [...after.owners].filter((replica, at) => {
+        return !rowOf(before.owners, before.replicas, Math.floor(at / after.replicas)).includes(replica);
       });
-      t.true(moved.every((owner) => owner > before.highestNumber));
+      t.true(moved.every((replica) => replica > before.highestNumber));
     }),
     { numRuns: 25 },
   );
 });
 
-test('the processes of a server are first owners about equally often', (t) => {
-  const topology = grown(founded(3), [8, 8, 8]);
+test('the processes of a server are first replicas about equally often', (t) => {
+  const topology = grown(bootstrapped(3), [8, 8, 8]);
   const firsts = topology.owners.filter((_, at) => at % 3 === 0);
-  const counts = topology.nodes.map(({ number }) => firsts.filter((owner) => owner === number).length);
+  const counts = topology.nodes.map(({ number }) => firsts.filter((replica) => replica === number).length);
   t.true(Math.max(...counts) - Math.min(...counts) <= 2, String(counts));
 });
 
 test('weight and place belong to the server, and a process that joins later has them too', (t) => {
-  const topology = changed(grown(founded(4), [2, 1, 1, 1]), [
+  const topology = changed(grown(bootstrapped(4), [2, 1, 1, 1]), [
     { kind: 'weigh', node: 5, weight: 0.5 },
     { kind: 'move', node: 1, zone: 'b', host: 'other' },
   ]);
@@ -116,8 +121,8 @@ test('weight and place belong to the server, and a process that joins later has 
 });
 
 test('a server leaves with its first node, and is removed as a whole only when all of it is away', (t) => {
-  const topology = grown(founded(3), [3, 1, 1]);
-  const meant = (request: ChangeRequest, away: readonly number[]): string =>
+  const topology = grown(bootstrapped(3), [3, 1, 1]);
+  const meant = (request: ReconfigurationRequest, away: readonly number[]): string =>
     withSiblings(topology, [request], (node) => !away.includes(node))
       .map((each) => `${each.kind} ${'node' in each ? each.node : ''}`)
       .join();
@@ -125,15 +130,15 @@ test('a server leaves with its first node, and is removed as a whole only when a
   t.is(meant({ kind: 'leave', node: 4 }, []), 'leave 4');
   t.is(meant({ kind: 'replace', node: 4 }, [1, 4, 5]), 'replace 4,remove 1,remove 5');
   t.is(meant({ kind: 'remove', node: 4 }, [4, 5]), 'remove 4');
-  const alone = grown(founded(1), [2]);
+  const alone = grown(bootstrapped(1), [2]);
   t.is(refusalOf(alone, { kind: 'leave', node: 1 }), 'the last node of a cluster cannot go');
   t.is(refusalOf(alone, { kind: 'leave', node: 2 }), undefined);
 });
 
 test('a server that replaces another one gets what that had, whatever their numbers of processes', (t) => {
-  const before = grown(founded(5), [3, 1, 1, 1, 1]);
+  const before = grown(bootstrapped(5), [3, 1, 1, 1, 1]);
   const gone = withSiblings(before, [{ kind: 'replace', node: 1 }], () => false);
-  const joins = [1, 2].map((process): ChangeRequest => ({ kind: 'join', record: record(9, process) }));
+  const joins = [1, 2].map((process): ReconfigurationRequest => ({ kind: 'join', record: record(9, process) }));
   const [old, heir] = [0, 9].map((server) => serverOf(testUuid(server)));
   const expected = serversHolding(before).map((row) => row.map((server) => (server === old ? heir : server)).sort());
   t.deepEqual(serversHolding(changed(before, [...gone, ...joins])), expected);

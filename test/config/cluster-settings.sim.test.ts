@@ -4,7 +4,7 @@ import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js'
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-const FOUNDERS = ['n1', 'n2', 'n3'];
+const INITIAL_MEMBERS = ['n1', 'n2', 'n3'];
 
 class Stage {
   readonly world: SimWorld;
@@ -13,20 +13,21 @@ class Stage {
 
   constructor(seed: number) {
     this.world = new SimWorld(seed);
-    this.cluster = new SimCluster(this.world, { nodes: 4, founders: 3 });
-    this.cluster.start(FOUNDERS);
-    this.cluster.awaitReady(FOUNDERS);
+    this.cluster = new SimCluster(this.world, { nodes: 4, initialMembers: 3 });
+    this.cluster.start(INITIAL_MEMBERS);
+    this.cluster.awaitReady(INITIAL_MEMBERS);
     this.session = new SimSession(this.cluster);
   }
 
   /** Sets it for all nodes while they run; without a value each goes by its configuration again. */
   agree(name: string, value: string | undefined): void {
     const { cluster, world } = this;
-    const refusal = cluster.node('n2').changes?.ask({ kind: 'set', name, value }, false);
+    const refusal = cluster.node('n2').reconfigurer?.ask({ kind: 'set', name, value }, false);
     if (refusal !== undefined) throw new Error(refusal);
     const isInForce = (node: string): boolean =>
       cluster.node(node).topology?.settings.find((setting) => setting.name === name)?.value === value;
-    if (!world.runUntil(() => FOUNDERS.every(isInForce), world.nowMs + 20_000)) throw new Error(`${name} is not set`);
+    if (!world.runUntil(() => INITIAL_MEMBERS.every(isInForce), world.nowMs + 20_000))
+      throw new Error(`${name} is not set`);
   }
 
   /** Sends so many writes at once, without a deadline, and waits for the answers. */
@@ -60,7 +61,7 @@ test('limits.request_timeout of the whole cluster is the time of requests that n
     t.is(stage.write(1)[0]?.error?.code, 'timeout');
     const passedMs = world.nowMs - sinceMs;
     world.heal();
-    stage.cluster.awaitReady(FOUNDERS);
+    stage.cluster.awaitReady(INITIAL_MEMBERS);
     return passedMs;
   };
   stage.agree('limits.request_timeout', '300ms');
@@ -82,7 +83,7 @@ test('limits.max_connections of the whole cluster keeps clients out, and never t
   t.like(enters().refused, { code: 'overloaded', outcome: 'not-applied' });
   // Members meet again, so the next epoch can be decided.
   for (const name of ['n2', 'n3']) world.reset('n1', name);
-  cluster.awaitReady(FOUNDERS);
+  cluster.awaitReady(INITIAL_MEMBERS);
   stage.agree('limits.max_connections', '2');
   t.true(enters().ready);
 });
@@ -92,7 +93,7 @@ test('log.sample and log.slow say for the whole cluster which operations are fol
   const { cluster } = stage;
   /** Operations of clients; other nodes log their parts in them whenever they have had those. */
   const logged = (): number => {
-    const lines = FOUNDERS.flatMap((name) => cluster.ports(name).telemetry.lines);
+    const lines = INITIAL_MEMBERS.flatMap((name) => cluster.ports(name).telemetry.lines);
     return lines.filter(({ event, fields }) => event === 'slow-operation' && fields.path !== 'replica').length;
   };
   stage.write(5);

@@ -213,7 +213,7 @@ test('three stores that count, send each other their logs, crash and drop partit
       for (const store of stores) t.is(store.value(`counter ${counter}`), expected, `counter ${counter}`);
     }
     const [one, two, three] = stores.map(({ world }) =>
-      [0, 1].map((partition) => world.store.audit.list(partition, 0, 1e6).length),
+      [0, 1].map((partition) => world.store.partitionVersions.list(partition, 0, 1e6).length),
     );
     t.deepEqual([two, three], [one, one]);
   });

@@ -21,8 +21,8 @@ const PARTITIONS = 16;
 const NAME = Buffer.from('hits');
 const HASH = 1;
 
-/** Another owner, and what it was asked. */
-class Owner {
+/** Another replica, and what it was asked. */
+class Replica {
   isUp = true;
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   readonly asked: { opcode: number; id: number }[] = [];
@@ -41,19 +41,25 @@ class Owner {
 /** Node 1 reads a counter that nodes 1, 2 and 3 own. */
 class Reading {
   readonly storage: StorageWorld = new StorageWorld(1);
-  readonly owners: readonly Owner[] = [2, 3].map((number) => new Owner(number));
+  readonly replicas: readonly Replica[] = [2, 3].map((number) => new Replica(number));
   readonly sink: ReplySink = new ReplySink();
   readonly turn = { nowMs: 1, wallMs: 1, wake: (): void => {} };
   readonly reads: CounterReads;
 
   constructor() {
     this.storage.untilRoom();
-    const owners = new Uint16Array(3 * PARTITIONS).map((_, place) => 1 + (place % 3));
-    const topology = { epoch: 1, partitions: PARTITIONS, replicas: 3, owners, settings: [] } as unknown as WireTopology;
+    const replicas = new Uint16Array(3 * PARTITIONS).map((_, place) => 1 + (place % 3));
+    const topology = {
+      epoch: 1,
+      partitions: PARTITIONS,
+      replicas: 3,
+      owners: replicas,
+      settings: [],
+    } as unknown as WireTopology;
     const options = {
       sets: new ReplicaSets(topology, 1),
-      links: [undefined, undefined, ...this.owners],
-      reachable: (member: number) => this.owners[member - 2].isUp,
+      links: [undefined, undefined, ...this.replicas],
+      reachable: (member: number) => this.replicas[member - 2].isUp,
       replies: testReplies(),
       turn: this.turn,
       store: this.storage.store,
@@ -78,12 +84,12 @@ class Reading {
     this.reads.read(request);
   }
 
-  /** The owner answers the latest that it was asked. */
-  answer(owner: Owner, entries: CounterEntryList): void {
-    const { opcode, id } = owner.asked[owner.asked.length - 1];
+  /** The replica answers the latest that it was asked. */
+  answer(replica: Replica, entries: CounterEntryList): void {
+    const { opcode, id } = replica.asked[replica.asked.length - 1];
     const out = new OutgoingBuffer();
     writeFrame(out, opcode, Flag.reply, id, 0, 0, 1, encodeCounterEntries(entries, false));
-    this.reads.onReply(owner as unknown as PeerLink, out.bytes, out.view, 0, out.end);
+    this.reads.onReply(replica as unknown as PeerLink, out.bytes, out.view, 0, out.end);
   }
 
   /** All that stands in this node's log becomes durable. */
@@ -107,7 +113,7 @@ function entry(counter: number, added: number): CounterEntryList {
 
 test('a node whose log has become durable holds what a counter amounts to only if it has all of it', (t) => {
   const reading = new Reading();
-  const [second, third] = reading.owners;
+  const [second, third] = reading.replicas;
   reading.hold(entry(1, 1));
   reading.start();
   reading.turn.nowMs += 100;
@@ -125,9 +131,9 @@ test('a node whose log has become durable holds what a counter amounts to only i
   t.is(Buffer.from(reading.sink.received[0].body).readBigInt64LE(), 5n);
 });
 
-test('a read waits for an owner that is away while it may still come back', (t) => {
+test('a read waits for a replica that is away while it may still come back', (t) => {
   const reading = new Reading();
-  const [second, third] = reading.owners;
+  const [second, third] = reading.replicas;
   third.isUp = false;
   reading.start();
   second.isUp = false;

@@ -1,8 +1,8 @@
 import test from 'ava';
+import { ConfigError } from '../../src/config/config-error.js';
+import { loadKeys } from '../../src/daemon/load-keys.js';
 import { CliError } from '../../src/terminal/cli-error.js';
 import type { CliIo } from '../../src/terminal/cli-io.js';
-import { loadKeys } from '../../src/daemon/load-keys.js';
-import { ConfigError } from '../../src/config/config-error.js';
 
 const path = "/my data/it's keys.toml";
 

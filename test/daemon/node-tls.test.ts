@@ -1,6 +1,6 @@
 import test from 'ava';
-import { warningAboutOpen } from '../../src/daemon/node-tls.js';
 import { loadConfig } from '../../src/config/load-config.js';
+import { warningAboutOpen } from '../../src/daemon/node-tls.js';
 
 function warning(redisListen: string, tls?: { readonly acceptsPlain: boolean }): string | undefined {
   const flags = [{ flag: '--set', key: 'redis.listen', value: redisListen }];

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { planReload } from '../../src/daemon/reload.js';
 import { loadConfig } from '../../src/config/load-config.js';
+import { planReload } from '../../src/daemon/reload.js';
 
 function config(text: string) {
   return loadConfig({ file: { name: 'memdb.toml', text }, machine: { hostName: 'h' } }).config;

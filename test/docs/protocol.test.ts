@@ -320,10 +320,10 @@ const PROGRESS = { partitions: 64, filled: 9, bytesTaken: 2 ** 32 + 7, isDrained
 const BALLOT = { counter: 2 ** 32 + 7, node: 2, generation: 3 };
 const VALUE = Uint8Array.of(1, 2, 3, 4);
 
-const FLOOR = { counter: 2 ** 32 + 5, node: 2, cutoffMs: 0 };
+const WATERMARK = { counter: 2 ** 32 + 5, node: 2, cutoffMs: 0 };
 const VERSION = { hash: 0xcafe0003, counter: 88, node: 3, kind: 3 };
-const LIST_REQUEST = { partition: 7, floor: FLOOR, position: 2 ** 31 + 9, bucketsLow: 1, bucketsHigh: 2 ** 31 };
-const LIST = { partition: 7, floor: FLOOR, next: undefined, versions: [{ ...VERSION, kind: 2, bytes: 128 }] };
+const LIST_REQUEST = { partition: 7, floor: WATERMARK, position: 2 ** 31 + 9, bucketsLow: 1, bucketsHigh: 2 ** 31 };
+const LIST = { partition: 7, floor: WATERMARK, next: undefined, versions: [{ ...VERSION, kind: 2, bytes: 128 }] };
 
 function framed(opcode: number, flags: number, body: Uint8Array): Uint8Array {
   return written((out) => writeFrame(out, opcode, flags, 5, 0, 90, 3, body));
@@ -587,7 +587,7 @@ const writers: Readonly<Record<string, () => Uint8Array>> = {
     framed(
       Opcode.transferPage,
       Flag.reply,
-      encodeTransferPage(7, FLOOR, { ...PLACE, position: 2 ** 31 + 10, after: text('g') }, VALUE),
+      encodeTransferPage(7, WATERMARK, { ...PLACE, position: 2 ** 31 + 10, after: text('g') }, VALUE),
     ),
   'transfer-list': () => framed(Opcode.transferList, 0, encodeTransferListRequest(LIST_REQUEST)),
   'transfer-list-reply': () => framed(Opcode.transferList, Flag.reply, encodeTransferList(LIST)),
@@ -610,14 +610,14 @@ const writers: Readonly<Record<string, () => Uint8Array>> = {
     return written((out) => writeFrame(out, Opcode.streamRun, 0, 0, 0, 90, 3, body));
   },
   'audit-roots': () =>
-    framed(Opcode.auditRoots, 0, encodeAuditRoots([{ partition: 7, floor: FLOOR, first: 0x11223344, second: -1 }])),
+    framed(Opcode.auditRoots, 0, encodeAuditRoots([{ partition: 7, floor: WATERMARK, first: 0x11223344, second: -1 }])),
   'audit-roots-reply': () => framed(Opcode.auditRoots, Flag.reply, encodeAuditDiffering([7])),
-  'audit-table': () => framed(Opcode.auditTable, 0, encodeAuditTableRequest(7, FLOOR)),
+  'audit-table': () => framed(Opcode.auditTable, 0, encodeAuditTableRequest(7, WATERMARK)),
   'audit-table-reply': () =>
     framed(
       Opcode.auditTable,
       Flag.reply,
-      encodeAuditTable({ partition: 7, floor: FLOOR, table: Int32Array.of(0x11223344, -1, 0, 0) }),
+      encodeAuditTable({ partition: 7, floor: WATERMARK, table: Int32Array.of(0x11223344, -1, 0, 0) }),
     ),
   'serial-state': () => encodeSerialState(SERIAL_STATE),
   cas: () => encodeSerialRequest(CAS, true),
@@ -634,12 +634,12 @@ const writers: Readonly<Record<string, () => Uint8Array>> = {
   'serial-accept': () => encodeSerialAccept({ namespace: Namespace.key, key: text('k'), proposal: PROPOSAL }),
   'serial-refused': () => encodeSerialAnswer({ kind: 'refused', promised: PROPOSAL.promised }),
   'serial-promise': () => encodeSerialAnswer({ kind: 'state', state: PROPOSAL }),
-  'audit-list': () => framed(Opcode.auditList, 0, encodeAuditListRequest(7, FLOOR, 3)),
+  'audit-list': () => framed(Opcode.auditList, 0, encodeAuditListRequest(7, WATERMARK, 3)),
   'audit-list-reply': () =>
     framed(
       Opcode.auditList,
       Flag.reply,
-      encodeAuditList({ partition: 7, floor: FLOOR, bucket: 3, versions: [VERSION] }),
+      encodeAuditList({ partition: 7, floor: WATERMARK, bucket: 3, versions: [VERSION] }),
     ),
   'gossip-ping': () => gossip(Opcode.gossipPing, 0, encodeMembers([FIRST, SECOND])),
   'gossip-relay': () => gossip(Opcode.gossipRelay, 0, encodeRelay(SECOND.uuid, [SECOND])),
@@ -759,7 +759,11 @@ test('the code reads the frames of changes and transfers of PROTOCOL.md', (t) =>
   t.deepEqual(body('transfer-page', decodeTransferPageRequest), PLACE);
   const { recordsStart, ...page } = body('transfer-page-reply', decodeTransferPage);
   t.is(recordsStart, placed(example('transfer-page-reply')).start + 28 + 33);
-  t.deepEqual(page, { partition: 7, floor: FLOOR, next: { partition: 7, position: 2 ** 31 + 10, after: text('g') } });
+  t.deepEqual(page, {
+    partition: 7,
+    floor: WATERMARK,
+    next: { partition: 7, position: 2 ** 31 + 10, after: text('g') },
+  });
   t.deepEqual(body('transfer-list', decodeTransferListRequest), LIST_REQUEST);
   t.deepEqual(body('transfer-list-reply', decodeTransferList), LIST);
   t.deepEqual(body('transfer-progress-reply', decodeTransferProgress), PROGRESS);
@@ -906,17 +910,19 @@ test('the code reads the audit frames of PROTOCOL.md', (t) => {
     const bytes = example(name);
     return decode(viewOf(bytes), 28, bytes.length);
   };
-  t.deepEqual(read('audit-roots', decodeAuditRoots), [{ partition: 7, floor: FLOOR, first: 0x11223344, second: -1 }]);
+  t.deepEqual(read('audit-roots', decodeAuditRoots), [
+    { partition: 7, floor: WATERMARK, first: 0x11223344, second: -1 },
+  ]);
   t.deepEqual(read('audit-roots-reply', decodeAuditDiffering), [7]);
-  t.deepEqual(read('audit-table', decodeAuditTableRequest), { partition: 7, floor: FLOOR });
+  t.deepEqual(read('audit-table', decodeAuditTableRequest), { partition: 7, floor: WATERMARK });
   t.deepEqual(
     read('audit-table-reply', (view, start, end) => decodeAuditTable(view, start, end, 4)),
-    { partition: 7, floor: FLOOR, table: Int32Array.of(0x11223344, -1, 0, 0) },
+    { partition: 7, floor: WATERMARK, table: Int32Array.of(0x11223344, -1, 0, 0) },
   );
-  t.deepEqual(read('audit-list', decodeAuditListRequest), { partition: 7, floor: FLOOR, bucket: 3 });
+  t.deepEqual(read('audit-list', decodeAuditListRequest), { partition: 7, floor: WATERMARK, bucket: 3 });
   t.deepEqual(read('audit-list-reply', decodeAuditList), {
     partition: 7,
-    floor: FLOOR,
+    floor: WATERMARK,
     bucket: 3,
     versions: [VERSION],
   });

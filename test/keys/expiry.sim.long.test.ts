@@ -80,7 +80,7 @@ test('a value is there until its time to live is over, and absent from then on, 
   }
 });
 
-test('the deadline is fixed once, by the coordinator, and is the same on every owner', (t) => {
+test('the deadline is fixed once, by the coordinator, and is the same on every replica', (t) => {
   const { session, cluster, world } = running(2);
   world.jumpWallClock('n2', -DAY_MS);
   const before = cluster.ports('n1').clock.wallMs();

@@ -74,10 +74,10 @@ test('whatever a majority of replicas is asked for each page, what is on a major
 });
 
 test('a value that one replica still showed, while another had purged its deletion already, is not found', (t) => {
-  const page = (floor: number, entries: ScanEntry[]): ReplicaPage => ({
+  const page = (watermark: number, entries: ScanEntry[]): ReplicaPage => ({
     reach: ScanReach.end,
     position: 0,
-    floor: { counter: floor, node: 1 },
+    floor: { counter: watermark, node: 1 },
     entries,
   });
   const value = (name: string, counter: number): ScanEntry => ({

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { ownersOf } from '../harness/simulator/checks/owner-versions.js';
+import { replicasOf } from '../harness/simulator/checks/replica-versions.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -29,7 +29,7 @@ test('a quorum read is not answered before a majority holds durably what it retu
   clients[0].get('key', LEVEL.quorum, (reply) => {
     if (reply.error !== undefined) return;
     read = reply.counter;
-    const holders = ownersOf(world, cluster, 'key').filter(
+    const holders = replicasOf(world, cluster, 'key').filter(
       (held) => held !== 'down' && held.stamp.counter >= reply.counter && held.durable,
     );
     t.true(holders.length >= 2, `${holders.length} holders of @${reply.counter}`);

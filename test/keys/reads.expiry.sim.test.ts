@@ -36,8 +36,8 @@ async function connected(older: readonly string[] = []) {
 
 type Connected = Awaited<ReturnType<typeof connected>>;
 
-/** The client loses all owners of the key, so that another node asks them for it. */
-async function cutOwners({ world, cluster, db, settle }: Connected, key: string) {
+/** The client loses all replicas of the key, so that another node asks them for it. */
+async function cutReplicas({ world, cluster, db, settle }: Connected, key: string) {
   const { owners } = await settle(db.explain(key));
   const asked = cluster.names.filter((name) => owners.some(({ node }) => node === cluster.node(name).number));
   for (const name of asked) world.cut('client', name);
@@ -58,7 +58,7 @@ test('every read can tell when the value expires, also by way of another node', 
     isSoon({ ...(await settle(db.explain(key))), value: 'value' }, `explain ${key}`);
     for (const consistency of LEVELS)
       isSoon(await settle(db.getVersion(key, { consistency })), `${key} ${consistency}`);
-    const heal = await cutOwners(all, key);
+    const heal = await cutReplicas(all, key);
     isSoon(await settle(db.quorumGet(key)), `forwarded quorumGet ${key}`);
     for (const consistency of LEVELS) {
       isSoon(await settle(db.getVersion(key, { consistency })), `forwarded ${key} ${consistency}`);
@@ -76,7 +76,7 @@ test('nodes of the first release answer without a deadline, and are never asked 
   const all = await connected(['n1', 'n2', 'n3', 'n4']);
   const { db, settle, hangUps } = all;
   for (const key of ['plain', 'serial']) {
-    const heal = await cutOwners(all, key);
+    const heal = await cutReplicas(all, key);
     t.is((await settle(db.quorumGet(key))).value, 'value');
     for (const consistency of LEVELS) t.is((await settle(db.getVersion(key, { consistency }))).value, 'value');
     heal();

@@ -2,7 +2,7 @@ import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import type { BareReply } from '../harness/simulator/actors/bare-client.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { hashOf } from '../harness/simulator/world/sim-audit.js';
+import { hashOf } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';

@@ -1,7 +1,7 @@
 import { keyHash } from '@memdb/protocol';
 import test from 'ava';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { ownersOf } from '../harness/simulator/checks/owner-versions.js';
+import { replicasOf } from '../harness/simulator/checks/replica-versions.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -38,7 +38,7 @@ test('an answer that comes while a read writes back does not change what the rea
   let read = 0;
   one.get(key, LEVEL.quorum, (reply) => {
     read = reply.counter;
-    const holders = ownersOf(world, cluster, key).filter(
+    const holders = replicasOf(world, cluster, key).filter(
       // Below a newer version that is not durable yet stands the one that is.
       (held) =>
         held !== 'down' &&
@@ -56,8 +56,8 @@ test('an answer that comes while a read writes back does not change what the rea
 });
 
 /** A key for which one node asks a certain other one before all others. */
-function keyThatAsksFirst(cluster: SimCluster, asker: string, asked: string): string {
-  const { replication, number } = cluster.node(asker);
+function keyThatAsksFirst(cluster: SimCluster, replyTo: string, asked: string): string {
+  const { replication, number } = cluster.node(replyTo);
   for (let index = 0; ; index++) {
     const bytes = Buffer.from(`key-${index}`);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

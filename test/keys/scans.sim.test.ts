@@ -210,7 +210,7 @@ test('binary keys and prefixes come as they are', async (t) => {
   await settle(db.close());
 });
 
-test('a scan is refused once too few owners are left, long before its deadline', (t) => {
+test('a scan is refused once too few replicas are left, long before its deadline', (t) => {
   const world = new SimWorld(9);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();

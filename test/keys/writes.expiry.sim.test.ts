@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import {
   clientOperationId,
-  DEADLINE_MS_MAX,
+  EXPIRES_AT_MS_MAX,
   encodeSerialRequest,
   FEATURES_KNOWN,
   Feature,
@@ -70,14 +70,14 @@ async function throughOneNode(older: readonly string[]) {
   return { db, judge, settle, ask, deadlineOf, nearMs, hangUps };
 }
 
-/** Enough keys for n1 to be the first owner of some, another owner of some, and no owner of others. */
+/** Enough keys for n1 to be the first replica of some, another replica of some, and no replica of others. */
 function keysFor(label: string): string[] {
   return Array.from({ length: 8 }, (_, index) => `${label} ${index}`);
 }
 
 test('every write stores its deadline to the millisecond, also by way of another node', async (t) => {
   const { db, judge, settle, ask, deadlineOf, nearMs } = await throughOneNode([]);
-  for (const deadlineMs of [nearMs, DEADLINE_MS_MAX]) {
+  for (const deadlineMs of [nearMs, EXPIRES_AT_MS_MAX]) {
     for (const [name, write] of Object.entries(WRITES)) {
       for (const key of keysFor(`${name} ${deadlineMs}`)) {
         await settle(write(db, key, new Date(deadlineMs)));
@@ -110,10 +110,10 @@ for (const older of [['n1'], ['n2', 'n3', 'n4', 'n5']]) {
         await settle(write(db, key, new Date(nearMs)));
         const laterMs = (await deadlineOf(key)) - nearMs;
         t.true(laterMs >= 0 && laterMs < 10 * DETOUR_MS, `${key}: ${laterMs} ms`);
-        const far = write(db, `far ${key}`, new Date(DEADLINE_MS_MAX));
+        const far = write(db, `far ${key}`, new Date(EXPIRES_AT_MS_MAX));
         const refusal = await settle(far.then(() => undefined).catch((error) => error));
         outcomes.add(`${refusal?.code} ${refusal?.outcome}`);
-        t.is(await deadlineOf(`far ${key}`), refusal === undefined ? DEADLINE_MS_MAX : Number.NaN);
+        t.is(await deadlineOf(`far ${key}`), refusal === undefined ? EXPIRES_AT_MS_MAX : Number.NaN);
       }
       t.true(outcomes.has('bad-request not-applied'), name);
     }
@@ -144,8 +144,8 @@ test('a node refuses a deadline outside the calendar, and one that it did not ag
     [(out) => writeFrame(out, { ...header, opcode: Opcode.set }, body), 33],
   ];
   for (const [features, deadlines, code] of [
-    [FEATURES_KNOWN, [0, DEADLINE_MS_MAX + 1], 'bad-request'],
-    [OLDER, [DEADLINE_MS_MAX], 'not-supported'],
+    [FEATURES_KNOWN, [0, EXPIRES_AT_MS_MAX + 1], 'bad-request'],
+    [OLDER, [EXPIRES_AT_MS_MAX], 'not-supported'],
   ] as const) {
     const world = new SimWorld(5);
     const cluster = new SimCluster(world, { nodes: 1, features: new Map([['n1', features]]) });

@@ -6,7 +6,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
  * Found by `npm run sim -- --seed 40`: a write at `all` that somebody else's newer version superseded was stamped again
- * above a later write of the same connection, which had been answered since it asked for one owner only.
+ * above a later write of the same connection, which had been answered since it asked for one replica only.
  */
 test('a write that is stamped again does not overtake a later one, at a weaker level, of its connection', (t) => {
   const world = new SimWorld(1);

@@ -14,7 +14,7 @@ import {
   KeyValue,
   Outcome,
 } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
-import { BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX, ROOM_BYTES_MAX } from '@memdb/clustermanager/parts/limits.js';
+import { BATCH_OPERATIONS_MAX, BUDGET_BYTES_MAX, CALL_TIMEOUT_MS_MAX } from '@memdb/clustermanager/parts/limits.js';
 import { ErrorCode, type ErrorCodeName } from '@memdb/protocol';
 import test from 'ava';
 import { grpcServer } from '../harness/support/grpc-server.js';
@@ -121,7 +121,7 @@ test('long values share their room with those over HTTP', async (t) => {
   const { port, app } = await grpcServer(t, { getVersion: async () => ({ bytes: long, stamp }), set: async () => {} });
   const db = createClient(KeyValue, transportTo(port));
   const other = Object.assign(new EventEmitter(), { destroy: () => {} });
-  app.data.room.take(other, ROOM_BYTES_MAX - VALUE_BYTES_MAX / 2);
+  app.data.budget.take(other, BUDGET_BYTES_MAX - VALUE_BYTES_MAX / 2);
   for (const call of [db.get({ key }), db.set({ key, value: long })]) {
     const { code, failure } = await failureOf(call);
     t.deepEqual([code, failure.code, failure.outcome], [Code.Unavailable, 'overloaded', Outcome.NOT_APPLIED]);

@@ -1,5 +1,5 @@
-import { IdempotentAnswers } from '@memdb/clustermanager/parts/api/idempotency.js';
 import { IDEMPOTENT_BYTES_MAX } from '@memdb/clustermanager/parts/limits.js';
+import { IdempotentAnswers } from '@memdb/clustermanager/parts/requests/idempotency.js';
 import test from 'ava';
 
 const answer = (body: string) => ({ status: 200, contentType: 'application/json', body, mayRetry: false });

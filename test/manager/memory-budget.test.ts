@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
-import { Room } from '@memdb/clustermanager/parts/api/data/room.js';
-import { LONG_BYTES_MIN, ROOM_BYTES_MAX, ROOM_HELD_MS_MAX } from '@memdb/clustermanager/parts/limits.js';
+import { MemoryBudget } from '@memdb/clustermanager/parts/data/memory-budget.js';
+import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, LONG_BYTES_MIN } from '@memdb/clustermanager/parts/limits.js';
 import test from 'ava';
 
 /** A response that can be cut off, or taken by its client. */
@@ -15,30 +15,30 @@ class Response extends EventEmitter {
 
 test('long values share room; who holds it for long makes way, and nobody else does', (t) => {
   let nowMs = 0;
-  const room = new Room(() => nowMs);
+  const room = new MemoryBudget(() => nowMs);
   const [first, second, third] = [new Response(), new Response(), new Response()];
-  room.take(first, ROOM_BYTES_MAX / 2);
+  room.take(first, BUDGET_BYTES_MAX / 2);
   nowMs = 1;
-  room.take(second, ROOM_BYTES_MAX / 2);
+  room.take(second, BUDGET_BYTES_MAX / 2);
   t.throws(() => room.take(third, LONG_BYTES_MIN), { message: /try again/ });
   room.take(third, LONG_BYTES_MIN - 1);
   // The oldest goes, and only when its room is needed.
-  nowMs = ROOM_HELD_MS_MAX;
+  nowMs = BUDGET_HELD_MS_MAX;
   t.false(first.isCut);
-  room.take(third, ROOM_BYTES_MAX / 2);
+  room.take(third, BUDGET_BYTES_MAX / 2);
   t.deepEqual([first.isCut, second.isCut], [true, false]);
-  t.throws(() => room.take(new Response(), ROOM_BYTES_MAX / 2));
+  t.throws(() => room.take(new Response(), BUDGET_BYTES_MAX / 2));
   second.emit('close');
-  room.take(new Response(), ROOM_BYTES_MAX / 2);
+  room.take(new Response(), BUDGET_BYTES_MAX / 2);
   t.false(third.isCut);
 });
 
 test('a request that needs more than there is does not cut itself off', (t) => {
   let nowMs = 0;
-  const room = new Room(() => nowMs);
+  const room = new MemoryBudget(() => nowMs);
   const response = new Response();
-  room.take(response, ROOM_BYTES_MAX);
-  nowMs = 2 * ROOM_HELD_MS_MAX;
+  room.take(response, BUDGET_BYTES_MAX);
+  nowMs = 2 * BUDGET_HELD_MS_MAX;
   t.throws(() => room.take(response, LONG_BYTES_MIN));
   t.false(response.isCut);
 });

@@ -10,7 +10,7 @@ import {
 } from '@memdb/clustermanager/parts/cluster/node-view.js';
 import { difference, quantile, Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
 import type { Watcher } from '@memdb/clustermanager/parts/cluster/watcher.js';
-import { EventLog } from '@memdb/clustermanager/parts/live/event-log.js';
+import { EventLog } from '@memdb/clustermanager/parts/events/event-log.js';
 import test from 'ava';
 import { SETTLED } from '../harness/support/settled.js';
 

@@ -6,7 +6,7 @@ import { createGrpcTransport } from '@connectrpc/connect-node';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
 import { createCalls } from '@memdb/clustermanager/parts/grpc/calls.js';
 import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
-import { LONG_BYTES_MIN, ROOM_BYTES_MAX, ROOM_HELD_MS_MAX } from '@memdb/clustermanager/parts/limits.js';
+import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, LONG_BYTES_MIN } from '@memdb/clustermanager/parts/limits.js';
 import { GrpcListener } from '@memdb/clustermanager/parts/platform/grpc-listener.js';
 import { HttpListener } from '@memdb/clustermanager/parts/platform/http-listener.js';
 import { StaticFiles } from '@memdb/clustermanager/parts/platform/static-files.js';
@@ -58,7 +58,7 @@ async function serve(t: ExecutionContext, client: object) {
 /** Another request takes all room but `leftBytes`. Throws where there is less. */
 function fill(app: ManagerApp, leftBytes: number): EventEmitter {
   const other = Object.assign(new EventEmitter(), { destroy: () => {} });
-  app.data.room.take(other, ROOM_BYTES_MAX - leftBytes);
+  app.data.budget.take(other, BUDGET_BYTES_MAX - leftBytes);
   return other;
 }
 
@@ -97,7 +97,7 @@ test('the long reply of a write has room in any case, and keeps further commands
   const other = fill(app, LONG_BYTES_MIN);
   const { result } = (await (await post('/', ['GETDEL', 'k'])).json()) as { result?: string };
   t.is(result?.length, long.length);
-  app.data.room.owe(other as never, VALUE_BYTES_MAX);
+  app.data.budget.owe(other as never, VALUE_BYTES_MAX);
   t.is((await post('/', ['GETDEL', 'k'])).status, 503);
 });
 
@@ -194,7 +194,7 @@ test('an idle watch over gRPC holds no room, so it is not cut off for others', a
   const { app, db } = await serve(t, { watch: () => ({ batches, token: 't', return: async () => {} }) });
   const events = db.watch({ prefix: key }, { headers })[Symbol.asyncIterator]();
   await events.next();
-  app.nowMs += ROOM_HELD_MS_MAX;
+  app.nowMs += BUDGET_HELD_MS_MAX;
   fill(app, 0);
   changes.emit('change');
   t.is((await events.next()).value?.token, 't');

@@ -1,7 +1,7 @@
 import { MemDbError } from '@memdb/client';
 import type { NodeView } from '@memdb/clustermanager/parts/cluster/node-view.js';
 import { Watcher, type WatcherOptions } from '@memdb/clustermanager/parts/cluster/watcher.js';
-import { EventLog } from '@memdb/clustermanager/parts/live/event-log.js';
+import { EventLog } from '@memdb/clustermanager/parts/events/event-log.js';
 import test from 'ava';
 
 const STARTED_MS = 1_800_000_000_000;

@@ -6,8 +6,8 @@ import type { SurveyReply } from '../../src/replicas/purge/messages.js';
 import { PurgeRound } from '../../src/replicas/purge/purge-round.js';
 import { Ballots } from '../../src/serial/ballots.js';
 import { baseOf, decidedState } from '../../src/serial/quorum-states.js';
-import { NO_FLOOR } from '../../src/storage/index/floors.js';
-import { AUDIT_TABLE_WORDS } from '../../src/storage/index/partition-digests.js';
+import { ANTI_ENTROPY_TABLE_WORDS } from '../../src/storage/index/partition-digests.js';
+import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 
 const { value: VALUE, tombstone: TOMBSTONE } = SerialContent;
 const ballot = (counter: number) => ({ counter, node: 1, generation: 1 });
@@ -20,7 +20,7 @@ const firm = (counter: number, content: number = VALUE): SerialState => {
   return { ...plain(counter), content, accepted: ballot(counter), promised: ballot(counter + 1), isVote: true };
 };
 const OPENING: SerialState = { ...firm(90), base: { stamp: plain(20).stamp, content: VALUE } };
-const FLOOR = { counter: 50, node: 0, cutoffMs: 1000, serial: { counter: 50, forgotten: 7 } };
+const WATERMARK = { counter: 50, node: 0, cutoffMs: 1000, serial: { counter: 50, forgotten: 7 } };
 const answers = (...states: SerialState[]) => states.map((state) => ({ kind: 'state', state }) as const);
 
 test('an opening ranks above its base, and below a newer plain version and any firm state', (t) => {
@@ -34,7 +34,7 @@ test('an opening ranks above its base, and below a newer plain version and any f
   );
 });
 
-test('an owner takes an opening unless it has a newer version or a promise', (t) => {
+test('a replica takes an opening unless it has a newer version or a promise', (t) => {
   const held = [FRESH_SERIAL_STATE, plain(20), plain(21), { ...plain(20), promised: ballot(1) }];
   t.deepEqual(
     held.map((state) => takesOpening(state, OPENING.base ?? t.fail())),
@@ -60,7 +60,8 @@ test('a key without a promise has promised the floor', (t) => {
 });
 
 test('a round passes over a state that one of its acceptors has purged, and inherits the forgotten ids', (t) => {
-  const base = (state: SerialState) => baseOf([...answers(state), { kind: 'state', state: plain(60), floor: FLOOR }]);
+  const base = (state: SerialState) =>
+    baseOf([...answers(state), { kind: 'state', state: plain(60), floor: WATERMARK }]);
   for (const purged of [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }]) {
     t.deepEqual(base(purged), { state: plain(60), forgotten: 7 });
   }
@@ -77,20 +78,20 @@ test('a survey closes the ballots below it, except on values that stay', (t) => 
   t.deepEqual(closed, [true, true, false, false]);
 });
 
-test('owners agree on the lowest of their limits, once their digests and restart counts are equal', (t) => {
-  const table = new Int32Array(AUDIT_TABLE_WORDS);
+test('replicas agree on the lowest of their limits, once their digests and restart counts are equal', (t) => {
+  const table = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
   const reply: SurveyReply = {
     table,
     limit: 80,
     erasable: 1,
     forgotten: 3,
-    floor: NO_FLOOR,
+    watermark: NO_WATERMARK,
     starts: 3,
     lsn: 9,
     cutoffMs: 500,
   };
-  const round = new PurgeRound(0, 80, NO_FLOOR);
-  t.is(new PurgeRound(0, 80, NO_FLOOR).take([reply, reply, { ...reply, starts: 4 }]), 'over');
+  const round = new PurgeRound(0, 80, NO_WATERMARK);
+  t.is(new PurgeRound(0, 80, NO_WATERMARK).take([reply, reply, { ...reply, starts: 4 }]), 'over');
   t.is(round.take([reply, reply, { ...reply, table: table.with(0, 1), limit: 70 }]), 'again');
   t.deepEqual(round.request.buckets, { low: 1, high: 0 });
   t.is(round.take([reply, { ...reply, cutoffMs: 400, forgotten: 5 }, reply]), 'agreed');

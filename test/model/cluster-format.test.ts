@@ -1,12 +1,12 @@
 import { FEATURES_KNOWN } from '@memdb/protocol';
 import { FORMAT_SETTING, featuresOfFormat, formatOfFeatures } from '@memdb/protocol/internal';
 import test from 'ava';
-import { withSetting } from '../../src/cluster/changes/epoch-change.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { ReplicaSets } from '../../src/cluster/epochs/replica-sets.js';
+import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 
-const founder = {
+const initialMember = {
   uuid: '00000000-0000-4000-8000-000000000001',
   address: 'h:1',
   http: '',
@@ -14,7 +14,7 @@ const founder = {
   host: 'h',
   weight: 1,
 };
-const first = composeFirstEpoch(new Uint8Array(16), [founder], { partitions: 8, replicationFactor: 3 }, 5);
+const first = composeFirstEpoch(new Uint8Array(16), [initialMember], { partitions: 8, replicationFactor: 3 }, 5);
 
 test('the replica sets have the format of their epoch, and an epoch that names none has the first', (t) => {
   const sets = new ReplicaSets(first, 1);

@@ -88,7 +88,7 @@ test.serial('a buffer that a connection keeps is used again when its bytes have 
 });
 
 test.serial(
-  'a buffer whose bytes were taken at once stays with its owner when the connection says that they left',
+  'a buffer whose bytes were taken at once stays with its replica when the connection says that they left',
   (t) => {
     const out = new OutgoingBuffer();
     out.append(new Uint8Array(400_000));

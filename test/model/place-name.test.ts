@@ -1,9 +1,9 @@
 import type { Client } from '@memdb/client';
 import test from 'ava';
 import { commandsFor } from '../../src/cli/command-table.js';
-import type { CliIo } from '../../src/terminal/cli-io.js';
 import { runCli } from '../../src/cli/program.js';
 import { placeRefusal } from '../../src/model/place-name.js';
+import type { CliIo } from '../../src/terminal/cli-io.js';
 
 const nodes = [{ number: 1, id: 'a1', address: 'h:1', standing: 'member', zone: 'old zone', host: 'é' }];
 

@@ -6,10 +6,10 @@ import { TEST_KEYS } from '../harness/support/test-keys.js';
 
 test('clients find a node that moved, and another one may have the address that it had', async (t) => {
   const world = new SimWorld(21);
-  const cluster = new SimCluster(world, { nodes: 4, founders: 3 });
-  const founders = ['n1', 'n2', 'n3'];
-  cluster.start(founders);
-  cluster.awaitReady(founders);
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
+  const initialMembers = ['n1', 'n2', 'n3'];
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
   const open = (name: string) =>
     createClient({ ports: world.createPorts(name), seeds: [{ host: 'n1', port: SIM_PORT }], key: TEST_KEYS.client });
   const addresses = (db: ReturnType<typeof open>) => db.topology?.nodes.map(({ address }) => address);
@@ -18,7 +18,7 @@ test('clients find a node that moved, and another one may have the address that 
 
   cluster.crash('n3', { powerLoss: false });
   cluster.start(['n3'], 'elsewhere');
-  cluster.awaitReady(founders);
+  cluster.awaitReady(initialMembers);
   const late = open('late');
   await world.settle(late.ready(), world.nowMs + 5000);
   world.run(world.nowMs + 5000);

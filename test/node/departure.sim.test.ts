@@ -1,7 +1,7 @@
 import test from 'ava';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
@@ -9,13 +9,13 @@ const DEADLINE_MS = 60_000;
 
 /**
  * Found by seed 1500103838 of the load `moves`: a node that was away heard of its removal with a write under way, sent it to
- * the owners under the new epoch, and acknowledged it. One of them had purged a deletion with a later stamp by then, since
+ * the replicas under the new epoch, and acknowledged it. One of them had purged a deletion with a later stamp by then, since
  * nobody compares with a node that is removed: reads that asked it found nothing.
  */
 test('a write that is under way at a node when it hears of its removal is not acknowledged any more', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, replicationFactor: 4 });
-  const change = new SimChange(cluster);
+  const change = new SimReconfiguration(cluster);
   const session = new SimSession(cluster);
   cluster.start();
   cluster.awaitReady();

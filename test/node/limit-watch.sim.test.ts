@@ -161,10 +161,10 @@ test('a node that admits no more clients is degraded', (t) => {
 });
 
 test('a node that the others cannot dial names the address to open, in its log and as why it is not ready', (t) => {
-  const { cluster, wait } = started({ nodes: 2, founders: 1, partitions: 4 });
+  const { cluster, wait } = started({ nodes: 2, initialMembers: 1, partitions: 4 });
   wait(10_000);
   t.is(cluster.ports('n2').telemetry.logged('address-unreachable'), 0);
-  const lone = new SimCluster(new SimWorld(2), { nodes: 2, founders: 1, seeds: ['n1'], partitions: 4 });
+  const lone = new SimCluster(new SimWorld(2), { nodes: 2, initialMembers: 1, seeds: ['n1'], partitions: 4 });
   lone.start(['n1']);
   lone.start(['n2'], 'n2', 'closed');
   lone.world.run(20_000);

@@ -24,7 +24,7 @@ import { viewOf } from '../harness/support/protocol-frames.js';
 const counter = fc.maxSafeNat();
 const u32 = fc.nat(2 ** 32 - 1);
 const i32 = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
-const floor: fc.Arbitrary<WireFloor> = fc.record({ counter, node: fc.nat(65_535), cutoffMs: counter });
+const watermark: fc.Arbitrary<WireFloor> = fc.record({ counter, node: fc.nat(65_535), cutoffMs: counter });
 const versions: fc.Arbitrary<AuditVersion[]> = fc.array(
   fc.record({ hash: u32, counter, node: fc.nat(65_535), kind: fc.nat(65_535) }),
 );
@@ -55,7 +55,7 @@ function roundTrips<T>({ name, value, encode, decode }: Codec<T>): void {
 
 roundTrips({
   name: 'auditRoots',
-  value: fc.array(fc.record({ partition: u32, floor, first: i32, second: i32 })),
+  value: fc.array(fc.record({ partition: u32, floor: watermark, first: i32, second: i32 })),
   encode: encodeAuditRoots,
   decode: decodeAuditRoots,
 });
@@ -67,25 +67,25 @@ roundTrips({
 });
 roundTrips({
   name: 'auditTable',
-  value: fc.record({ partition: u32, floor }),
+  value: fc.record({ partition: u32, floor: watermark }),
   encode: ({ partition, floor }) => encodeAuditTableRequest(partition, floor),
   decode: decodeAuditTableRequest,
 });
 roundTrips({
   name: 'the answer to auditTable',
-  value: fc.record({ partition: u32, floor, table: fc.int32Array({ minLength: 8, maxLength: 8 }) }),
+  value: fc.record({ partition: u32, floor: watermark, table: fc.int32Array({ minLength: 8, maxLength: 8 }) }),
   encode: encodeAuditTable,
   decode: (view, start, end) => decodeAuditTable(view, start, end, 8),
 });
 roundTrips({
   name: 'auditList',
-  value: fc.record({ partition: u32, floor, bucket: u32 }),
+  value: fc.record({ partition: u32, floor: watermark, bucket: u32 }),
   encode: ({ partition, floor, bucket }) => encodeAuditListRequest(partition, floor, bucket),
   decode: decodeAuditListRequest,
 });
 roundTrips({
   name: 'the answer to auditList',
-  value: fc.record({ partition: u32, floor, bucket: u32, versions }),
+  value: fc.record({ partition: u32, floor: watermark, bucket: u32, versions }),
   encode: encodeAuditList,
   decode: decodeAuditList,
 });

@@ -32,11 +32,11 @@ import {
 import test from 'ava';
 import fc from 'fast-check';
 import {
-  decodeFounder,
+  decodeInitialMember,
   decodePledge,
-  encodeFounder,
+  encodeInitialMember,
   encodePledge,
-} from '../../src/cluster/epochs/founding-messages.js';
+} from '../../src/cluster/epochs/bootstrap-messages.js';
 import { placed } from '../harness/support/protocol-frames.js';
 
 const text = fc.stringMatching(/^[a-z0-9.:-]{0,40}$/);
@@ -58,7 +58,7 @@ test('pledges and founders round-trip, and every cut of one is refused', (t) => 
   const pledge = fc.record({
     leader: text,
     clusterId: fc.uint8Array({ minLength: 16, maxLength: 16 }),
-    founders: fc.array(text, { maxLength: 4 }),
+    initialMembers: fc.array(text, { maxLength: 4 }),
   });
   fc.assert(
     fc.property(pledge, (value) => {
@@ -67,8 +67,8 @@ test('pledges and founders round-trip, and every cut of one is refused', (t) => 
     }),
     { numRuns: 50 },
   );
-  const founder = { uuid: 'u', address: 'a:1', http: '', zone: 'z', host: 'h', weight: 1.25 };
-  t.deepEqual(decodeFounder(encodeFounder(founder)), founder);
+  const initialMember = { uuid: 'u', address: 'a:1', http: '', zone: 'z', host: 'h', weight: 1.25 };
+  t.deepEqual(decodeInitialMember(encodeInitialMember(initialMember)), initialMember);
 });
 
 test('what nodes send each other to decide an epoch round-trips, and every cut of it is refused', (t) => {
@@ -116,7 +116,7 @@ test('what moves a partition, and what asks for a change, round-trips, and every
   const u32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
   const u16 = fc.integer({ min: 0, max: 65_535 });
   const counter = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
-  const floor = fc.record({ counter, node: u16, cutoffMs: counter });
+  const watermark = fc.record({ counter, node: u16, cutoffMs: counter });
   const read = <T>(
     decode: (bytes: Uint8Array, view: DataView, start: number, end: number) => T,
     body: Uint8Array,
@@ -127,12 +127,12 @@ test('what moves a partition, and what asks for a change, round-trips, and every
   const version = fc.record({ hash: u32, counter, node: u16, kind: u16, bytes: u32 });
   const list = fc.record({
     partition: u32,
-    floor,
+    floor: watermark,
     next: fc.option(u32, { nil: undefined }),
     versions: fc.array(version, { maxLength: 4 }),
   });
   const place = fc.record({ partition: u32, position: u32, after: fc.uint8Array({ maxLength: 9 }) });
-  const listRequest = fc.record({ partition: u32, floor, position: u32, bucketsLow: u32, bucketsHigh: u32 });
+  const listRequest = fc.record({ partition: u32, floor: watermark, position: u32, bucketsLow: u32, bucketsHigh: u32 });
   const weight = fc.integer({ min: 0, max: 65_535 }).map((hundredths) => hundredths / 100);
   const uuid = fc.uuid();
   const record = fc.record({ uuid, address: text, http: text, zone: text, host: text, weight });

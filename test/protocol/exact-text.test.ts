@@ -1,12 +1,12 @@
 import {
   bytesOfBase64,
-  DEADLINE_MS_MAX,
+  EXPIRES_AT_MS_MAX,
   inexactNumber,
   isWellFormed,
   jsonParts,
   lifetimeFor,
-  parseDeadlineMs,
   parseDurationMs,
+  parseExpiresAtMs,
   storedText,
   TTL_MS_MAX,
   textOfUtf8,
@@ -41,16 +41,16 @@ test('a point in time is read as programs and people write it', (t) => {
     '1801396800.0',
     '1801396800000',
   ]) {
-    t.is(parseDeadlineMs(text), NOON_MS, text);
+    t.is(parseExpiresAtMs(text), NOON_MS, text);
   }
-  t.is(parseDeadlineMs('2027-01-31T12:00:00,5Z'), NOON_MS + 500);
-  t.is(parseDeadlineMs('2027-01-31T12:00:00.123001Z'), NOON_MS + 124, 'no value expires early');
+  t.is(parseExpiresAtMs('2027-01-31T12:00:00,5Z'), NOON_MS + 500);
+  t.is(parseExpiresAtMs('2027-01-31T12:00:00.123001Z'), NOON_MS + 124, 'no value expires early');
 });
 
 test('every deadline is read back from the text that an export has for it', (t) => {
-  const isReadBack = (ms: number) => parseDeadlineMs(new Date(ms).toISOString()) === ms;
-  fc.assert(fc.property(fc.integer({ min: 1, max: DEADLINE_MS_MAX }), isReadBack));
-  t.true(isReadBack(DEADLINE_MS_MAX));
+  const isReadBack = (ms: number) => parseExpiresAtMs(new Date(ms).toISOString()) === ms;
+  fc.assert(fc.property(fc.integer({ min: 1, max: EXPIRES_AT_MS_MAX }), isReadBack));
+  t.true(isReadBack(EXPIRES_AT_MS_MAX));
 });
 
 test('a time that does not exist, or may mean several moments, is refused with the reason', (t) => {
@@ -61,7 +61,7 @@ test('a time that does not exist, or may mean several moments, is refused with t
     ['needs a time of day with its zone', '2027-01-31', '2027-01-31 12:00:00', '31 Jan 2027', 'Jan 31, 2027 12:00'],
     ['is no time', '', '01/02/2027 12:00Z', '2027-01-31 12:00 CST', '46418.5', '20270131', '1801396800000000'],
   ]) {
-    for (const text of texts) t.true(`${parseDeadlineMs(text)}`.startsWith(reason), text);
+    for (const text of texts) t.true(`${parseExpiresAtMs(text)}`.startsWith(reason), text);
   }
 });
 
@@ -78,7 +78,7 @@ test('a length of time may have capitals, weeks and several units', (t) => {
 test('a life that is too long for a time to live becomes a deadline', (t) => {
   t.deepEqual(lifetimeFor(TTL_MS_MAX, NOON_MS), { ttlMs: TTL_MS_MAX });
   t.deepEqual(lifetimeFor(TTL_MS_MAX + 1, NOON_MS), { expiresAt: new Date(NOON_MS + TTL_MS_MAX + 1) });
-  t.deepEqual(lifetimeFor(2 ** 63, NOON_MS), { expiresAt: new Date(DEADLINE_MS_MAX) });
+  t.deepEqual(lifetimeFor(2 ** 63, NOON_MS), { expiresAt: new Date(EXPIRES_AT_MS_MAX) });
 });
 
 test('text and bytes are converted exactly, or not at all', (t) => {

@@ -3,7 +3,7 @@ import test from 'ava';
 
 const WELL: NodeHealth = { serves: true, missing: [], limits: [] };
 
-/** One partition on these owners. Other nodes are joining. */
+/** One partition on these replicas. Other nodes are joining. */
 function topologyOf(owners: number[], next?: number[]): WireTopology {
   const nodes = [...new Set([...owners, ...(next ?? [])])].map((number) => {
     return { number, address: `h${number}:1`, standing: owners.includes(number) ? 'member' : 'joining' };
@@ -34,7 +34,7 @@ test('a node that answers without serving counts for no quorum', (t) => {
   t.like(healthOf(topologyOf([1, 2, 3]), {}, { serves: false }, undefined), { level: 'critical', unavailable: 1 });
 });
 
-test('during a change, a quorum needs a majority of the future owners too', (t) => {
+test('during a change, a quorum needs a majority of the future replicas too', (t) => {
   const growing = topologyOf([1], [1, 2]);
   t.is(healthOf(growing, {}, { serves: false }).level, 'ok');
   t.is(healthOf(growing, {}, undefined).level, 'critical');
@@ -42,7 +42,7 @@ test('during a change, a quorum needs a majority of the future owners too', (t) 
   t.is(healthOf(topologyOf([1, 2, 3], [1, 2, 4]), {}, {}, {}, undefined).level, 'ok');
 });
 
-test('a limit is critical once it is reached at a majority of the owners, and the fullest node gives the figures', (t) => {
+test('a limit is critical once it is reached at a majority of the replicas, and the fullest node gives the figures', (t) => {
   const at = (state: LimitReport['state'], used: number): Partial<NodeHealth> => ({
     limits: [{ name: 'disk', unit: 'bytes', used, max: 100, state, evicts: false, message: `${used} used` }],
   });

@@ -2,7 +2,7 @@ import test from 'ava';
 import { COMMANDS } from '../../src/redis/commands/table.js';
 import { managerApp } from '../harness/support/manager-app.js';
 import { RealNode } from '../harness/support/real-node.js';
-import { DOORS, httpDoor, realScripts } from './support/doors.js';
+import { DOORS, httpDoor, realScripts } from './support/entry-points.js';
 import { nativeClientAt } from './support/node-client.js';
 
 /** The year 2100, in seconds. */

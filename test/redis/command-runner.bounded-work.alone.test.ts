@@ -6,7 +6,7 @@ import { KEYS_AT_ONCE } from '../../src/redis/commands/key-window.js';
 import { COMMANDS } from '../../src/redis/commands/table.js';
 import { managerApp } from '../harness/support/manager-app.js';
 import { RealNode } from '../harness/support/real-node.js';
-import { type Door, portDoor } from './support/doors.js';
+import { type Door, portDoor } from './support/entry-points.js';
 import { clientAt } from './support/node-client.js';
 
 /** The keys of each call of a whole SCAN. */

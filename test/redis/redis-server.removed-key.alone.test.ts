@@ -27,7 +27,7 @@ test('connections, subscriptions and watches end with their key, and those of ot
 
   keys.replaceWith(new KeyRing([peers, kept, { ...renewed, secret: new Uint8Array(32).fill(6) }]));
   t.like(await refused, { code: 'authentication-failed' });
-  while (node.node.server?.guests.length !== 0) await setTimeout(20);
+  while (node.node.server?.clientSessions.length !== 0) await setTimeout(20);
   await Promise.all([idle, subscriber, ofRenewed].map((client) => client.closed));
   t.deepEqual(await ofKept.send([['set', 'k', 'v']]), ['+OK\r\n']);
   await ended;

@@ -1,19 +1,19 @@
 import test from 'ava';
-import { keyWithOwners } from '../harness/simulator/checks/hashed-key.js';
+import { keyWithReplicas } from '../harness/simulator/checks/hashed-key.js';
 import { OK, PEEK, SWAP } from '../harness/simulator/checks/redis-model.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 
 const NIL = '$-1\r\n';
 const MiB = 2 ** 20;
 
-test('forwarded reads and serial commands leave a frozen owner within a second', async (t) => {
+test('forwarded reads and serial commands leave a frozen replica within a second', async (t) => {
   const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
   const [plain, serial] = ['plain', 'serial'].map((prefix) => {
-    return keyWithOwners(cluster, (owners) => owners[0] === 'n4' && !owners.includes('n1'), prefix).key;
+    return keyWithReplicas(cluster, (owners) => owners[0] === 'n4' && !owners.includes('n1'), prefix).key;
   });
-  const shared = keyWithOwners(cluster, (owners) => owners[0] === 'n4' && owners.includes('n1'), 'shared').key;
+  const shared = keyWithReplicas(cluster, (owners) => owners[0] === 'n4' && owners.includes('n1'), 'shared').key;
   await stage.call('n1', ['SET', plain, 'value'], ['INCR', serial], ['INCR', shared]);
   world.pause('n4');
   const frozenMs = world.nowMs;
@@ -28,7 +28,7 @@ test('forwarded reads and serial commands leave a frozen owner within a second',
 test('a lock holds to its end at a node that was cut off', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
-  const { key } = keyWithOwners(cluster, ([first]) => first === 'n1');
+  const { key } = keyWithReplicas(cluster, ([first]) => first === 'n1');
   await world.play(world.nowMs + 2000);
   const endMs = world.nowMs + 5500;
   t.deepEqual(await stage.call('n2', ['SET', key, 'holder', 'NX', 'PX', '5500']), [OK]);
@@ -43,11 +43,11 @@ test('a lock holds to its end at a node that was cut off', async (t) => {
 test('a read follows the write before it while its partition moves and the own disk is slow', async (t) => {
   const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
-  const change = new SimChange(cluster);
+  const change = new SimReconfiguration(cluster);
   change.begin('n1', [change.leaveOf('n4')], cluster.names);
   Object.assign(world.disk('n1').behaviour, { syncMsMin: 100, syncMsMax: 100 });
   for (let index = 0; index < 8; index++) {
-    const { key } = keyWithOwners(cluster, (owners) => owners[0] === 'n1' && owners.includes('n4'), `${index}`);
+    const { key } = keyWithReplicas(cluster, (owners) => owners[0] === 'n1' && owners.includes('n4'), `${index}`);
     t.deepEqual(await stage.call(`n${1 + (index % 4)}`, ['SET', key, 'v'], ['GET', key]), [OK, '$1\r\nv\r\n']);
   }
 });
@@ -55,8 +55,8 @@ test('a read follows the write before it while its partition moves and the own d
 test('a round that is repeated in a new epoch keeps the order of a refused write and the next one', async (t) => {
   const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
-  const change = new SimChange(cluster);
-  const hashed = keyWithOwners(cluster, ([first]) => first === 'n4');
+  const change = new SimReconfiguration(cluster);
+  const hashed = keyWithReplicas(cluster, ([first]) => first === 'n4');
   change.begin('n1', [change.leaveOf('n4')], cluster.names);
   change.awaitComplete(cluster.names);
   const replies = stage.send('n4', [
@@ -64,7 +64,7 @@ test('a round that is repeated in a new epoch keeps the order of a refused write
     ['INCR', hashed.key],
   ]);
   await stage.until(() => stage.valueAt('n1', hashed) === '1');
-  // No answer reaches n4 before it has learnt that it is no owner any more.
+  // No answer reaches n4 before it has learnt that it is no replica any more.
   for (const name of ['n1', 'n2', 'n3']) world.cut(name, 'n4', { oneWay: true });
   change.commit('n1', ['n1', 'n2', 'n3']);
   for (const name of ['n1', 'n2', 'n3']) world.reset(name, 'n4');
@@ -73,10 +73,10 @@ test('a round that is repeated in a new epoch keeps the order of a refused write
   t.deepEqual([...replies, ...(await stage.call('n1', ['GET', hashed.key]))], [NIL, ':1\r\n', '$1\r\n1\r\n']);
 });
 
-test('a refused write whose answer is lost with its owner is not applied after the next one', async (t) => {
+test('a refused write whose answer is lost with its replica is not applied after the next one', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
-  const hashed = keyWithOwners(cluster, ([first]) => first === 'n3');
+  const hashed = keyWithReplicas(cluster, ([first]) => first === 'n3');
   // This makes n3 the key's proposer.
   await stage.call('n3', ['SET', hashed.key, 'v', 'NX'], ['DEL', hashed.key]);
   await world.play(world.nowMs + 50);

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import test from 'ava';
 import { DEPTH_MAX } from '../../src/redis/lua/reply-reader.js';
 import { RealNode } from '../harness/support/real-node.js';
-import { DOORS } from './support/doors.js';
+import { DOORS } from './support/entry-points.js';
 import { startNodeClient } from './support/node-client.js';
 
 /** Each with its reply in RESP2 and in RESP3, as Valkey 9.1 gives them. A `|` stands for the end of a line. */

@@ -3,8 +3,8 @@ import test from 'ava';
 import { readLua } from '../../src/platform/lua-file.js';
 import type { Lua, ScriptRequest } from '../../src/redis/lua/script.js';
 import type { ScriptLibrary } from '../../src/redis/lua/script-library.js';
-import type { Teardown } from '../system/e2e/teardown.js';
 import { NullTelemetry } from '../harness/support/null-telemetry.js';
+import type { Teardown } from '../system/e2e/teardown.js';
 import { GREEDY_ARGUMENTS, GREEDY_SCRIPTS } from './support/greedy-scripts.js';
 import { evaluate, scriptLibrary } from './support/script-library.js';
 
@@ -115,10 +115,10 @@ test.serial('many scripts in a row leave the event loop its turns, and keep thei
 
 test.serial('a script in the thread gets more time for its commands, but not for ever', async (t) => {
   const secondsOf = async (commandsEachSecond: number): Promise<number> => {
-    let look = (): void => {};
+    let modify = (): void => {};
     let thread: Parameters<Lua['startThread']>[0] | undefined;
     const start = (_ms: number, callback: () => void): object => {
-      look = callback;
+      modify = callback;
       return {};
     };
     const startThread: Lua['startThread'] = (events) => {
@@ -137,7 +137,7 @@ test.serial('a script in the thread gets more time for its commands, but not for
     for (; !isOver && seconds < 10; seconds++) {
       const ping = { words: [Buffer.from('ping')], isReadOnly: false, version: 2 };
       for (let left = commandsEachSecond; left > 0; left--) thread?.onQuestion(ping);
-      look();
+      modify();
       await setImmediate();
     }
     return seconds;

@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
 import { RealNode, type RealNodeOptions } from '../harness/support/real-node.js';
-import { type Door, httpDoor, portDoor } from './support/doors.js';
+import { type Door, httpDoor, portDoor } from './support/entry-points.js';
 import { clientAt, nativeClientAt, startCluster } from './support/node-client.js';
 
 async function started(t: ExecutionContext, options: RealNodeOptions = {}) {

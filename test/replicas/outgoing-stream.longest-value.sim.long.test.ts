@@ -7,7 +7,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const MiB = 1024 * 1024;
 
 /** What waited for a peer was too much with this value: the connection was reset, and began with the same again. */
-test('a value of 64 MiB that was stored while the other owners were away reaches them', (t) => {
+test('a value of 64 MiB that was stored while the other replicas were away reaches them', (t) => {
   const world = new SimWorld(1);
   world.network.behaviour.windowBytes = 2 * MiB;
   const cluster = new SimCluster(world, { nodes: 3, segmentBytes: 128 * MiB, valueBytesMax: 64 * MiB });

@@ -152,7 +152,7 @@ class Contest {
 
   get isDriven(): boolean {
     const { replication } = this.#cluster.node(this.#driver);
-    return replication?.serial.coordinator.underWay.hasNone(this.#hash) === false;
+    return replication?.serial.coordinator.inFlight.hasNone(this.#hash) === false;
   }
 
   /** An epoch in which the others alone own all keys is in force where this one is driven. */
@@ -161,8 +161,8 @@ class Contest {
     const { topology } = this.#cluster;
     if (replication === undefined || topology === undefined) throw new Error('the cluster is not founded');
     const { self } = replication.serial.coordinator.options;
-    const owners = topology.owners.filter((member) => member !== self);
-    replication.sets.update({ ...topology, epoch: topology.epoch + 1, replicas: 2, owners });
+    const replicas = topology.owners.filter((member) => member !== self);
+    replication.sets.update({ ...topology, epoch: topology.epoch + 1, replicas: 2, owners: replicas });
     replication.serial.coordinator.onEpoch();
   }
 
@@ -237,7 +237,7 @@ test('an expired value that was being deleted over slow lines as they broke keep
     cluster.names.reduce((sum, name) => sum + (cluster.node(name).replication?.serial.coordinator.pending ?? 0), 0);
   // A round deletes an expired value only while watches follow the log.
   for (const name of cluster.names) {
-    Object.defineProperty(cluster.node(name).store?.audit, 'expiredKeptMs', { value: 60_000 });
+    Object.defineProperty(cluster.node(name).store?.partitionVersions, 'expiredKeptMs', { value: 60_000 });
   }
   let isOver = false;
   contest.set(
@@ -258,7 +258,7 @@ test('an expired value that was being deleted over slow lines as they broke keep
   t.is(pending(), 0);
 });
 
-test('nothing is left of a round whose operations had no time left when the key went to other owners', (t) => {
+test('nothing is left of a round whose operations had no time left when the key went to other replicas', (t) => {
   const contest = new Contest(running());
   const { world } = contest;
   contest.clogAll();

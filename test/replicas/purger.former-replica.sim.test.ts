@@ -1,9 +1,9 @@
 import { encodeTopology, frameOpcode, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { commitChange } from '../../src/cluster/changes/epoch-change.js';
 import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
+import { commitReconfiguration } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
@@ -12,15 +12,15 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
  * device, and counted when both were there: in the epoch in which the node owned the partition no more, and asked for no
  * evidence about anybody.
  */
-test('what was found equal before an epoch purges nothing in that epoch of which the node is no owner', (t) => {
+test('what was found equal before an epoch purges nothing in that epoch of which the node is no replica', (t) => {
   const world = new SimWorld(1);
-  const cluster = new SimCluster(world, { nodes: 4, founders: 3 });
-  const change = new SimChange(cluster);
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
+  const change = new SimReconfiguration(cluster);
   const session = new SimSession(cluster);
-  const founders = ['n1', 'n2', 'n3'];
-  cluster.start(founders);
-  cluster.awaitReady(founders);
-  for (const name of founders) cluster.node(name).changes?.stop();
+  const initialMembers = ['n1', 'n2', 'n3'];
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
+  for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   cluster.start(['n4']);
   for (let key = 0; key < 50; key++) session.set('n1', `key-${key}`, 'v');
   change.begin('n1', [change.joinOf('n4'), change.leaveOf('n2')], cluster.names);
@@ -31,17 +31,17 @@ test('what was found equal before an epoch purges nothing in that epoch of which
   const { store, replication, epochs } = node;
   if (store === undefined || replication === undefined || epochs === undefined) throw new Error('n2 is in no cluster');
   const purged: number[] = [];
-  const purge = store.audit.purge.bind(store.audit);
-  store.audit.purge = (partition, ...rest) => {
+  const purge = store.partitionVersions.purge.bind(store.partitionVersions);
+  store.partitionVersions.purge = (partition, ...rest) => {
     const { owners = new Uint16Array(0), replicas = 0 } = node.topology ?? {};
     if (!rowOf(owners, replicas, partition).includes(node.number)) purged.push(partition);
     return purge(partition, ...rest);
   };
-  const committed = encodeTopology(commitChange(epochs.current));
-  const { audit } = replication;
-  const onReply = audit.onReply.bind(audit);
+  const committed = encodeTopology(commitReconfiguration(epochs.current));
+  const { antiEntropy } = replication;
+  const onReply = antiEntropy.onReply.bind(antiEntropy);
   let answers = 0;
-  audit.onReply = (link, bytes, view, start, end) => {
+  antiEntropy.onReply = (link, bytes, view, start, end) => {
     if (frameOpcode(view, start) === Opcode.auditRoots && answers++ === 0) {
       epochs.learn(committed);
       // Nobody takes over yet what this node had.

@@ -34,7 +34,7 @@ test('a deleted value stays dead whatever is compacted after its deletion was pu
 const COMPACTION_BREAKS: readonly (readonly [string, Partial<CompactionRules>])[] = [
   ['compaction that drops purged tombstones', { carried: 'never' }],
   ['compaction that carries them on for the sake of older segments alone', { carried: 'behind-older' }],
-  ['a log that takes what lies below a floor', { isBelowFloorKeptOut: false }],
+  ['a log that takes what lies below a floor', { isBelowWatermarkKeptOut: false }],
 ];
 for (const [what, rules] of COMPACTION_BREAKS) {
   test(`a deleted value lives again after a restart by ${what}`, (t) => {

@@ -8,7 +8,7 @@ import {
   smuggle,
   storeOf,
   tombstones,
-} from '../harness/simulator/world/sim-audit.js';
+} from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -30,12 +30,12 @@ function running(seed: number, partitions = 16): Running {
   return { cluster, world, session: new SimSession(cluster) };
 }
 
-function floorAt({ cluster }: Running, name: string, key: string): number {
-  return storeOf(cluster, name).audit.floorOf(partitionOf(cluster, key)).counter;
+function watermarkAt({ cluster }: Running, name: string, key: string): number {
+  return storeOf(cluster, name).partitionVersions.watermarkOf(partitionOf(cluster, key)).counter;
 }
 
-/** The owners of a key, the one that runs its purges first. */
-function ownersOf({ cluster }: Running, key: string): string[] {
+/** The replicas of a key, the one that runs its purges first. */
+function replicasOf({ cluster }: Running, key: string): string[] {
   const members = cluster.node('n1').replication?.sets.preference(partitionOf(cluster, key)) ?? [];
   return [...members].map((member) => cluster.nameOf(member) ?? '');
 }
@@ -81,13 +81,13 @@ test('a purged key can be written and deleted again, and every write is stamped 
   t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
   const absent = session.get('n3', 'k');
   t.true(absent.absent);
-  t.is(absent.counter, floorAt(run, 'n3', 'k'));
+  t.is(absent.counter, watermarkAt(run, 'n3', 'k'));
   const written = session.set('n3', 'k', '2');
-  t.true(written.counter > floorAt(run, 'n1', 'k'));
+  t.true(written.counter > watermarkAt(run, 'n1', 'k'));
   for (const name of cluster.names) t.is(session.get(name, 'k').value, '2');
 });
 
-test('deletions in many partitions are purged again and again, though the owners purge at different times', (t) => {
+test('deletions in many partitions are purged again and again, though the replicas purge at different times', (t) => {
   const { cluster, session, world } = running(5, 64);
   for (let round = 1; round <= 3; round++) {
     for (let index = 0; index < 200; index++) session.set('n1', `key-${index}`, 'x');
@@ -158,40 +158,40 @@ test('a node whose peer purged does not drop its own copy, and an acknowledged w
   const { cluster, session, world } = run;
   session.delete('n1', 'd', LEVEL.all);
   const [key] = keysBeside(cluster, 'd', 'r', 1);
-  const [first, second, third] = ownersOf(run, 'd');
-  // The first owner purges, and is cut off before it tells the others.
-  t.true(world.runUntil(() => floorAt(run, first, 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
+  const [first, second, third] = replicasOf(run, 'd');
+  // The first replica purges, and is cut off before it tells the others.
+  t.true(world.runUntil(() => watermarkAt(run, first, 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
   isolate(run, first);
   for (const other of [second, third]) world.reset(first, other);
   t.is(session.set(third, key, 'r').error, undefined);
   world.run(world.nowMs + 10_000);
-  t.is(floorAt(run, second, 'd'), 0);
-  // It comes back with a floor that nobody else has; the third owner leaves before the first hears of r.
+  t.is(watermarkAt(run, second, 'd'), 0);
+  // It comes back with a floor that nobody else has; the third replica leaves before the first hears of r.
   isolate(run, third);
   meet(run, first, second);
   t.is(session.get(first, key).value, 'r');
   world.run(world.nowMs + PURGED_WITHIN_MS);
   for (const name of [first, second]) t.is(session.get(name, key).value, 'r');
-  t.is(floorAt(run, second, 'd'), 0, 'a floor is not taken over from a peer');
+  t.is(watermarkAt(run, second, 'd'), 0, 'a floor is not taken over from a peer');
   world.heal();
   t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
   for (const name of cluster.names) t.is(session.get(name, key, LEVEL.one).value, 'r');
 });
 
-test('no floor passes an acknowledged write that one owner lacks', (t) => {
+test('no floor passes an acknowledged write that one replica lacks', (t) => {
   for (const lacking of [0, 1, 2]) {
     const run = running(21);
     const { cluster, session, world } = run;
     const deletion = session.delete('n1', 'd', LEVEL.all);
     const [key] = keysBeside(cluster, 'd', 'r', 1);
-    const owners = ownersOf(run, 'd');
+    const replicas = replicasOf(run, 'd');
     // It comes just before the purge would, so that anti-entropy has not repaired it by then.
     const trial = running(21);
     trial.session.delete('n1', 'd', LEVEL.all);
-    t.true(trial.world.runUntil(() => floorAt(trial, owners[0], 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
+    t.true(trial.world.runUntil(() => watermarkAt(trial, replicas[0], 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
     world.run(trial.world.nowMs - 50);
-    for (const name of owners) if (name !== owners[lacking]) smuggle(cluster, name, key, 'r', deletion.counter - 1);
+    for (const name of replicas) if (name !== replicas[lacking]) smuggle(cluster, name, key, 'r', deletion.counter - 1);
     t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
-    for (const name of owners) t.is(session.get(name, key, LEVEL.one).value, 'r', name);
+    for (const name of replicas) t.is(session.get(name, key, LEVEL.one).value, 'r', name);
   }
 });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
@@ -10,18 +10,18 @@ const READ_EVERY_MS = 0.1;
 
 /**
  * A node that entered the epoch let go of the nodes that it does not name, before anything else heard of it: reads that were
- * under way had lost the quorum of next owners that they were still waiting for, and failed with all owners there.
+ * under way had lost the quorum of next replicas that they were still waiting for, and failed with all replicas there.
  */
-test('reads that are under way when a change is aborted are answered by the owners that stay', (t) => {
+test('reads that are under way when a change is aborted are answered by the replicas that stay', (t) => {
   const world = new SimWorld(1);
-  const cluster = new SimCluster(world, { nodes: 6, founders: 3 });
-  const founders = ['n1', 'n2', 'n3'];
-  cluster.start(founders);
-  cluster.awaitReady(founders);
-  for (const name of founders) cluster.node(name).changes?.stop();
+  const cluster = new SimCluster(world, { nodes: 6, initialMembers: 3 });
+  const initialMembers = ['n1', 'n2', 'n3'];
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
+  for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   const joiners = ['n4', 'n5', 'n6'];
   cluster.start(joiners);
-  const change = new SimChange(cluster);
+  const change = new SimReconfiguration(cluster);
   const session = new SimSession(cluster);
   for (let key = 0; key < KEYS; key++) session.set('n1', `key-${key}`, 'value');
   change.begin(
@@ -30,7 +30,7 @@ test('reads that are under way when a change is aborted are answered by the owne
     cluster.names,
   );
   change.awaitComplete(cluster.names);
-  const clients = founders.map((name) => session.to(name));
+  const clients = initialMembers.map((name) => session.to(name));
   const replies: BareReply[] = [];
   let asked = 0;
   const ask = (): void => {
@@ -39,7 +39,7 @@ test('reads that are under way when a change is aborted are answered by the owne
     world.at(world.nowMs + READ_EVERY_MS, ask);
   };
   ask();
-  change.abort('n1', founders);
+  change.abort('n1', initialMembers);
   clients.length = 0;
   t.true(world.runUntil(() => replies.length === asked, world.nowMs + 5000));
   t.deepEqual(

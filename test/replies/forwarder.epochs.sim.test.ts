@@ -2,24 +2,24 @@ import { keyHash, partitionOfHash } from '@memdb/protocol';
 import test from 'ava';
 import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Seed 206 of the load `moves`: a write that a node had forwarded was still under way when the node became an owner; the
+ * Seed 206 of the load `moves`: a write that a node had forwarded was still under way when the node became a replica; the
  * next write on the same connection was coordinated there, acknowledged, and then overtaken by the earlier one. It waits now.
  */
-test('a write at a node that has become an owner does not overtake what the same connection had it forward before', (t) => {
+test('a write at a node that has become a replica does not overtake what the same connection had it forward before', (t) => {
   const world = new SimWorld(1);
-  const cluster = new SimCluster(world, { nodes: 4, founders: 3 });
-  const founders = ['n1', 'n2', 'n3'];
-  cluster.start(founders);
-  cluster.awaitReady(founders);
-  for (const name of founders) cluster.node(name).changes?.stop();
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
+  const initialMembers = ['n1', 'n2', 'n3'];
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
+  for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   cluster.start(['n4']);
-  const change = new SimChange(cluster);
+  const change = new SimReconfiguration(cluster);
   change.begin('n2', [change.joinOf('n4')], cluster.names);
   change.awaitComplete(cluster.names);
   const key = movingKey(cluster);
@@ -46,7 +46,7 @@ test('a write at a node that has become an owner does not overtake what the same
   t.is(new SimSession(cluster, 'reader').get('n4', key).value, 'second');
 });
 
-/** A key of which n1 is the first owner, and n4 will be one. */
+/** A key of which n1 is the first replica, and n4 will be one. */
 function movingKey(cluster: SimCluster): string {
   const { topology } = cluster;
   const pending = topology?.pending;

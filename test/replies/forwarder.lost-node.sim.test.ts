@@ -1,6 +1,6 @@
 import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { hashOf } from '../harness/simulator/world/sim-audit.js';
+import { hashOf } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -48,12 +48,12 @@ for (const [where, nodes] of [
   });
 }
 
-/** A key whose rounds n2 drives, and of which n1 is another owner, or none. */
+/** A key whose rounds n2 drives, and of which n1 is another replica, or none. */
 function keyAt(cluster: SimCluster, isOwned: boolean): string {
   const [first, second] = ['n1', 'n2'].map((name) => cluster.node(name).number);
   for (let index = 0; ; index++) {
     const key = `key-${index}`;
-    const owners = cluster.node('n1').replication?.sets.preferenceOfHash(hashOf(cluster, key));
-    if (owners?.[0] === second && owners.includes(first) === isOwned) return key;
+    const replicas = cluster.node('n1').replication?.sets.preferenceOfHash(hashOf(cluster, key));
+    if (replicas?.[0] === second && replicas.includes(first) === isOwned) return key;
   }
 }

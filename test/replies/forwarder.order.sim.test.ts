@@ -1,26 +1,26 @@
 import test from 'ava';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { hashOf } from '../harness/simulator/world/sim-audit.js';
+import { hashOf } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Found by `npm run sim -- --seed 2 --workload bare`: a node that holds no replica of a key forwarded a write to an owner
- * that did not answer, and the next one of the same connection to another owner, which acknowledged it. The first one was
+ * Found by `npm run sim -- --seed 2 --workload bare`: a node that holds no replica of a key forwarded a write to a replica
+ * that did not answer, and the next one of the same connection to another replica, which acknowledged it. The first one was
  * stamped later, and stood. It waits now.
  */
-test('a write is not forwarded past an earlier one of its connection that waits for another owner', (t) => {
+test('a write is not forwarded past an earlier one of its connection that waits for another replica', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4 });
   cluster.start();
   cluster.awaitReady();
   const session = new SimSession(cluster);
-  const [key, ...owners] = keyOfOthers(cluster, 'n1');
+  const [key, ...replicas] = keyOfOthers(cluster, 'n1');
   const line = session.to('n1');
   const other = session.to('n2');
   session.set('n1', key, 'before');
-  world.cut('n1', owners[0]);
+  world.cut('n1', replicas[0]);
   const answers: { what: string; outcome: string; counter: number }[] = [];
   const note =
     (what: string) =>
@@ -28,7 +28,7 @@ test('a write is not forwarded past an earlier one of its connection that waits 
       answers.push({ what, outcome: error?.outcome ?? 'acknowledged', counter });
     };
   line.set(key, 'first', LEVEL.quorum, note('first'), 20_000);
-  const suspected = (): boolean => cluster.node('n1').membership?.reachable(numberOf(cluster, owners[0])) === false;
+  const suspected = (): boolean => cluster.node('n1').membership?.reachable(numberOf(cluster, replicas[0])) === false;
   t.true(world.runUntil(suspected, world.nowMs + 10_000));
   line.set(key, 'second', LEVEL.quorum, note('second'), 20_000);
   world.run(world.nowMs + 100);
@@ -54,9 +54,12 @@ function keyOfOthers(cluster: SimCluster, name: string, except?: string): [strin
   if (replication === undefined) throw new Error(`${name} is not in a cluster`);
   for (let index = 0; ; index++) {
     const key = `key-${index}`;
-    const owners = [...replication.sets.preferenceOfHash(hashOf(cluster, key))];
-    if (owners.includes(number) || key === except) continue;
-    return [key, ...owners.map((owner) => cluster.names.find((each) => cluster.node(each).number === owner) ?? '')];
+    const replicas = [...replication.sets.preferenceOfHash(hashOf(cluster, key))];
+    if (replicas.includes(number) || key === except) continue;
+    return [
+      key,
+      ...replicas.map((replica) => cluster.names.find((each) => cluster.node(each).number === replica) ?? ''),
+    ];
   }
 }
 

@@ -9,7 +9,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const KEY = 'k0';
 
 /**
- * Found by thinking through what a model of three acceptors leaves out: with five copies a plain write that one owner
+ * Found by thinking through what a model of three acceptors leaves out: with five copies a plain write that one replica
  * superseded is stamped again while its first copy still spreads. A compare-and-set took over that copy, and was itself
  * overwritten when the write became a round under its second stamp.
  */

@@ -124,7 +124,7 @@ test('what is no change is refused with what to write', async (t) => {
   }
 });
 
-test('after a refused serial write to a key without a value, explain says that its owners agree', async (t) => {
+test('after a refused serial write to a key without a value, explain says that its replicas agree', async (t) => {
   const { world, db, change } = running(9);
   t.false((await change('never', { if: 'present', then: { set: 'x' } })).applied);
   world.run(world.nowMs + 100);

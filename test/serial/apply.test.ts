@@ -1,7 +1,7 @@
 import { Namespace, Opcode, SerialContent } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
 import test from 'ava';
-import { Condition, Effect, Expiry, Tells } from '../../src/model/change.js';
+import { Condition, Effect, Expiry, Returns } from '../../src/model/change.js';
 import type { LamportClock } from '../../src/model/lamport-clock.js';
 import { RecordKind } from '../../src/model/record.js';
 import { apply } from '../../src/serial/apply.js';
@@ -60,7 +60,7 @@ test('the adopted write is remembered by its id, also if a failed operation has 
     sessionHigh: -1,
     isElsewhere: true,
   });
-  failed.change.reset(Condition.absent, Effect.remove, Expiry.keep, Tells.nothing);
+  failed.change.reset(Condition.absent, Effect.remove, Expiry.keep, Returns.nothing);
   apply(draft, failed, STAMPER);
   draft.makeFirm();
   t.deepEqual([draft.remembered.count, draft.head.baseContent, deletes(draft, 50, 2)], [2, NO_BASE, false]);

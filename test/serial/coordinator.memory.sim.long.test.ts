@@ -2,7 +2,7 @@ import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { SERIAL_VALUES_BYTES_MAX } from '../../src/model/limits.js';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { hashOf } from '../harness/simulator/world/sim-audit.js';
+import { hashOf } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -27,7 +27,7 @@ test('long values of serial writes that wait take up no more than their share, w
     });
     const replies: BareReply[] = [];
     const sent = Math.floor(SERIAL_VALUES_BYTES_MAX / value.length) + 4;
-    // A first write makes the first owner of each key its proposer.
+    // A first write makes the first replica of each key its proposer.
     for (const key of keys.slice(0, sent)) {
       const first = session.to(cluster.nameOf(sets.preferenceOfHash(hashOf(cluster, key))[0]) ?? t.fail());
       const request = { namespace: Namespace.key, key: Buffer.from(key), ttlMs: 0, isRepeated: false };

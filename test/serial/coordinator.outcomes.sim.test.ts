@@ -3,22 +3,22 @@ import test from 'ava';
 import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
 import type { BareReply } from '../harness/simulator/actors/bare-client.js';
 import { type HashedKey, hashedKey } from '../harness/simulator/checks/hashed-key.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
  * Seeds 253085380, 253085492, 253085531 and 253085557 of the load `serial-moves`: a node proposed an operation, owned its
- * key no more in the next epoch, and reached no owner. It answered not applied, while its proposal was decided.
+ * key no more in the next epoch, and reached no replica. It answered not applied, while its proposal was decided.
  */
-test('a serial write that was proposed before its owners changed is not refused as not applied', (t) => {
+test('a serial write that was proposed before its replicas changed is not refused as not applied', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4 });
   cluster.start();
   cluster.awaitReady();
   const others = ['n2', 'n3', 'n4'];
-  const change = new SimChange(cluster);
+  const change = new SimReconfiguration(cluster);
   change.begin('n2', [change.leaveOf('n1')], cluster.names);
   change.awaitComplete(cluster.names);
   const moving = movingKey(cluster);
@@ -68,7 +68,7 @@ function acceptedBy(cluster: SimCluster, name: string, { hash, bytes, view }: Ha
   return state === undefined ? undefined : Buffer.from(state.value).toString();
 }
 
-/** A key of which n1 is the first owner, and will be none. */
+/** A key of which n1 is the first replica, and will be none. */
 function movingKey(cluster: SimCluster): HashedKey {
   const { topology } = cluster;
   if (topology === undefined) throw new Error('there is no topology');

@@ -8,7 +8,7 @@ import {
   runUntilQuiet,
   storeOf,
   tombstones,
-} from '../harness/simulator/world/sim-audit.js';
+} from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -45,7 +45,7 @@ test('serial reads of plain keys whose values expire leave them plain, before th
   t.true(runUntilQuiet(world, () => metricSum(cluster, 'audit_purged_total') === 3 * KEYS.length, 150_000));
 });
 
-test('owners whose clocks differ give expired values one end: once a serial read finds one gone, it is gone', (t) => {
+test('replicas whose clocks differ give expired values one end: once a serial read finds one gone, it is gone', (t) => {
   const { cluster, world, session } = running(2);
   world.jumpWallClock('n1', -20_000);
   for (const key of KEYS) t.is(session.set('n1', key, 'v', LEVEL.all, 5_000).error, undefined);
@@ -61,7 +61,7 @@ test('owners whose clocks differ give expired values one end: once a serial read
   t.is(gone.size, KEYS.length);
 });
 
-test('nor does a comparison find it, driven by an owner whose clock is behind', (t) => {
+test('nor does a comparison find it, driven by a replica whose clock is behind', (t) => {
   const { cluster, world, session } = running(4);
   world.jumpWallClock('n1', -60_000);
   for (const key of KEYS) t.is(session.set('n1', key, 'v', LEVEL.all, 30_000).error, undefined);
@@ -84,18 +84,18 @@ test('nor does a comparison find it, driven by an owner whose clock is behind', 
   }
 });
 
-test('serial reads of keys that are not there create nothing while their owners purge, each when it can', (t) => {
+test('serial reads of keys that are not there create nothing while their replicas purge, each when it can', (t) => {
   const { cluster, world, session } = running(3);
   const [deleted, ...never] = keysBeside(cluster, 'k', 'beside', 400);
   const partition = partitionOf(cluster, 'k');
-  const floors = (): number =>
-    new Set(cluster.names.map((name) => storeOf(cluster, name).audit.floorOf(partition).counter)).size;
+  const watermarks = (): number =>
+    new Set(cluster.names.map((name) => storeOf(cluster, name).partitionVersions.watermarkOf(partition).counter)).size;
   for (let round = 0; round < 5; round++) {
     session.set('n1', deleted, 'v', LEVEL.all);
     session.delete('n1', deleted, LEVEL.all);
     // One of them has purged the deletion, and another one has not.
-    t.true(world.runUntil(() => floors() > 1, world.nowMs + 40_000));
-    while (floors() > 1) {
+    t.true(world.runUntil(() => watermarks() > 1, world.nowMs + 40_000));
+    while (watermarks() > 1) {
       for (const key of [deleted, never.pop() ?? 'k']) {
         for (const name of cluster.names) t.true(session.get(name, key, LEVEL.serial).absent);
       }

@@ -343,7 +343,7 @@ function prepareAt({ cluster, world, hash }: Serial, node: string): void {
   world.run(world.nowMs + 100);
 }
 
-test('an owner whose promise keeps out what the others have accepted is brought up to date, asked or not', (t) => {
+test('a replica whose promise keeps out what the others have accepted is brought up to date, asked or not', (t) => {
   for (const node of ['n1', 'n2', 'n3']) {
     const serial = new Serial(9);
     const { world, cluster } = serial;
@@ -367,7 +367,7 @@ test('an owner whose promise keeps out what the others have accepted is brought 
   }
 });
 
-test('so is an owner whose bare promise keeps out a newer plain version', (t) => {
+test('so is a replica whose bare promise keeps out a newer plain version', (t) => {
   for (const node of ['n1', 'n2', 'n3']) {
     const serial = new Serial(10);
     const { world, cluster, session } = serial;

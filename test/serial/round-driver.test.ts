@@ -1,7 +1,7 @@
 import { Consistency, FRESH_SERIAL_STATE, Opcode, type SerialAnswer } from '@memdb/protocol';
 import test from 'ava';
 import { quorumOf } from '../../src/cluster/epochs/quorum.js';
-import type { Question } from '../../src/replicas/questions.js';
+import type { QuorumRequest } from '../../src/replicas/quorum-requests.js';
 import type { ReplyError } from '../../src/replies/replies.js';
 import { RoundDriver, type SerialContext } from '../../src/serial/round-driver.js';
 import { writeOf } from '../harness/support/serial-rounds.js';
@@ -11,13 +11,13 @@ const SET = {
   members: [1, 2, 3],
   selfIndex: 0,
   coordinates: true,
-  owners: 0b111,
+  currentMask: 0b111,
   next: 0,
   majority: 2,
   nextMajority: 0,
 };
 
-/** A key of three owners that the first of them drives; it promises at once what it is asked. */
+/** A key of three replicas that the first of them drives; it promises at once what it is asked. */
 class Driven {
   readonly asked: string[] = [];
   readonly failed: ReplyError[] = [];
@@ -44,7 +44,7 @@ class Driven {
         },
       },
       reachable: () => this.alive,
-      begin: (question: Question) => {
+      begin: (question: QuorumRequest) => {
         question.clear();
         question.id++;
       },

@@ -2,34 +2,34 @@ import { clientOperationId, keyHash, Namespace, Opcode, partitionOfHash } from '
 import test from 'ava';
 import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** How long the disk of the new owner stands still. */
+/** How long the disk of the new replica stands still. */
 const STALL_MS = 1000;
 
 /**
- * The former owner sent it to the new one, and that, whose log had not taken the epoch yet, sent it back: to and fro, as fast
+ * The former replica sent it to the new one, and that, whose log had not taken the epoch yet, sent it back: to and fro, as fast
  * as the network allows, with a place taken on both nodes each time, until no room for anything else was left there.
  */
-test('a serial operation waits at a new owner that is still in the epoch before, and is not sent back', (t) => {
+test('a serial operation waits at a new replica that is still in the epoch before, and is not sent back', (t) => {
   const world = new SimWorld(1);
-  const cluster = new SimCluster(world, { nodes: 4, founders: 3 });
-  const founders = ['n1', 'n2', 'n3'];
-  cluster.start(founders);
-  cluster.awaitReady(founders);
-  for (const name of founders) cluster.node(name).changes?.stop();
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
+  const initialMembers = ['n1', 'n2', 'n3'];
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
+  for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   cluster.start(['n4']);
-  const change = new SimChange(cluster);
+  const change = new SimReconfiguration(cluster);
   change.begin('n1', [change.joinOf('n4'), change.leaveOf('n3')], cluster.names);
   change.awaitComplete(['n1', 'n2', 'n4']);
   const key = inheritedKey(cluster);
   const client = new SimSession(cluster).to('n3');
   const reader = new SimSession(cluster, 'reader').to('n3');
   Object.assign(world.disk('n4').behaviour, { syncMsMin: STALL_MS, syncMsMax: STALL_MS });
-  change.commit('n1', founders);
+  change.commit('n1', initialMembers);
 
   const replies: BareReply[] = [];
   // On a connection of its own, or the write would wait for it.
@@ -49,7 +49,7 @@ test('a serial operation waits at a new owner that is still in the epoch before,
   );
 });
 
-/** A key of which n3 is the first owner, and n4 will be. */
+/** A key of which n3 is the first replica, and n4 will be. */
 function inheritedKey(cluster: SimCluster): string {
   const { topology } = cluster;
   const pending = topology?.pending;

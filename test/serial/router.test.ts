@@ -2,13 +2,13 @@ import { Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { SERIAL_VALUES_BYTES_MAX } from '../../src/model/limits.js';
 import type { ReplyError, ReplyTarget } from '../../src/replies/replies.js';
-import type { Asker } from '../../src/replies/request.js';
+import type { ReplyContext } from '../../src/replies/request.js';
 import { OperationPool, type SerialOperation } from '../../src/serial/operation.js';
 import { SerialRouter, type SerialRouterOptions } from '../../src/serial/router.js';
 import { writeOf } from '../harness/support/serial-rounds.js';
 
 const MiB = 2 ** 20;
-const ASKER = { target: {} as ReplyTarget, opcode: Opcode.set, correlation: 1, deadlineMs: 1000 };
+const REPLY_TO = { target: {} as ReplyTarget, opcode: Opcode.set, correlation: 1, deadlineMs: 1000 };
 
 test('long values wait for the next epoch only as far as there is room for them', (t) => {
   const refused: ReplyError[] = [];
@@ -29,14 +29,14 @@ test('long values wait for the next epoch only as far as there is room for them'
       refuse: (_: SerialOperation, error: ReplyError) => refused.push(error),
       expire: (operation: SerialOperation) => expired.push(operation),
     },
-    forwarder: { choose: () => 2, forwardSerial: ({ opcode }: Asker) => forwarded.push(opcode) },
+    forwarder: { choose: () => 2, forwardSerial: ({ opcode }: ReplyContext) => forwarded.push(opcode) },
   } as unknown as SerialRouterOptions);
   const value = new Uint8Array(MiB);
   const fits = SERIAL_VALUES_BYTES_MAX / MiB + 1;
   const send = (count: number): void => {
     for (let index = 0; index < count; index++) {
       const id = { sequence: index + 1, sessionLow: 1, sessionHigh: 2 ** 31 };
-      router.submit(writeOf(value, id).answerTo(ASKER), 2, 2);
+      router.submit(writeOf(value, id).answerTo(REPLY_TO), 2, 2);
     }
   };
 

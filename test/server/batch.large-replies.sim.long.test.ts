@@ -8,7 +8,7 @@ import {
   SESSION_OUTPUT_MAX_BYTES,
 } from '../../src/model/limits.js';
 import { type BareClient, type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { hashOf } from '../harness/simulator/world/sim-audit.js';
+import { hashOf } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -33,7 +33,7 @@ function running(
   return { cluster, world, session: new SimSession(cluster) };
 }
 
-/** Refusals after which a client asks again: an owner may find the way to who forwards too long. */
+/** Refusals after which a client asks again: a replica may find the way to who forwards too long. */
 const AGAIN: ReadonlySet<string> = new Set(['batch-too-large', 'overloaded']);
 
 /** How many items of a getMany came with their value; all others are to be asked for again. */

@@ -42,7 +42,7 @@ class Run {
   readonly used = new Set<number>();
   counter = 10;
   /** A node refuses what comes with a stamp at or below its floor. */
-  floor = 0;
+  watermark = 0;
   compacted = 0;
   savedBytes = 0;
   recycled = 0;
@@ -58,7 +58,7 @@ class Run {
         const counter = Math.max(1, this.counter - action.age);
         const name = `key ${action.key}`;
         // Two versions never share a stamp.
-        if (this.used.has(counter) || counter <= this.floor) return;
+        if (this.used.has(counter) || counter <= this.watermark) return;
         this.used.add(counter);
         const value = String.fromCharCode(97 + (counter % 26)).repeat(action.size);
         model.add({ lsn: world.set(name, value, counter), key: name, value, counter });
@@ -73,7 +73,7 @@ class Run {
         return;
       }
       case 'purge':
-        if (purge(world, `key ${action.key}`)) this.floor = this.counter - 1;
+        if (purge(world, `key ${action.key}`)) this.watermark = this.counter - 1;
         return;
       case 'meta': {
         const name = `meta ${action.key}`;

@@ -110,7 +110,7 @@ test('on a full disk compaction waits, nothing is lost, and it goes on when ther
   const counter = overwrite(world, model, 600, 1);
   world.image.behaviour.capacityBytes = bytesOnDisk(world);
   let added = 0;
-  while (world.store.room(600, 2) === 'ok' && added < 2000) {
+  while (world.store.admission(600, 2) === 'ok' && added < 2000) {
     const value = `${VALUE}${counter + added}`;
     const key = `key ${added % KEYS}`;
     model.add({ lsn: world.set(key, value, counter + added), key, value, counter: counter + added });
@@ -146,7 +146,7 @@ test('a failed sync of a copy or of a manifest ends the store, and nothing is lo
     world.image.behaviour.failSyncs = 0;
     if (world.fatal !== undefined) {
       ended++;
-      t.not(world.store.room(64, 2), 'ok');
+      t.not(world.store.admission(64, 2), 'ok');
     }
     world.crash({ powerLoss: seed % 2 === 0 });
     world.open();

@@ -81,9 +81,13 @@ test('an entry below the floor of its partition is taken in: entries are never d
   t.is(to.world.purge(), 1);
   to.catchUp(from);
   t.is(to.value('hits'), 1n);
-  const root = to.world.store.audit.rootOf(0);
+  const root = to.world.store.partitionVersions.rootOf(0);
   t.notDeepEqual(root, { first: 0, second: 0 });
-  t.is(to.world.store.audit.tableOf(0, { counter: 60, node: 1, cutoffMs: 0 }).filter((word) => word !== 0).length, 2);
+  t.is(
+    to.world.store.partitionVersions.tableOf(0, { counter: 60, node: 1, cutoffMs: 0 }).filter((word) => word !== 0)
+      .length,
+    2,
+  );
 });
 
 test('a dropped partition is counted in another generation from then on, across a crash too', (t) => {

@@ -2,8 +2,8 @@ import test from 'ava';
 import fc from 'fast-check';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../../src/model/record.js';
 import { compareVersions } from '../../src/model/version-order.js';
-import { NO_FLOOR } from '../../src/storage/index/floors.js';
 import { ALL_BUCKETS } from '../../src/storage/index/partition-digests.js';
+import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
 function tracked(): StorageWorld {
@@ -155,7 +155,8 @@ test('versions are totally ordered, so replicas agree in whatever order they hea
 test('a tombstone that comes in below the floor is not purged until a survey has seen it, not by a restart either', (t) => {
   const world = new StorageWorld(5, { partitions: 1 });
   world.untilRoom();
-  const purge = (lsn: number): number | undefined => world.store.audit.purge(0, { ...NO_FLOOR, counter: 91 }, lsn);
+  const purge = (lsn: number): number | undefined =>
+    world.store.partitionVersions.purge(0, { ...NO_WATERMARK, counter: 91 }, lsn);
   world.set('old', 'v', 1);
   world.set('deleted', 'v', 2);
   world.delete('deleted', 90);
@@ -175,7 +176,7 @@ test('a tombstone that comes in below the floor is not purged until a survey has
   t.false(world.find('old'));
 });
 
-test('a survey tells an owner that has an eviction below the floor from one that still has the value', (t) => {
+test('a survey tells a replica that has an eviction below the floor from one that still has the value', (t) => {
   const [evicted, behind] = [6, 7].map((seed) => {
     const world = new StorageWorld(seed, { partitions: 1 });
     world.set('old', 'v', 10);
@@ -183,9 +184,15 @@ test('a survey tells an owner that has an eviction below the floor from one that
     world.purge();
     return world;
   });
-  const tableOf = ({ store: { audit, lastLsn } }: StorageWorld): Int32Array => {
-    const request = { partition: 0, counter: 100, buckets: ALL_BUCKETS, floor: audit.floorOf(0) };
-    return audit.survey(request, { wallMs: 0, cutoffMs: 0, forgets: 0, keptLsn: lastLsn, pendingLsn: lastLsn }).table;
+  const tableOf = ({ store: { partitionVersions, lastLsn } }: StorageWorld): Int32Array => {
+    const request = { partition: 0, counter: 100, buckets: ALL_BUCKETS, watermark: partitionVersions.watermarkOf(0) };
+    return partitionVersions.survey(request, {
+      wallMs: 0,
+      cutoffMs: 0,
+      forgets: 0,
+      keptLsn: lastLsn,
+      pendingLsn: lastLsn,
+    }).table;
   };
   evict(evicted, 'old');
   t.notDeepEqual(tableOf(evicted), tableOf(behind));

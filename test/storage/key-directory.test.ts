@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { contentHash } from '../../src/model/content-hash.js';
 import { RecordKind } from '../../src/model/record.js';
-import { NO_FLOOR } from '../../src/storage/index/floors.js';
+import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 import type { Store } from '../../src/storage/store.js';
 import { bytesOf, StorageWorld, viewOf } from '../harness/support/storage-world.js';
 
@@ -92,7 +92,9 @@ function contentsOf(store: Store): unknown {
     live.push(segment.nextLive(offset), segment.liveBytes);
   }
   const { partitions } = store.placement;
-  const tables = Array.from({ length: partitions }, (_, partition) => store.audit.tableOf(partition, NO_FLOOR));
+  const tables = Array.from({ length: partitions }, (_, partition) =>
+    store.partitionVersions.tableOf(partition, NO_WATERMARK),
+  );
   return { records, live, tables, stats: store.stats() };
 }
 

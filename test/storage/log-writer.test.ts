@@ -25,7 +25,7 @@ test('a failed sync acknowledges nothing and ends the store', (t) => {
   world.store.commit();
   world.run();
   t.is(world.store.durableLsn, durable);
-  t.not(world.store.room(64, RecordKind.value), 'ok');
+  t.not(world.store.admission(64, RecordKind.value), 'ok');
 });
 
 test('after a failed sync and a restart, what the page cache shows is made durable in another file', (t) => {
@@ -73,10 +73,10 @@ test('a full disk refuses writes before anything is stored, reads go on, and wri
   let room = 'ok';
   while (room !== 'disk-full') {
     world.world.runUntil(
-      () => ['ok', 'disk-full'].includes(world.store.room(1100, RecordKind.value)),
+      () => ['ok', 'disk-full'].includes(world.store.admission(1100, RecordKind.value)),
       world.world.nowMs + 5000,
     );
-    room = world.store.room(1100, RecordKind.value);
+    room = world.store.admission(1100, RecordKind.value);
     if (room === 'ok') world.set(`key ${count++}`, 'v'.repeat(1000), count);
     if (count % 5 === 0) world.settle();
   }
@@ -88,10 +88,10 @@ test('a full disk refuses writes before anything is stored, reads go on, and wri
   world.settle();
   const calls = world.roomCalls;
   world.run(5000);
-  t.is(world.store.room(1100, RecordKind.value), 'disk-full');
+  t.is(world.store.admission(1100, RecordKind.value), 'disk-full');
   world.image.behaviour.capacityBytes = Number.POSITIVE_INFINITY;
   t.true(world.world.runUntil(() => world.roomCalls > calls, world.world.nowMs + 3000));
-  t.is(world.store.room(1100, RecordKind.value), 'ok');
+  t.is(world.store.admission(1100, RecordKind.value), 'ok');
   world.set('after', 'x', count + 1);
   world.settle();
   world.crash({ powerLoss: true });
@@ -107,11 +107,11 @@ test('a disk that is full from the start takes meta records into memory and data
   world.store.putMeta('identity', new Uint8Array([1]));
   world.store.commit();
   world.run(3000);
-  t.is(world.store.room(64, RecordKind.value), 'disk-full');
+  t.is(world.store.admission(64, RecordKind.value), 'disk-full');
   t.is(world.store.durableLsn, 0);
   world.image.behaviour.capacityBytes = Number.POSITIVE_INFINITY;
   world.run(3000);
-  t.is(world.store.room(64, RecordKind.value), 'ok');
+  t.is(world.store.admission(64, RecordKind.value), 'ok');
   t.is(world.store.durableLsn, 1);
 });
 
@@ -133,9 +133,9 @@ test('a store starts on a full disk after a crash: it gives up a prepared file',
 
 test('before the next segment is ready the store says busy, then calls back', (t) => {
   const world = new StorageWorld(6);
-  t.is(world.store.room(64, RecordKind.value), 'busy');
+  t.is(world.store.admission(64, RecordKind.value), 'busy');
   t.true(world.world.runUntil(() => world.roomCalls > 0, world.world.nowMs + 1000));
-  t.is(world.store.room(64, RecordKind.value), 'ok');
+  t.is(world.store.admission(64, RecordKind.value), 'ok');
 });
 
 test('old valid records in a reused file are not taken for new ones', (t) => {

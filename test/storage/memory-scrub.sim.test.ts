@@ -1,7 +1,7 @@
 import test from 'ava';
 import { type BareClient, type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { flipInMemory, places } from '../harness/simulator/faults/flip-bits.js';
-import { storeOf } from '../harness/simulator/world/sim-audit.js';
+import { storeOf } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { NO_FLOOR } from '../../src/storage/index/floors.js';
+import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 import type { Store } from '../../src/storage/store.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
@@ -21,7 +21,9 @@ function apply(world: StorageWorld, { key, counter }: Version): void {
 }
 
 function tables(store: Store): string {
-  return Array.from({ length: PARTITIONS }, (_, partition) => store.audit.tableOf(partition, NO_FLOOR).join()).join();
+  return Array.from({ length: PARTITIONS }, (_, partition) =>
+    store.partitionVersions.tableOf(partition, NO_WATERMARK).join(),
+  ).join();
 }
 
 /** What each key's newest version is, by an obvious oracle. */

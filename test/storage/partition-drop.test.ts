@@ -1,7 +1,7 @@
 import { partitionOfHash } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
-import { NO_FLOOR } from '../../src/storage/index/floors.js';
+import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
 const PARTITIONS = 2;
@@ -118,9 +118,9 @@ test('a dropped partition holds what came since, whatever has a higher stamp in 
       for (let partition = 0; partition < PARTITIONS; partition++) world.store.drop(partition, () => {});
       world.run(500);
       for (let partition = 0; partition < PARTITIONS; partition++) {
-        t.deepEqual(world.store.audit.rootOf(partition), { first: 0, second: 0 });
-        t.is(world.store.audit.mortalOf(partition), 0);
-        t.is(world.store.audit.keysOf(partition), 0);
+        t.deepEqual(world.store.partitionVersions.rootOf(partition), { first: 0, second: 0 });
+        t.is(world.store.partitionVersions.mortalOf(partition), 0);
+        t.is(world.store.partitionVersions.keysOf(partition), 0);
       }
     }),
     { numRuns: 60 },
@@ -133,7 +133,7 @@ test('a dropped partition has no floor, and that of an earlier time does not com
   world.settle();
   t.is(world.purge(), 1);
   world.store.drop(0, () => {});
-  t.deepEqual(world.store.audit.floorOf(0), NO_FLOOR);
+  t.deepEqual(world.store.partitionVersions.watermarkOf(0), NO_WATERMARK);
   world.set('back', 'older than the floor', 7);
   for (const again of [false, true]) {
     t.is(world.get('back'), 'older than the floor', `${again}`);
@@ -141,9 +141,9 @@ test('a dropped partition has no floor, and that of an earlier time does not com
     world.settle();
     world.crash({ powerLoss: true });
     world.open();
-    t.deepEqual(world.store.audit.floorOf(0), NO_FLOOR);
+    t.deepEqual(world.store.partitionVersions.watermarkOf(0), NO_WATERMARK);
   }
-  t.true(world.store.highestCounter() >= 40, 'no stamp is given twice');
+  t.true(world.store.highestLamportCounter() >= 40, 'no stamp is given twice');
 });
 
 test('dropping gives the memory of the index back', (t) => {

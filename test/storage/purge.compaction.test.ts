@@ -5,7 +5,7 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 const FILLER = 'x'.repeat(1000);
 
 /**
- * The trace of docs/design/copies.md#purged-tombstones-stay-in-the-log: an old version of `k` lies dead in a segment
+ * The trace of docs/design/replication.md#purged-tombstones-stay-in-the-log: an old version of `k` lies dead in a segment
  * that stays, the version that hides it in one that is compacted away. `hide` appends the latter.
  */
 function compactedBehind(seed: number, hide: (world: StorageWorld, counter: number) => void): StorageWorld {

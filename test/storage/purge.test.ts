@@ -1,11 +1,11 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { type Floor, NO_FLOOR } from '../../src/storage/index/floors.js';
+import { NO_WATERMARK, type Watermark } from '../../src/storage/index/watermarks.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
 const ONE = { partitions: 1 };
 
-function floorAt(counter: number, cutoffMs: number): Floor {
+function watermarkAt(counter: number, cutoffMs: number): Watermark {
   return { counter, node: 0, cutoffMs, serial: { counter, forgotten: 0 } };
 }
 
@@ -17,7 +17,7 @@ test('a purged tombstone is gone, its key answers with the floor, and what lies 
   t.is(world.purge(), 1);
   t.false(world.find('gone'));
   t.is(world.store.stats().tombstones, 0);
-  t.deepEqual(world.store.audit.floorOf(0), floorAt(45, 0));
+  t.deepEqual(world.store.partitionVersions.watermarkOf(0), watermarkAt(45, 0));
   t.false(world.find('never written'));
   t.deepEqual([world.store.found.counter, world.store.found.node], [45, 0]);
   t.is(world.get('other'), 'x', 'a value below the floor stays');
@@ -34,7 +34,7 @@ test('the floor stays below a tombstone that is kept for watchers, whatever its 
   const keptLsn = world.delete('c', 40);
   world.delete('late', 30);
   t.is(world.purge({ keptLsn }), 2);
-  t.is(world.store.audit.floorOf(0).counter, 30);
+  t.is(world.store.partitionVersions.watermarkOf(0).counter, 30);
   t.true(world.find('c'));
   t.true(world.find('late'));
   t.is(world.purge(), 2);
@@ -46,7 +46,7 @@ test('a purge that can erase nothing leaves the floor as it is', (t) => {
   world.delete('early stamp', 1);
   world.delete('b', 20);
   t.is(world.purge({ keptLsn }), 0);
-  t.deepEqual(world.store.audit.floorOf(0), NO_FLOOR);
+  t.deepEqual(world.store.partitionVersions.watermarkOf(0), NO_WATERMARK);
 });
 
 test('a floor rises no higher than the counter that was surveyed', (t) => {
@@ -54,7 +54,7 @@ test('a floor rises no higher than the counter that was surveyed', (t) => {
   world.delete('a', 19);
   world.delete('b', 20);
   t.is(world.purge({ counter: 20 }), 1);
-  t.deepEqual(world.store.audit.floorOf(0), floorAt(20, 0));
+  t.deepEqual(world.store.partitionVersions.watermarkOf(0), watermarkAt(20, 0));
   t.true(world.find('b'));
 });
 
@@ -72,9 +72,9 @@ test('purged keys stay away after a power loss at any time, although older versi
     world.crash({ powerLoss: true });
     world.open();
     for (let key = 0; key < 30; key++) t.is(world.get(`k${key}`), key % 3 === 0 ? 'dead' : undefined);
-    const floor = world.store.audit.floorOf(0).counter;
-    t.true(floor === 0 || floor === 230);
-    t.is(world.store.stats().tombstones, floor === 0 ? 20 : 0);
+    const watermark = world.store.partitionVersions.watermarkOf(0).counter;
+    t.true(watermark === 0 || watermark === 230);
+    t.is(world.store.stats().tombstones, watermark === 0 ? 20 : 0);
   }
 });
 
@@ -85,7 +85,7 @@ test('after a restart the clock is past every floor', (t) => {
   world.settle();
   world.close();
   world.open();
-  t.true(world.store.highestCounter() >= 777);
+  t.true(world.store.highestLamportCounter() >= 777);
 });
 
 test('expired values are purged with the tombstones, those that have not expired are not', (t) => {
@@ -98,7 +98,7 @@ test('expired values are purged with the tombstones, those that have not expired
   t.false(world.find('expired'));
   t.true(world.find('expires later'));
   t.is(world.get('stays'), 'x');
-  t.deepEqual(world.store.audit.floorOf(0), floorAt(14, 5000));
+  t.deepEqual(world.store.partitionVersions.watermarkOf(0), watermarkAt(14, 5000));
   t.is(world.purge({ cutoffMs: 9000 }), 1);
   t.false(world.find('expires later'));
   world.settle();
@@ -119,7 +119,7 @@ test('a cutoff that was ahead of the time lets go of nothing later on that is no
   world.delete('gone too', 40);
   t.is(world.purge({ cutoffMs: 6000 }), 1);
   t.is(world.get('lives'), 'x');
-  t.deepEqual(world.store.audit.floorOf(0), floorAt(30, 90_000));
+  t.deepEqual(world.store.partitionVersions.watermarkOf(0), watermarkAt(30, 90_000));
   t.is(world.purge({ cutoffMs: 50_000 }), 2);
   t.false(world.find('lives'));
 });
@@ -132,11 +132,23 @@ test('two replicas compare equal although one has purged and the other has not',
     for (let key = 0; key < 50; key += 5) world.delete(`k${key}`, 100 + key);
   }
   one.purge({ cutoffMs: 5000 });
-  const [ownFloor, otherFloor] = [one.store.audit.floorOf(0), other.store.audit.floorOf(0)];
-  t.deepEqual(one.store.audit.tableOf(0, otherFloor), other.store.audit.tableOf(0, ownFloor));
-  t.notDeepEqual(one.store.audit.tableOf(0, otherFloor), other.store.audit.tableOf(0, otherFloor));
+  const [ownWatermark, otherWatermark] = [
+    one.store.partitionVersions.watermarkOf(0),
+    other.store.partitionVersions.watermarkOf(0),
+  ];
+  t.deepEqual(
+    one.store.partitionVersions.tableOf(0, otherWatermark),
+    other.store.partitionVersions.tableOf(0, ownWatermark),
+  );
+  t.notDeepEqual(
+    one.store.partitionVersions.tableOf(0, otherWatermark),
+    other.store.partitionVersions.tableOf(0, otherWatermark),
+  );
   other.set('k1', 'y', 500);
-  t.notDeepEqual(one.store.audit.tableOf(0, otherFloor), other.store.audit.tableOf(0, ownFloor));
+  t.notDeepEqual(
+    one.store.partitionVersions.tableOf(0, otherWatermark),
+    other.store.partitionVersions.tableOf(0, ownWatermark),
+  );
 });
 
 test('a tombstone that comes below the floor, to a key that is held, is left out of comparisons', (t) => {
@@ -148,9 +160,15 @@ test('a tombstone that comes below the floor, to a key that is held, is left out
     each.purge();
   }
   world.delete('k', 30);
-  t.notDeepEqual(world.store.audit.tableOf(0, NO_FLOOR), peer.store.audit.tableOf(0, NO_FLOOR));
+  t.notDeepEqual(
+    world.store.partitionVersions.tableOf(0, NO_WATERMARK),
+    peer.store.partitionVersions.tableOf(0, NO_WATERMARK),
+  );
   peer.delete('k', 30);
-  t.deepEqual(world.store.audit.tableOf(0, NO_FLOOR), peer.store.audit.tableOf(0, NO_FLOOR));
+  t.deepEqual(
+    world.store.partitionVersions.tableOf(0, NO_WATERMARK),
+    peer.store.partitionVersions.tableOf(0, NO_WATERMARK),
+  );
   t.is(world.purge(), 1);
   t.false(world.find('k'));
 });

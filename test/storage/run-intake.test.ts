@@ -174,7 +174,7 @@ test('a run that is longer than a segment here is spread over several', (t) => {
 
 test('a record that no segment can hold is refused before anything is stored', (t) => {
   const { receiver } = pair();
-  t.is(receiver.store.room(SMALL_SEGMENT_BYTES, RecordKind.value), 'memory-full');
+  t.is(receiver.store.admission(SMALL_SEGMENT_BYTES, RecordKind.value), 'memory-full');
 });
 
 test('a run for which there is no room is not stored at all', (t) => {
@@ -225,13 +225,13 @@ test('the last room that is ready is for what other nodes send', (t) => {
   const value = 'v'.repeat(10_000);
   let counter = 1;
   // No time passes: no file is made.
-  while (receiver.store.roomForClient(value.length + 100, RecordKind.value) === 'ok') {
+  while (receiver.store.admissionForClient(value.length + 100, RecordKind.value) === 'ok') {
     receiver.set(`key-${counter}`, value, counter);
     counter++;
   }
-  t.is(receiver.store.roomForClient(value.length + 100, RecordKind.value), 'busy');
+  t.is(receiver.store.admissionForClient(value.length + 100, RecordKind.value), 'busy');
   t.true(counter > 100, `${counter}`);
   t.true(ingest(receiver, run).stored);
   receiver.run();
-  t.is(receiver.store.roomForClient(value.length + 100, RecordKind.value), 'ok');
+  t.is(receiver.store.admissionForClient(value.length + 100, RecordKind.value), 'ok');
 });

@@ -48,12 +48,12 @@ test('the largest value that may come finds room at once, however little data th
   t.true(fileSizes(world).every((bytes) => bytes === MIB / 2));
   world.set('small', 'x', 1);
   for (let write = 0; write < 4; write++) {
-    t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'ok');
+    t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'ok');
     world.set('large', new Uint8Array(LARGE_VALUE_BYTES).fill(write), 2 + write);
     world.settle();
     world.run();
   }
-  t.is(world.store.room(LARGEST_SEGMENT_BYTES, RecordKind.value), 'memory-full');
+  t.is(world.store.admission(LARGEST_SEGMENT_BYTES, RecordKind.value), 'memory-full');
   world.crash({ powerLoss: true });
   world.open();
   t.is(world.get('small'), 'x');
@@ -65,16 +65,16 @@ test('a large value for which the disk has no space is refused before it is stor
   world.untilRoom();
   world.run();
   world.image.behaviour.capacityBytes = world.image.usedBytes() + LARGE_VALUE_BYTES - 1;
-  t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'disk-full');
-  t.is(world.store.room(1100, RecordKind.value), 'ok');
+  t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'disk-full');
+  t.is(world.store.admission(1100, RecordKind.value), 'ok');
   world.image.behaviour.capacityBytes += MIB;
   world.set('large', new Uint8Array(LARGE_VALUE_BYTES), 1);
-  t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'disk-full', 'what waits to be written counts');
+  t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'disk-full', 'what waits to be written counts');
   world.settle();
   t.is(world.getBytes('large')?.length, LARGE_VALUE_BYTES);
   t.is(world.world.faults.count('disk-full'), 0);
   world.image.behaviour.capacityBytes = Number.POSITIVE_INFINITY;
-  t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'ok');
+  t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'ok');
 });
 
 test('a file that a large value made longer is refused when it was cut off, wherever that is', (t) => {

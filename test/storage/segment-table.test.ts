@@ -12,17 +12,17 @@ test('a log that ran out of segments takes deletions, and writes again once it m
   const options = { durability: 'none', segmentBytes: 128 * MIB, readLsn: () => readLsn } as const;
   const world = new StorageWorld(1, options);
   let counter = 1;
-  while (world.store.room(RECORD_BYTES, RecordKind.value) === 'ok') {
+  while (world.store.admission(RECORD_BYTES, RecordKind.value) === 'ok') {
     world.set(`key ${counter % 10}`, VALUE, counter++);
     world.store.commit();
   }
-  t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'memory-full');
-  t.is(world.store.room(recordBytes(5, 0), RecordKind.tombstone), 'ok');
+  t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'memory-full');
+  t.is(world.store.admission(recordBytes(5, 0), RecordKind.tombstone), 'ok');
   world.delete('key 1', counter++);
   world.store.commit();
   readLsn = Number.POSITIVE_INFINITY;
   world.run();
-  t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'ok');
+  t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'ok');
   t.is(world.roomCalls, 1);
   t.is(world.get('key 2'), VALUE);
   t.is(world.get('key 1'), undefined);
@@ -32,7 +32,7 @@ test('segments that may become large are few from the start, and hold as much', 
   for (const segmentBytes of [256 * MIB, 1024 * MIB]) {
     const world = new StorageWorld(2, { durability: 'none', segmentBytes });
     for (let key = 0; key < 300; key++) {
-      t.is(world.store.room(RECORD_BYTES, RecordKind.value), 'ok');
+      t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'ok');
       world.set(`k ${key}`, VALUE, key + 1);
       world.store.commit();
     }

@@ -10,9 +10,9 @@ import {
 import test from 'ava';
 import { isFirmState } from '../../src/model/acceptor-rules.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { type HashedKey, keyWithOwners } from '../harness/simulator/checks/hashed-key.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
+import { type HashedKey, keyWithReplicas } from '../harness/simulator/checks/hashed-key.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
@@ -22,14 +22,19 @@ for (const [release, features] of Object.entries(RELEASES)) {
   test(`a lone Accept does not replace a write that new owners acknowledged, with a source of ${release}`, (t) => {
     const world = new SimWorld(1);
     const formats = new Map(features === FEATURES_KNOWN ? [] : [['n1', 1]]);
-    const cluster = new SimCluster(world, { nodes: 4, founders: 3, features: new Map([['n1', features]]), formats });
-    const founders = ['n1', 'n2', 'n3'];
-    cluster.start(founders);
-    cluster.awaitReady(founders);
-    for (const name of founders) cluster.node(name).changes?.stop();
+    const cluster = new SimCluster(world, {
+      nodes: 4,
+      initialMembers: 3,
+      features: new Map([['n1', features]]),
+      formats,
+    });
+    const initialMembers = ['n1', 'n2', 'n3'];
+    cluster.start(initialMembers);
+    cluster.awaitReady(initialMembers);
+    for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
     cluster.start(['n4']);
-    const [session, change] = [new SimSession(cluster), new SimChange(cluster)];
-    const key = keyWithOwners(cluster, ([first]) => first === 'n3');
+    const [session, change] = [new SimSession(cluster), new SimReconfiguration(cluster)];
+    const key = keyWithReplicas(cluster, ([first]) => first === 'n3');
     const client = session.to('n3');
 
     // n3 has the promise of n1 alone, stores its own Accept, and restarts before n1 has that.
@@ -44,7 +49,7 @@ for (const [release, features] of Object.entries(RELEASES)) {
     for (const name of ['n1', 'n2']) world.reset('n3', name);
     cluster.start(['n3']);
 
-    // n4 replaces n1, the only other owner that has promised.
+    // n4 replaces n1, the only other replica that has promised.
     change.begin('n1', [change.joinOf('n4'), change.leaveOf('n1')], ['n1', 'n2', 'n4']);
     change.awaitComplete(['n2', 'n4']);
     t.deepEqual(stateAt(cluster, 'n4', key).promised, stateAt(cluster, 'n3', key).accepted);
@@ -63,13 +68,13 @@ for (const [release, features] of Object.entries(RELEASES)) {
   });
 }
 
-test('votes that were no majority of five owners do not count as a decision of three', (t) => {
+test('votes that were no majority of five replicas do not count as a decision of three', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 5, replicationFactor: 5 });
   cluster.start();
   cluster.awaitReady();
-  const change = new SimChange(cluster);
-  const key = keyWithOwners(cluster, ([first]) => first === 'n1');
+  const change = new SimReconfiguration(cluster);
+  const key = keyWithReplicas(cluster, ([first]) => first === 'n1');
   const acceptorOf = (name: string) => cluster.node(name).replication?.serial.acceptor;
   const propose = (counter: number, promisers: string[], voters: string[]): void => {
     const ballot = { counter, node: cluster.node('n1').number, generation: 0 };
@@ -80,7 +85,7 @@ test('votes that were no majority of five owners do not count as a decision of t
   };
   for (const name of cluster.names) cluster.node(name).lamport?.observe(1000);
   // Anti-entropy would spread the proposals before the change does.
-  for (const name of cluster.names) cluster.node(name).replication?.audit.stop();
+  for (const name of cluster.names) cluster.node(name).replication?.antiEntropy.stop();
   propose(100, ['n1', 'n2', 'n3'], ['n1', 'n2']);
   propose(200, ['n3', 'n4', 'n5'], ['n3']);
   for (const name of ['n1', 'n2']) world.cut('n3', name);

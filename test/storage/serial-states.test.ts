@@ -125,7 +125,7 @@ test('a newer plain version that a comparison brings is noted where a bare promi
   t.is(from.store.lagging.size, 0);
 });
 
-test('what is streamed to a joining owner is kept below its promise, is no vote, and becomes one by an Accept', (t) => {
+test('what is streamed to a joining replica is kept below its promise, is no vote, and becomes one by an Accept', (t) => {
   const [from, to] = [new StorageWorld(6, ONE), new StorageWorld(7, ONE)];
   keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'chosen')));
   keepState(to, 'k', promise(readState(to, 'k'), second));
@@ -143,7 +143,7 @@ test('what is streamed to a joining owner is kept below its promise, is no vote,
   }
 });
 
-test('a plain version that is streamed to a joining owner stays under its bare promise', (t) => {
+test('a plain version that is streamed to a joining replica stays under its bare promise', (t) => {
   const [from, to] = [new StorageWorld(8, ONE), new StorageWorld(9, ONE)];
   from.set('k', 'acknowledged', 7, 1);
   keepState(from, 'p', promise(readState(from, 'p'), first));
@@ -172,7 +172,7 @@ test('compaction and a restart keep the latest state of each serial key, and its
   world.run();
   t.true(world.store.stats().segments < 10, 'dead states go');
   const tables = (): number[] =>
-    [0, 1, 2, 3].flatMap((partition) => Object.values(world.store.audit.rootOf(partition)));
+    [0, 1, 2, 3].flatMap((partition) => Object.values(world.store.partitionVersions.rootOf(partition)));
   const before = tables();
   t.is(world.store.serial.keys, 60);
   world.close();
@@ -181,7 +181,7 @@ test('compaction and a restart keep the latest state of each serial key, and its
   t.is(world.store.serial.keys, 60);
   for (let key = 0; key < 60; key++) t.is(world.get(`k${key}`), `${filler}20`);
   const versions = [0, 1, 2, 3].flatMap((partition) =>
-    Array.from({ length: 64 }, (_, bucket) => world.store.audit.list(partition, bucket, 100)).flat(),
+    Array.from({ length: 64 }, (_, bucket) => world.store.partitionVersions.list(partition, bucket, 100)).flat(),
   );
   t.true(versions.every(({ counter, kind }) => counter >= 2000 && kind === 5));
 });

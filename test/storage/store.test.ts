@@ -23,7 +23,7 @@ test('stamps up to 2^53 - 1 survive', (t) => {
   t.is(world.get('a'), 'late');
   t.is(world.store.found.counter, Number.MAX_SAFE_INTEGER);
   t.is(world.store.found.node, 65_535);
-  t.is(world.store.highestCounter(), Number.MAX_SAFE_INTEGER);
+  t.is(world.store.highestLamportCounter(), Number.MAX_SAFE_INTEGER);
 });
 
 test('a record is not durable before its sync ends, and then it is', (t) => {
@@ -253,11 +253,11 @@ test('none: no disk is used and everything may be spoken of at once', (t) => {
 test('at the memory bound values are refused and tombstones pass', (t) => {
   const world = new StorageWorld(18, { memoryBytesMax: 40_000 });
   let count = 0;
-  while (world.store.room(1100, RecordKind.value) !== 'memory-full') {
+  while (world.store.admission(1100, RecordKind.value) !== 'memory-full') {
     world.set(`key ${count++}`, 'v'.repeat(1000), count);
   }
   t.true(count > 10 && count < 40);
-  t.is(world.store.room(100, RecordKind.tombstone), 'ok');
+  t.is(world.store.admission(100, RecordKind.tombstone), 'ok');
   world.delete('key 0', 1000);
   t.is(world.get('key 0'), undefined);
   t.is(world.get('key 1'), 'v'.repeat(1000));

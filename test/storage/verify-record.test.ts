@@ -16,10 +16,10 @@ import { Replica } from '../../src/keys/replica.js';
 import { KeyValue } from '../../src/model/key-value.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordCounter, recordKeyLength, recordNode } from '../../src/model/record.js';
 import { HeldReplies } from '../../src/replies/held-replies.js';
-import { NO_FLOOR } from '../../src/storage/index/floors.js';
-import { AUDIT_BUCKETS } from '../../src/storage/index/partition-digests.js';
+import { ANTI_ENTROPY_BUCKETS } from '../../src/storage/index/partition-digests.js';
+import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
+import type { ListedVersion } from '../../src/storage/partition-versions.js';
 import type { RecordRun } from '../../src/storage/run-intake.js';
-import type { ListedVersion } from '../../src/storage/version-audit.js';
 import { CounterStore } from '../harness/simulator/checks/counter-store.js';
 import { flipInMemory, type Place, places, unlessEnded } from '../harness/simulator/faults/flip-bits.js';
 import { testReplies } from '../harness/support/reply-sink.js';
@@ -112,9 +112,10 @@ const TELLING = [
 
 test('no round is held about a key that a flipped bit made up', (t) => {
   const store = filled();
-  const { audit, lagging } = store.world.store;
-  const buckets = Array.from({ length: PARTITIONS * AUDIT_BUCKETS }, (_, at) => at);
-  const list = (at: number): ListedVersion[] => audit.list(Math.floor(at / AUDIT_BUCKETS), at % AUDIT_BUCKETS, 1000);
+  const { partitionVersions, lagging } = store.world.store;
+  const buckets = Array.from({ length: PARTITIONS * ANTI_ENTROPY_BUCKETS }, (_, at) => at);
+  const list = (at: number): ListedVersion[] =>
+    partitionVersions.list(Math.floor(at / ANTI_ENTROPY_BUCKETS), at % ANTI_ENTROPY_BUCKETS, 1000);
   const filledOnes = buckets.filter((at) => list(at).length > 0);
   const noted = (): string[] =>
     [...lagging.all()].map(({ namespace, key }) => `${namespace} ${Buffer.from(key).toString()}`);
@@ -174,15 +175,16 @@ test('nothing is evicted that a flipped bit made up', (t) => {
 
 test('what other replicas are told of is what was written', (t) => {
   const store = filled();
-  const { audit } = store.world.store;
-  const buckets = Array.from({ length: PARTITIONS * AUDIT_BUCKETS }, (_, at) => at);
-  const list = (at: number): ListedVersion[] => audit.list(Math.floor(at / AUDIT_BUCKETS), at % AUDIT_BUCKETS, 1000);
+  const { partitionVersions } = store.world.store;
+  const buckets = Array.from({ length: PARTITIONS * ANTI_ENTROPY_BUCKETS }, (_, at) => at);
+  const list = (at: number): ListedVersion[] =>
+    partitionVersions.list(Math.floor(at / ANTI_ENTROPY_BUCKETS), at % ANTI_ENTROPY_BUCKETS, 1000);
   const filledOnes = buckets.filter((at) => list(at).length > 0);
   const sound = filledOnes.map(list);
   const versions = sound.flat();
   eachFlip(store, (what) => {
     const found = unlessEnded(() => {
-      for (let partition = 0; partition < PARTITIONS; partition++) audit.likeThose(partition, versions);
+      for (let partition = 0; partition < PARTITIONS; partition++) partitionVersions.likeThose(partition, versions);
       return filledOnes.map(list);
     });
     if (found !== 'ended') t.deepEqual(found, sound, what);
@@ -328,7 +330,7 @@ function listed(
     };
     for (let partition = 0; partition < partitions; partition++) {
       const place = { partition, position, bucketsLow: buckets, bucketsHigh: buckets };
-      const request = encodeTransferListRequest({ floor: NO_FLOOR, ...place });
+      const request = encodeTransferListRequest({ floor: NO_WATERMARK, ...place });
       source.onRequest(asked, request, viewOf(request), 0, request.length);
       world.run(10);
     }

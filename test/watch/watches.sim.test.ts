@@ -1,10 +1,10 @@
 import { type Client, createClient, type KeyWatch, type MemDbError, type WatchEvent } from '@memdb/client';
 import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
 import test from 'ava';
-import { withSetting } from '../../src/cluster/changes/epoch-change.js';
+import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { WATCH_LIMITS } from '../../src/model/limits.js';
-import { SimChange } from '../harness/simulator/world/sim-change.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
+import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 
@@ -160,12 +160,12 @@ test('deletions that no watcher may need are purged as soon as ever, and a quiet
   t.deepEqual(said(await settle(next)), ['put quiet no more']);
 });
 
-test('other owners are a gap, other settings are none; so is a token of another prefix or cluster', async (t) => {
+test('other replicas are a gap, other settings are none; so is a token of another prefix or cluster', async (t) => {
   const { db, settle, pass, cluster } = running(7, { nodes: 4 });
   await settle(db.set('a', '1'));
   const watch = db.watch();
   await settle(untilSynced(watch));
-  const change = new SimChange(cluster);
+  const change = new SimReconfiguration(cluster);
   const next = take(watch, 1);
   change.epochs('n1').propose(withSetting(change.epochs('n1').current, 'simulated', 'x'));
   await pass(1000);
@@ -186,10 +186,10 @@ test('other owners are a gap, other settings are none; so is a token of another 
 test('a listing names a key whose deletion no majority holds, and the read decides', async (t) => {
   const { db, settle, cluster, connect } = running(9);
   await settle(db.set('a', '1', { consistency: 'all' }));
-  // Such a deletion stands on one owner alone, as after a coordinator died before it could send it.
+  // Such a deletion stands on one replica alone, as after a coordinator died before it could send it.
   const { hash } = await settle(db.explain('a'));
   const key = Buffer.from('a');
-  for (const name of cluster.names.slice(0, 2)) cluster.node(name).replication?.audit.stop();
+  for (const name of cluster.names.slice(0, 2)) cluster.node(name).replication?.antiEntropy.stop();
   cluster.node('n1').store?.append(3, 100, 2, hash, key, 0, 1, key, 0, 0, 0);
   cluster.node('n1').store?.commit();
   cluster.crash('n3');

@@ -27,8 +27,8 @@ import { type ClientEvents, Connections } from './cluster/connections.js';
 import { Events } from './cluster/events.js';
 import type { TopologyDescription } from './cluster/topology.js';
 import { Alarm } from './connection/alarm.js';
+import { HandshakeTimeouts } from './connection/handshake-timeouts.js';
 import type { Link, LinkContext } from './connection/link.js';
-import { Patience } from './connection/patience.js';
 import { Session } from './connection/session.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
 import { type ClientStatistics, createStatistics, type Statistics } from './dispatch/statistics.js';
@@ -141,7 +141,7 @@ export class Client {
       session: this.session,
       scratch,
       dispatcher: this.#dispatcher,
-      patience: new Patience(),
+      handshakeTimeouts: new HandshakeTimeouts(),
       links: this.#links,
       onAllClosed: () => this.#whenAllClosed?.(),
       onSuccessor: (address, clusterId) => this.#connections.onSuccessor(address, clusterId),
@@ -297,8 +297,8 @@ export class Client {
   }
 
   /**
-   * For debugging: shows where `key` is stored, which version and consensus state each owner holds, and why the newest
-   * version wins. It tries all owners, then a majority, then any one, with `timeoutMs` for each attempt. As a side
+   * For debugging: shows where `key` is stored, which version and consensus state each replica holds, and why the newest
+   * version wins. It tries all replicas, then a majority, then any one, with `timeoutMs` for each attempt. As a side
    * effect, stale replicas are repaired.
    *
    * @example console.log((await db.explain('user:1')).why);
@@ -435,7 +435,7 @@ export class Client {
     this.#connections.useKey(key.id, secretOf({ key }));
   }
 
-  /** The nodes and the owners of each partition, as the client last learned them; undefined before `ready()`. */
+  /** The nodes and the replicas of each partition, as the client last learned them; undefined before `ready()`. */
   get topology(): TopologyDescription | undefined {
     return this.#connections.topology;
   }

@@ -11,7 +11,7 @@ import type {
   previewSchema,
   ringSchema,
   sampleSchema,
-} from '@memdb/clustermanager/parts/api/schemas.js';
+} from '@memdb/clustermanager/parts/requests/schemas.js';
 
 /** The types of the REST API's responses, derived from its schemas. */
 export type Cluster = (typeof clusterSchema)['_output'];

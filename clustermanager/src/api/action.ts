@@ -1,11 +1,11 @@
-import { failureAnswer } from '../requests/idempotency.js';
 import { createHash } from 'node:crypto';
 import type { Context } from 'hono';
+import type { ManagerContext } from '../context.js';
 import type { LogFields } from '../options.js';
-import type { ApiContext } from '../context.js';
-import type { ApiEnvironment } from './environment.js';
 import type { Answer, IdempotentAnswers } from '../requests/idempotency.js';
+import { failureAnswer } from '../requests/idempotency.js';
 import { problemOf } from '../requests/problem.js';
+import type { ApiEnvironment } from './environment.js';
 
 /** An administrator's request that changes something. It is audited, and runs only once per `Idempotency-Key`. */
 export interface Action {
@@ -24,7 +24,7 @@ export interface Action {
  */
 export async function runAction(
   context: Context<ApiEnvironment>,
-  { audit, idempotent }: ApiContext,
+  { audit, idempotent }: ManagerContext,
   given: Action | (() => Action),
 ): Promise<Response> {
   const actor = context.get('actor');

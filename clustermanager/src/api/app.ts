@@ -1,18 +1,18 @@
 import { cors as connectCors } from '@connectrpc/connect';
 import type { HonoRequest } from 'hono';
 import { cors } from 'hono/cors';
+import type { ManagerContext } from '../context.js';
+import type { DataContext } from '../data/data-context.js';
 import { BODY_BYTES_MAX, VALUE_BODY_BYTES_MAX } from '../limits.js';
 import type { StaticFiles } from '../platform/static-files.js';
-import type { ApiContext } from '../context.js';
-import { takeJson } from './data/bodies.js';
-import { addCalls, addData } from './data/data-app.js';
-import type { DataContext } from '../data/data-context.js';
-import { refuseConditions } from './data/versions.js';
-import type { Api } from './environment.js';
-import { authenticate, checkFaithful, limitBody } from './guards.js';
 import { JSON_FORMS } from '../requests/json-text.js';
 import { ApiError, problemOf } from '../requests/problem.js';
 import { answerProblem } from './answer-problem.js';
+import { takeJson } from './data/bodies.js';
+import { addCalls, addData } from './data/data-app.js';
+import { refuseConditions } from './data/versions.js';
+import type { Api } from './environment.js';
+import { authenticate, checkFaithful, limitBody } from './guards.js';
 import { newApi } from './route-parts.js';
 import { registerChanges } from './routes/changes.js';
 import { registerCluster } from './routes/cluster.js';
@@ -25,7 +25,7 @@ import { registerOperations } from './routes/operations.js';
 const PREFIX = '/api/v1';
 
 /** Everything that the manager answers over HTTP/1.1. */
-export function createApp(context: ApiContext, data: DataContext, files: StaticFiles): Api {
+export function createApp(context: ManagerContext, data: DataContext, files: StaticFiles): Api {
   const { options } = context;
   const app = newApi();
   app.onError((error, request) => {
@@ -71,7 +71,7 @@ export function createApp(context: ApiContext, data: DataContext, files: StaticF
   return app;
 }
 
-function createApi(context: ApiContext): Api {
+function createApi(context: ManagerContext): Api {
   const api = newApi();
   const limitValue = limitBody(VALUE_BODY_BYTES_MAX);
   const limitOther = limitBody(BODY_BYTES_MAX);
@@ -96,7 +96,7 @@ function createApi(context: ApiContext): Api {
   return api;
 }
 
-function countRequests(app: Api, { options }: ApiContext): void {
+function countRequests(app: Api, { options }: ManagerContext): void {
   const classes = new Map<number, { value: number }>();
   for (const status of [2, 3, 4, 5]) {
     const labels = { status: `${status}xx` };

@@ -1,7 +1,7 @@
-import type { Context } from 'hono';
-import type { Exchange } from '../platform/exchange.js';
 import type { OpenAPIHono } from '@hono/zod-openapi';
+import type { Context } from 'hono';
 import type { Actor } from '../events/audit-log.js';
+import type { Exchange } from '../platform/exchange.js';
 
 /** What hono carries along with a request. */
 export interface ApiEnvironment {

@@ -1,15 +1,15 @@
-import { checkRunning, principalOf } from '../data/admission.js';
 import type { Context, MiddlewareHandler } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
-import { type TokenRole } from '../auth/tokens.js';
-import type { ApiContext } from '../context.js';
-import type { ApiEnvironment } from './environment.js';
+import type { TokenRole } from '../auth/tokens.js';
+import type { ManagerContext } from '../context.js';
+import { checkRunning, principalOf } from '../data/admission.js';
 import { ApiError, badRequest } from '../requests/problem.js';
+import type { ApiEnvironment } from './environment.js';
 
 /** Admits a request as `principalOf` and `checkRunning` do, and records the sender for the audit log. */
 export function authenticate(
   request: Context<ApiEnvironment>,
-  context: Pick<ApiContext, 'tokens' | 'world' | 'stopping'>,
+  context: Pick<ManagerContext, 'tokens' | 'world' | 'stopping'>,
   roles: readonly TokenRole[],
 ): void {
   const { name } = principalOf(request.req.header('Authorization'), context, roles);

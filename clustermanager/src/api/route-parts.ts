@@ -1,8 +1,8 @@
-import { exact } from '../requests/exact-schema.js';
-import { createRoute, OpenAPIHono, type RouteConfig, z } from '@hono/zod-openapi';
+import { createRoute, OpenAPIHono, type RouteConfig, type z } from '@hono/zod-openapi';
 import type { MiddlewareHandler } from 'hono';
-import type { Api, ApiEnvironment } from './environment.js';
+import { exact } from '../requests/exact-schema.js';
 import { type ApiError, badRequest, problemSchema } from '../requests/problem.js';
+import type { Api, ApiEnvironment } from './environment.js';
 
 /** A router that validates each request against the schemas of its route. */
 export function newApi(): Api {

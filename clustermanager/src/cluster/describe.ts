@@ -166,7 +166,7 @@ export function describeRing({ topology, nodes }: Watcher): Ring | undefined {
   };
 }
 
-/** For each partition, the numbers of its owners in order of preference. */
+/** For each partition, the numbers of its replicas in order of preference. */
 function preferenceLists(owners: Uint16Array, replicas: number): number[][] {
   const lists: number[][] = [];
   for (let at = 0; at < owners.length; at += replicas) lists.push([...owners.subarray(at, at + replicas)]);
@@ -181,7 +181,7 @@ function sharesOf(topology: ClusterTopology | undefined): ReadonlyMap<number, nu
   return new Map([...counts].map(([owner, count]) => [owner, count / owners.length]));
 }
 
-/** The number of partitions that gain an owner through the pending change. */
+/** The number of partitions that gain a replica through the pending change. */
 function partitionsMoving({ owners, replicas, pending }: ClusterTopology): number {
   if (pending === undefined) return 0;
   const now = preferenceLists(owners, replicas);

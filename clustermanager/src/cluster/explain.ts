@@ -9,7 +9,7 @@ type Explanation = z.infer<typeof explanationSchema>;
 /** Timeout of each of up to three attempts. It is short, since a replica that is down never answers. */
 const TIMEOUT_MS = 1500;
 
-/** Where a key is, which version each owner holds, and why the newest wins; reading repairs what is stale. */
+/** Where a key is, which version each replica holds, and why the newest wins; reading repairs what is stale. */
 export async function explainKey(client: Client, nodes: readonly NodeView[], key: Uint8Array): Promise<Explanation> {
   const { bytes, stamp, expiresAt, owners, ...facts } = await client.explain(key, { timeoutMs: TIMEOUT_MS });
   return {

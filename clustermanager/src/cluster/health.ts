@@ -11,9 +11,9 @@ export interface Health {
   readonly reasons: readonly string[];
   /** Sentences about limits that are near, blocked purges and an unfinished upgrade. */
   readonly warnings: readonly string[];
-  /** Partitions with at least one owner that does not answer. */
+  /** Partitions with at least one replica that does not answer. */
   readonly underReplicated: number;
-  /** Partitions without a majority of owners that answer. */
+  /** Partitions without a majority of replicas that answer. */
   readonly unavailable: number;
 }
 

@@ -1,8 +1,8 @@
 import { type Client, MemDbError, type NodeEvent } from '@memdb/client';
 import type { z } from 'zod';
-import type { killedSchema } from '../requests/schemas.js';
 import { NOTICE_MS, NOTICE_POLL_MS } from '../limits.js';
 import type { World } from '../platform/world.js';
+import type { killedSchema } from '../requests/schemas.js';
 import { statusSchema } from './node-report.js';
 import type { NodeView } from './node-view.js';
 

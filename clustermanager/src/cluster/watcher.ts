@@ -1,6 +1,6 @@
 import { type Client, type ClusterTopology, MemDbError, type NodeEvent } from '@memdb/client';
-import { POLL_MS, STATUS_TIMEOUT_MS } from '../limits.js';
 import type { EventLog, Severity } from '../events/event-log.js';
+import { POLL_MS, STATUS_TIMEOUT_MS } from '../limits.js';
 import type { World } from '../platform/world.js';
 import { describeChange } from './change-text.js';
 import type { ClusterLink } from './cluster-link.js';
@@ -101,13 +101,13 @@ export class Watcher {
         await Promise.all(numbers.map(async (number) => [number, await this.#ask(client, number)] as const)),
       );
       if (this.#isStopped) return;
-      this.#take(answers);
+      this.#updateNodeViews(answers);
       const metrics = new Map<number, NodeMetrics>();
       for (const [number, answer] of answers) if (answer.kind === 'answered') metrics.set(number, answer.metrics);
       this.rates.add(world.wallMs(), metrics);
     } else {
       const reason = `This manager cannot connect to it: ${link.lastError}.`;
-      this.#take(new Map(this.nodes.map(({ number }) => [number, { kind: 'silent', reason }])));
+      this.#updateNodeViews(new Map(this.nodes.map(({ number }) => [number, { kind: 'silent', reason }])));
     }
     onLook();
   }
@@ -139,7 +139,7 @@ export class Watcher {
     this.#clusterId = clusterId;
   }
 
-  #take(answers: ReadonlyMap<number, Answer>): void {
+  #updateNodeViews(answers: ReadonlyMap<number, Answer>): void {
     const { world, events } = this.#options;
     const nowMs = world.wallMs();
     const next = new Map<number, NodeView>();

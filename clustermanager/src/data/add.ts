@@ -7,7 +7,7 @@ import { type DataContext, openData } from './data-context.js';
  * Adds to a value. The client retries under one operation id until it gets an answer or times out. The body of the
  * answer is the sum, or a problem document.
  */
-export async function answerAdd(
+export async function addToValue(
   context: DataContext,
   key: Uint8Array,
   amount: bigint,

@@ -1,5 +1,5 @@
 import { bearerToken, type Principal, type TokenRole } from '../auth/tokens.js';
-import type { ApiContext } from '../context.js';
+import type { ManagerContext } from '../context.js';
 import { ApiError } from '../requests/problem.js';
 
 /**
@@ -8,7 +8,7 @@ import { ApiError } from '../requests/problem.js';
  */
 export function principalOf(
   authorization: string | undefined,
-  { tokens, world }: Pick<ApiContext, 'tokens' | 'world'>,
+  { tokens, world }: Pick<ManagerContext, 'tokens' | 'world'>,
   roles: readonly TokenRole[],
 ): Principal {
   const principal = tokens.verify(bearerToken(authorization), world.wallMs());
@@ -23,7 +23,7 @@ export function principalOf(
 }
 
 /** Refuses new work while the manager stops, since its answer might be cut off. */
-export function checkRunning({ stopping }: Pick<ApiContext, 'stopping'>): void {
+export function checkRunning({ stopping }: Pick<ManagerContext, 'stopping'>): void {
   if (stopping.aborted) throw new ApiError(503, 'shutting-down', 'This manager is stopping; try again.');
 }
 

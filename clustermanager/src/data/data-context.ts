@@ -1,24 +1,24 @@
 import type { Client } from '@memdb/client';
+import type { ManagerContext } from '../context.js';
 import { ADD_ANSWERS_MAX } from '../limits.js';
-import type { ApiContext } from '../context.js';
 import { IdempotentAnswers } from '../requests/idempotency.js';
 import { ApiError } from '../requests/problem.js';
-import { Room } from './memory-budget.js';
+import { MemoryBudget } from './memory-budget.js';
 
 /** The dependencies of the data routes, over HTTP and gRPC. */
 export interface DataContext
   extends Pick<
-    ApiContext,
+    ManagerContext,
     'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'readiness' | 'stopping' | 'idempotent'
   > {
-  readonly room: Room;
+  readonly budget: MemoryBudget;
   /** One function for each open watch, which ends it if its token has ended or the manager stops. */
   readonly watchChecks: Set<() => void>;
   /** Each call of `next` resolves in a separate turn of the event loop. */
   readonly turns: { next(): Promise<void> };
 }
 
-export function dataContextOf(context: ApiContext): DataContext {
+export function dataContextOf(context: ManagerContext): DataContext {
   const { world } = context;
   let last = Promise.resolve();
   const next = (): Promise<void> => {
@@ -29,7 +29,7 @@ export function dataContextOf(context: ApiContext): DataContext {
     ...context,
     turns: { next },
     watchChecks: new Set(),
-    room: new Room(() => world.monotonicMs()),
+    budget: new MemoryBudget(() => world.monotonicMs()),
     // A separate store, so that the answers to programs cannot evict the answers to administrators.
     idempotent: new IdempotentAnswers(() => world.monotonicMs(), ADD_ANSWERS_MAX),
   };

@@ -1,4 +1,4 @@
-import { LONG_BYTES_MIN, ROOM_BYTES_MAX, ROOM_HELD_MS_MAX } from '../limits.js';
+import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, LONG_BYTES_MIN } from '../limits.js';
 import type { Exchange } from '../platform/exchange.js';
 import { ApiError } from '../requests/problem.js';
 
@@ -12,7 +12,7 @@ interface Held {
  * whole response. When the budget is used up, the oldest holder is disconnected if it has had `ROOM_HELD_MS_MAX`, so
  * that slow clients cannot lock others out.
  */
-export class Room {
+export class MemoryBudget {
   readonly #nowMs: () => number;
   /** The oldest first. */
   readonly #holders: Map<Exchange, Held> = new Map();
@@ -37,7 +37,7 @@ export class Room {
 
   /** Evicts holders until `bytes` more would fit, without reserving them. Throws ApiError `overloaded` if it cannot. */
   makeWay(exchange: Exchange | undefined, bytes: number): void {
-    while (this.#bytes + bytes > ROOM_BYTES_MAX) this.#endOldest(exchange);
+    while (this.#bytes + bytes > BUDGET_BYTES_MAX) this.#endOldest(exchange);
   }
 
   /** Reserves memory even beyond the budget. For the reply to a write that has already been applied. */
@@ -56,7 +56,7 @@ export class Room {
 
   #endOldest(newcomer: Exchange | undefined): void {
     const [oldest] = this.#holders;
-    if (oldest === undefined || oldest[0] === newcomer || this.#nowMs() - oldest[1].sinceMs < ROOM_HELD_MS_MAX) {
+    if (oldest === undefined || oldest[0] === newcomer || this.#nowMs() - oldest[1].sinceMs < BUDGET_HELD_MS_MAX) {
       const advice = 'Too many long values are on their way through this manager; try again in a moment.';
       throw new ApiError(503, 'overloaded', advice);
     }

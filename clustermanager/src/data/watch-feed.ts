@@ -25,7 +25,7 @@ export async function* feedOf(
   watch: KeyWatch,
   { exchange, token }: Follower,
 ): AsyncGenerator<readonly WatchEvent[], void, undefined> {
-  const { room, turns, watchChecks } = context;
+  const { budget, turns, watchChecks } = context;
   let ending: ApiError | undefined;
   const check = (): void => {
     ending ??= endingOf(context, token);
@@ -54,7 +54,7 @@ export async function* feedOf(
         (sum, { keyBytes, bytes }) => sum + (keyBytes?.length ?? 0) + (bytes?.length ?? 0),
         0,
       );
-      room.take(holder(), events.length * EVENT_BYTES + COPIES * bytes);
+      budget.take(holder(), events.length * EVENT_BYTES + COPIES * bytes);
       if (events.length > EVENTS_AT_ONCE) await turns.next();
       yield events;
       release();

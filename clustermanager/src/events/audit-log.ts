@@ -1,5 +1,5 @@
-import type { EventLog } from './event-log.js';
 import type { LogFields, ManagerTelemetry } from '../options.js';
+import type { EventLog } from './event-log.js';
 
 /** The person or program that sent a request. */
 export interface Actor {

@@ -1,4 +1,3 @@
-import type { Call } from '../platform/exchange.js';
 import {
   ConnectError,
   type ConnectRouterOptions,
@@ -7,12 +6,12 @@ import {
   type Interceptor,
 } from '@connectrpc/connect';
 import type { UniversalHandler } from '@connectrpc/connect/protocol';
-import { checkLength } from '../data/admission.js';
-import type { DataContext } from '../data/data-context.js';
-import { checkRunning, principalOf } from '../data/admission.js';
-import { problemOf } from '../requests/problem.js';
 import { bearerToken } from '../auth/tokens.js';
+import { checkLength, checkRunning, principalOf } from '../data/admission.js';
+import type { DataContext } from '../data/data-context.js';
 import { BODY_BYTES_MAX, GRPC_OPEN_STREAMS_MAX, LONG_BYTES_MIN } from '../limits.js';
+import type { Call } from '../platform/exchange.js';
+import { problemOf } from '../requests/problem.js';
 import { type Caller, callerKey } from './caller.js';
 import { limitDeadline } from './deadline.js';
 import { callError } from './failures.js';
@@ -89,7 +88,7 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
         for (let next = await source.next(); next.done !== true; next = await source.next()) {
           bytes += next.value.length;
           checkLength(bytes, bytesMax);
-          context.room.hold(exchange, next.value.length);
+          context.budget.hold(exchange, next.value.length);
           if (isBatch) pieces.push(next.value);
           else yield next.value;
         }
@@ -99,7 +98,7 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
           yield whole;
         }
         // A watch lives long. If it kept the few bytes of its request, it would be the oldest holder and evicted first.
-        if (isLasting && bytes < LONG_BYTES_MIN && exchange !== undefined) context.room.release(exchange);
+        if (isLasting && bytes < LONG_BYTES_MIN && exchange !== undefined) context.budget.release(exchange);
       } catch (error) {
         throw callError(error);
       }

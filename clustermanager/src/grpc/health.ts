@@ -1,5 +1,5 @@
 import { Code, ConnectError, type ServiceImpl } from '@connectrpc/connect';
-import type { ApiContext } from '../context.js';
+import type { ManagerContext } from '../context.js';
 import { POLL_MS } from '../limits.js';
 import { type Health, HealthCheckResponse_ServingStatus as Status } from './generated/grpc/health/v1/health_pb.js';
 import { KeyValue } from './generated/memdb_pb.js';
@@ -11,7 +11,7 @@ const SERVICES: readonly string[] = ['', KeyValue.typeName];
 export function healthService({
   readiness,
   world,
-}: Pick<ApiContext, 'readiness' | 'world'>): ServiceImpl<typeof Health> {
+}: Pick<ManagerContext, 'readiness' | 'world'>): ServiceImpl<typeof Health> {
   const statusOf = (service: string): Status => {
     if (!SERVICES.includes(service)) return Status.SERVICE_UNKNOWN;
     return readiness.reason() === undefined ? Status.SERVING : Status.NOT_SERVING;

@@ -4,13 +4,13 @@ import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
 import type { Change, ConsistencyLevel, OperationOptions, Stamp } from '@memdb/client';
 import { lifetimeFor } from '@memdb/protocol';
-import { answerAdd } from '../data/add.js';
+import { addToValue } from '../data/add.js';
 import { type DataContext, openData } from '../data/data-context.js';
 import { listKeys } from '../data/list-keys.js';
-import { checkedStamp } from '../requests/stamp.js';
+import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
 import { badRequest, dataProblemOf } from '../requests/problem.js';
-import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
+import { checkedStamp } from '../requests/stamp.js';
 import { callerKey } from './caller.js';
 import { errorOf, failureOf } from './failures.js';
 import {
@@ -23,7 +23,7 @@ import {
   type SetRequest,
   type StampSchema,
 } from './generated/memdb_pb.js';
-import { deadlineOf, ttlMsOf } from './times.js';
+import { expiresAtOf, ttlMsOf } from './times.js';
 import { watchCall } from './watch.js';
 
 /** The data calls. Each maps to an operation of MemDB's client. */
@@ -35,7 +35,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
   ): Promise<MessageInitShape<typeof GetResponseSchema>> => {
     const options = { consistency: levelOf(consistency), ...limitOf(call) };
     const { bytes, stamp, expiresAt } = await (await openData(context)).getVersion(key, options);
-    context.room.hold(call.values.get(callerKey).exchange, bytes?.length ?? 0);
+    context.budget.hold(call.values.get(callerKey).exchange, bytes?.length ?? 0);
     return {
       ...(bytes === undefined ? {} : { value: bytes }),
       stamp: stampOf(stamp),
@@ -44,7 +44,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
   };
   const set = async ({ key, value, ttl, expiresAt, consistency }: SetRequest, call: HandlerContext): Promise<void> => {
     if (ttl !== undefined && expiresAt !== undefined) throw badRequest('Give ttl or expires_at, not both.');
-    const asked = { ttlMs: ttl && ttlMsOf(ttl), expiresAt: expiresAt && deadlineOf(expiresAt) };
+    const asked = { ttlMs: ttl && ttlMsOf(ttl), expiresAt: expiresAt && expiresAtOf(expiresAt) };
     const options = { consistency: levelOf(consistency), ...limitOf(call), ...lifetimeOf(asked, context.world) };
     await (await openData(context)).set(key, value, options);
   };
@@ -65,7 +65,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
         changeOf(request, context.world.wallMs()),
         limitOf(call),
       );
-      context.room.owe(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
+      context.budget.owe(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
       return { applied, stamp: stampOf(stamp), ...(beforeBytes === undefined ? {} : { before: beforeBytes }) };
     },
     getMany: async ({ keys, consistency }, call) => {
@@ -103,7 +103,7 @@ async function add(
   call: HandlerContext,
 ): Promise<{ readonly sum: bigint }> {
   const isExact = idempotencyKey !== '';
-  const run = () => answerAdd(context, key, amount, isExact ? { timeoutMs: ADD_TIMEOUT_MS } : limitOf(call));
+  const run = () => addToValue(context, key, amount, isExact ? { timeoutMs: ADD_TIMEOUT_MS } : limitOf(call));
   const request = createHash('sha256').update(`Add ${amount} `).update(key).digest('base64');
   const { name } = call.values.get(callerKey);
   const { problem, body } = await (isExact ? context.idempotent.answer(name, idempotencyKey, request, run) : run());
@@ -168,7 +168,7 @@ function expiryOf(expiry: ChangeRequest['expiry'], nowMs: number): Pick<Change, 
     case 'ttl':
       return { expiry: changeExpiryOf(lifetimeFor(ttlMsOf(expiry.value), nowMs)) };
     case 'expiresAt':
-      return { expiry: { at: deadlineOf(expiry.value) } };
+      return { expiry: { at: expiresAtOf(expiry.value) } };
     case 'keepExpiry':
       return { expiry: expiry.value ? 'keep' : 'never' };
     case undefined:

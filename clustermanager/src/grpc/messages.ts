@@ -1,8 +1,8 @@
 import type { DescMessage } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
+import { BATCH_OPERATIONS_MAX } from '../limits.js';
 import { JSON_FORMS, readJson } from '../requests/json-text.js';
 import { badRequest } from '../requests/problem.js';
-import { BATCH_OPERATIONS_MAX } from '../limits.js';
 import { callError } from './failures.js';
 import { timeInJson } from './times.js';
 

@@ -1,5 +1,5 @@
 import type { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
-import { DEADLINE_MS_MAX, parseDeadlineMs, parseDurationMs } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { badRequest } from '../requests/problem.js';
 
 /** Times in requests. A fraction of a millisecond is rounded up, so that no value expires early. All throw ApiError. */
@@ -10,9 +10,9 @@ export function ttlMsOf(ttl: Duration): number {
   throw badRequest('ttl must be positive, with nanos from 0 to 999,999,999. Leave it out for a value that stays.');
 }
 
-export function deadlineOf(expiresAt: Timestamp): Date {
+export function expiresAtOf(expiresAt: Timestamp): Date {
   const ms = millisecondsOf(expiresAt);
-  if (ms >= 1 && ms <= DEADLINE_MS_MAX) return new Date(ms);
+  if (ms >= 1 && ms <= EXPIRES_AT_MS_MAX) return new Date(ms);
   throw badRequest('expires_at must be a time in the calendar after 1970, with nanos from 0 to 999,999,999.');
 }
 
@@ -32,7 +32,7 @@ export function timeInJson(name: string, text: string): string | undefined {
     return `${(ms / 1000).toFixed(3)}s`;
   }
   if (name !== 'expiresAt' && name !== 'expires_at') return undefined;
-  const ms = parseDeadlineMs(text);
+  const ms = parseExpiresAtMs(text);
   if (typeof ms === 'string') throw badRequest(`${name} ${ms}.`);
   return new Date(ms).toISOString();
 }

@@ -1,7 +1,7 @@
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { ApiContext } from '../context.js';
 import { bearerToken, protocolTokens, type TokenRole } from '../auth/tokens.js';
 import { describeCluster, describeNodes } from '../cluster/describe.js';
+import type { ManagerContext } from '../context.js';
 import { VIEWER_BYTES_MAX, VIEWER_SILENCE_MS, VIEWERS_MAX } from '../limits.js';
 import type { UpgradeRequest, UpgradeSocket } from '../platform/http-listener.js';
 
@@ -25,12 +25,12 @@ interface Viewer {
  * slowly is dropped, and can reconnect with its cursor.
  */
 export class LiveFeed {
-  readonly #context: ApiContext;
+  readonly #context: ManagerContext;
   readonly #server: WebSocketServer;
   readonly #viewers: Map<WebSocket, Viewer> = new Map();
   readonly #stopListening: () => void;
 
-  constructor(context: ApiContext) {
+  constructor(context: ManagerContext) {
     this.#context = context;
     this.#server = new WebSocketServer({
       noServer: true,

@@ -11,7 +11,6 @@ import {
 import type { Socket } from 'node:net';
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import type { Address } from '@memdb/client';
-import type { Call } from './exchange.js';
 import {
   GRPC_CALLS_MAX,
   GRPC_CONNECTIONS_MAX,
@@ -22,6 +21,7 @@ import {
 } from '../limits.js';
 import type { ManagerOptions } from '../options.js';
 import { ArrivalWatch } from './arrival-watch.js';
+import type { Call } from './exchange.js';
 import { bind } from './http-listener.js';
 import { ServerDrain } from './server-drain.js';
 

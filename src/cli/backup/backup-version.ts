@@ -12,7 +12,7 @@ export interface BackupVersion extends Holding {
   readonly isSerial: boolean;
   /** Its node may have purged serial keys before it logged this record. */
   readonly followsPurge: boolean;
-  /** A purge has passed this accepted state, so every owner has had it or a later one. */
+  /** A purge has passed this accepted state, so every replica has had it or a later one. */
   readonly isBelowFloor: boolean;
 }
 
@@ -28,7 +28,7 @@ export function versionOf(record: DescribedRecord, file: number, purges: LogPurg
     offset,
     isSerial: serial !== undefined,
     followsPurge: lsn > purges.fromLsn,
-    isBelowFloor: accepted.counter !== 0 && Math.max(accepted.counter, counter) < purges.floorOf(key),
+    isBelowFloor: accepted.counter !== 0 && Math.max(accepted.counter, counter) < purges.watermarkOf(key),
   };
 }
 
@@ -42,7 +42,7 @@ export function replacesInLog(later: BackupVersion, earlier: BackupVersion): boo
 
 /**
  * Whether the last version of a key in one log is newer than that in another: as a round would choose. But a firm state
- * below the floor was on all owners, so one that ends with a plain version or opening above it has purged the key.
+ * below the floor was on all replicas, so one that ends with a plain version or opening above it has purged the key.
  */
 export function winsAmongLogs(one: BackupVersion, other: BackupVersion): boolean {
   if (isPurgedBefore(one, other)) return false;
@@ -64,7 +64,7 @@ const PRESENT = 0x10;
 const OPENING = 0x20;
 const SERIAL = 0x40;
 const FOLLOWS_PURGE = 0x80;
-const BELOW_FLOOR = 0x100;
+const BELOW_WATERMARK = 0x100;
 
 /** A growing array of versions, packed into bytes. */
 export class VersionList {
@@ -89,7 +89,7 @@ export class VersionList {
       offset: view.getUint32(at + 24),
       isSerial: (flags & SERIAL) !== 0,
       followsPurge: (flags & FOLLOWS_PURGE) !== 0,
-      isBelowFloor: (flags & BELOW_FLOOR) !== 0,
+      isBelowFloor: (flags & BELOW_WATERMARK) !== 0,
     };
   }
 
@@ -110,7 +110,7 @@ export class VersionList {
     view.setUint32(at + 20, file);
     view.setUint32(at + 24, offset);
     const opening = base === undefined ? 0 : OPENING | (base.content << BASE_SHIFT);
-    const facts = (isSerial ? SERIAL : 0) | (followsPurge ? FOLLOWS_PURGE : 0) | (isBelowFloor ? BELOW_FLOOR : 0);
+    const facts = (isSerial ? SERIAL : 0) | (followsPurge ? FOLLOWS_PURGE : 0) | (isBelowFloor ? BELOW_WATERMARK : 0);
     view.setUint16(at + 28, PRESENT | content | opening | facts);
   }
 }

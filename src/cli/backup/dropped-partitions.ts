@@ -5,7 +5,7 @@ import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 
 /**
  * The partitions that one node of a backup had handed over. Its log keeps their old versions until compaction, but the
- * new owners may already have purged the deletions that hide them. So a restore ignores these versions, as the node
+ * new replicas may already have purged the deletions that hide them. So a restore ignores these versions, as the node
  * does at its start.
  */
 export class DroppedPartitions {

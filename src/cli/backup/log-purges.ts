@@ -1,6 +1,6 @@
 import { keyHash, partitionOfHash, viewOf } from '@memdb/protocol';
-import { decodeFloor, partitionOfFloorMeta, SERIAL_PURGES_META } from '../../storage/index/floors.js';
 import { decodePlacement, PLACEMENT_META, type Placement } from '../../storage/index/placement.js';
+import { decodeWatermark, partitionOfWatermarkMeta, SERIAL_PURGES_META } from '../../storage/index/watermarks.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 
 /** What a backup says about purges of serial keys, for the records of one of its logs. */
@@ -8,29 +8,30 @@ export class LogPurges {
   /** The LSN from which on this log may have purged serial keys. */
   fromLsn: number = Number.POSITIVE_INFINITY;
   #placement: Placement | undefined;
-  readonly #floors: Map<number, number>;
+  readonly #watermarks: Map<number, number>;
 
   /** All logs share `floors`: by partition, the highest counter below which any node has purged serial keys. */
-  constructor(floors: Map<number, number>) {
-    this.#floors = floors;
+  constructor(watermarks: Map<number, number>) {
+    this.#watermarks = watermarks;
   }
 
   /** Takes a meta record. Those of all logs must be noted before anything is asked. */
   note({ key, value, lsn }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
-    const partition = partitionOfFloorMeta(name);
+    const partition = partitionOfWatermarkMeta(name);
     if (name === PLACEMENT_META) this.#placement = decodePlacement(value);
     else if (name === SERIAL_PURGES_META) this.fromLsn = Math.min(this.fromLsn, lsn);
     else if (partition !== undefined) {
-      const { serial } = decodeFloor(value);
-      if (serial !== undefined) this.#floors.set(partition, Math.max(serial.counter, this.#floors.get(partition) ?? 0));
+      const { serial } = decodeWatermark(value);
+      if (serial !== undefined)
+        this.#watermarks.set(partition, Math.max(serial.counter, this.#watermarks.get(partition) ?? 0));
     }
   }
 
   /** The counter below which any node has purged serial keys in the partition of this key; 0 if none has. */
-  floorOf(key: Uint8Array): number {
+  watermarkOf(key: Uint8Array): number {
     if (this.#placement === undefined) return 0;
     const { partitions, hashSeed } = this.#placement;
-    return this.#floors.get(partitionOfHash(keyHash(key, viewOf(key), 0, key.length, hashSeed), partitions)) ?? 0;
+    return this.#watermarks.get(partitionOfHash(keyHash(key, viewOf(key), 0, key.length, hashSeed), partitions)) ?? 0;
   }
 }

@@ -112,9 +112,9 @@ async function survey(options: RestoreOptions): Promise<LogFile[]> {
   const { client, existing, manifest, indexBytesMax, timeoutMs } = options;
   const refusing = existing === 'refuse' ? client : undefined;
   if (refusing !== undefined) await requireEmpty(refusing, timeoutMs);
-  const serialFloors = new Map<number, number>();
+  const serialWatermarks = new Map<number, number>();
   const files = manifest.nodes.flatMap(({ segments }, log) => {
-    const [dropped, purges] = [new DroppedPartitions(), new LogPurges(serialFloors)];
+    const [dropped, purges] = [new DroppedPartitions(), new LogPurges(serialWatermarks)];
     return segments.map((segment): LogFile => ({ segment, log, dropped, purges }));
   });
   for (let low = 0; low < HASHES_END; ) {

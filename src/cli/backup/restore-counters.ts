@@ -4,7 +4,7 @@ import { bringCounter, counterValue } from '../exchange/bring-counter.js';
 import type { CounterTotals } from './counter-totals.js';
 
 /** Counters that are restored at once. */
-const UNDER_WAY = 64;
+const IN_FLIGHT = 64;
 
 /** `refuse`: the cluster must be empty. `merge`: existing keys are kept. `overwrite`: the backup wins. */
 export type ExistingKeys = 'refuse' | 'merge' | 'overwrite';
@@ -44,13 +44,13 @@ export function requireNoCounters(client: Client, totals: CounterTotals, timeout
   });
 }
 
-/** Calls `act` for every counter, `UNDER_WAY` at a time. */
+/** Calls `act` for every counter, `IN_FLIGHT` at a time. */
 async function forEach(totals: CounterTotals, act: (name: Uint8Array, value: bigint) => Promise<void>): Promise<void> {
   const values = totals.values();
   const work = async (): Promise<void> => {
     for (const { name, value } of values) await act(name, value);
   };
-  await Promise.all(Array.from({ length: UNDER_WAY }, work));
+  await Promise.all(Array.from({ length: IN_FLIGHT }, work));
 }
 
 function refuse(name: Uint8Array): never {

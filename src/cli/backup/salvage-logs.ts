@@ -219,7 +219,7 @@ function whatIsLeft(topology: WireTopology, taken: ReadonlySet<number>): Omit<Sa
   let lost = 0;
   for (let partition = 0; partition < partitions; partition++) {
     const row = [...owners.subarray(partition * replicas, (partition + 1) * replicas)];
-    const held = row.filter((owner) => taken.has(owner)).length;
+    const held = row.filter((replica) => taken.has(replica)).length;
     if (held === 0) lost++;
     else if (held * 2 <= replicas) behind++;
   }

@@ -6,7 +6,7 @@ import { shellWord } from '../../terminal/text-table.js';
 import { type BackupSegment, segmentChecksum, segmentFile } from './backup-manifest.js';
 
 /** Chunks of 256 KiB in flight: 1 MiB for each node, enough to keep a fast link busy. */
-const CHUNKS_UNDER_WAY = 4;
+const CHUNKS_IN_FLIGHT = 4;
 
 export interface TakenSegment {
   readonly segment: BackupSegment;
@@ -82,7 +82,7 @@ async function receive(snapshot: NodeSnapshot, wanted: SnapshotSegment, file: Di
       }
     }
   };
-  await Promise.all(Array.from({ length: CHUNKS_UNDER_WAY }, work));
+  await Promise.all(Array.from({ length: CHUNKS_IN_FLIGHT }, work));
 }
 
 const CHUNK_BYTES: number = 256 * 1024;

@@ -27,7 +27,7 @@ export interface BackupResult {
   readonly bytes: number;
   /** The part of `bytes` that this run read from the nodes. */
   readonly freshBytes: number;
-  /** Nodes that are not in the backup. A majority of the owners of every partition is. */
+  /** Nodes that are not in the backup. A majority of the replicas of every partition is. */
   readonly missing: readonly MissingNode[];
 }
 
@@ -48,8 +48,8 @@ const OPEN_TRIES = 5;
 
 /**
  * Copies the logs of all reachable nodes into a directory, without stopping writes. Each log is taken as it was durable
- * at one moment after the start. A write acknowledged at quorum is durable on a majority of its owners, and the backup
- * fails unless it has a majority of the owners of every partition. So it holds every such write.
+ * at one moment after the start. A write acknowledged at quorum is durable on a majority of its replicas, and the backup
+ * fails unless it has a majority of the replicas of every partition. So it holds every such write.
  *
  * Writing the manifest replaces the previous backup atomically. The manifest lists each node's log as a whole, so keys
  * whose deletion has been purged since do not come back. Unchanged files are not read again.
@@ -124,7 +124,7 @@ interface Opened {
 }
 
 /**
- * Opens the snapshots, and retries if a node is in a later epoch than the client. That epoch may have other owners,
+ * Opens the snapshots, and retries if a node is in a later epoch than the client. That epoch may have other replicas,
  * whose writes would be missing. The node's answer makes the client learn the new epoch.
  */
 async function openInOneEpoch(
@@ -162,11 +162,11 @@ async function openAll(client: Client, topology: TopologyDescription, timeoutMs:
   return { snapshots, missing };
 }
 
-/** Requires a majority of the owners of every partition, so that it overlaps with every write quorum. */
+/** Requires a majority of the replicas of every partition, so that it overlaps with every write quorum. */
 function checkMajorities(topology: TopologyDescription, { snapshots, missing }: Opened): void {
   const taken = new Set(snapshots.map(({ number }) => number));
   const short = topology.owners.some(
-    (owners) => owners.filter((owner) => taken.has(owner)).length * 2 <= owners.length,
+    (replicas) => replicas.filter((replica) => taken.has(replica)).length * 2 <= replicas.length,
   );
   if (!short) return;
   const reasons = missing.map(({ node, error }) => `node ${node}: ${error.message.replace(/\.$/, '')}`).join('; ');

@@ -3,11 +3,11 @@ import type { Client, ConsistencyLevel } from '@memdb/client';
 import { MemDbError, parseUrl } from '@memdb/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../../config/units.js';
-import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import type { ClusterOrigin } from '../../terminal/failure.js';
 import { asText } from '../../terminal/value-text.js';
+import type { CliContext } from '../context/cli-context.js';
 import { type ClusterFile, clusterFileName, defaultDataDirectory, parseClusterFile } from './cluster-file.js';
 
 const clusterFile = join(defaultDataDirectory, clusterFileName);

@@ -120,7 +120,7 @@ export function serverWith({ nodes }: ClusterTopology, node: number): number[] {
   return siblingsOf(nodes, nodes.find(({ number }) => number === node)?.uuid ?? '').map(({ number }) => number);
 }
 
-/** The owners of each partition, in the order in which they are asked. */
+/** The replicas of each partition, in the order in which they are asked. */
 export function preferenceLists(owners: Uint16Array, replicas: number, partitions: number): number[][] {
   return Array.from({ length: partitions }, (_, partition) => [
     ...owners.subarray(partition * replicas, (partition + 1) * replicas),

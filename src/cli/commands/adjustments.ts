@@ -1,9 +1,14 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { placeRefusal } from '../../model/place-name.js';
-import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import {
+  type AskedReconfiguration,
+  addReconfigurationOptions,
+  type ReconfigurationOptions,
+  runReconfiguration,
+} from '../reconfiguration/run-reconfiguration.js';
 
 /** `memdb weigh NODE WEIGHT`: how much of the data a node takes. */
 export function registerWeigh(program: Command, context: CliContext): void {
@@ -12,8 +17,8 @@ export function registerWeigh(program: Command, context: CliContext): void {
     .description('give a node another share of the data (needs the admin key)')
     .argument('<node>', NODE_HELP)
     .argument('<weight>', 'relative to the others: 2 takes twice as much as 1', parseWeight);
-  addChangeOptions(command).action((name: string, weight: number, options: ChangeOptions) =>
-    runChange(context, options, (client): AskedChange => {
+  addReconfigurationOptions(command).action((name: string, weight: number, options: ReconfigurationOptions) =>
+    runReconfiguration(context, options, (client): AskedReconfiguration => {
       const { number } = findNode(name, client.topology);
       return {
         request: { kind: 'weigh', node: number, weight },
@@ -26,7 +31,7 @@ export function registerWeigh(program: Command, context: CliContext): void {
   );
 }
 
-interface PlaceOptions extends ChangeOptions {
+interface PlaceOptions extends ReconfigurationOptions {
   readonly zone?: string;
   readonly host?: string;
 }
@@ -39,8 +44,8 @@ export function registerMove(program: Command, context: CliContext): void {
     .argument('<node>', NODE_HELP)
     .option('--zone <name>', 'its zone from now on; as it was unless given')
     .option('--host <name>', 'its host from now on; as it was unless given');
-  addChangeOptions(command).action((name: string, options: PlaceOptions) =>
-    runChange(context, options, (client, topology): AskedChange => {
+  addReconfigurationOptions(command).action((name: string, options: PlaceOptions) =>
+    runReconfiguration(context, options, (client, topology): AskedReconfiguration => {
       const node = findNode(name, client.topology);
       const { zone = node.zone, host = node.host } = options;
       const refusal = placeRefusal(topology, zone, host);
@@ -63,8 +68,8 @@ export function registerReplicate(program: Command, context: CliContext): void {
     .command('replicate')
     .description('keep so many copies of each key (needs the admin key)')
     .argument('<copies>', 'the replication factor', parseCopies);
-  addChangeOptions(command).action((replicationFactor: number, options: ChangeOptions) =>
-    runChange(context, options, () => ({
+  addReconfigurationOptions(command).action((replicationFactor: number, options: ReconfigurationOptions) =>
+    runReconfiguration(context, options, () => ({
       request: { kind: 'replicate', replicationFactor },
       question: `Keep ${replicationFactor} copies of each key? Data moves.`,
       isDone: (topology) => topology.replicationFactor === replicationFactor,

@@ -1,15 +1,20 @@
 import type { ClusterChange, ClusterTopology } from '@memdb/client';
 import { isTakenUp } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
-import type { ChangePreview } from '../../cluster/changes/preview.js';
-import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
-import { forgetWaiting } from '../changes/waiting-changes.js';
+import type { ReconfigurationPreview } from '../../cluster/reconfiguration/preview.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { roundBytes, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../context/report.js';
-import { roundBytes, textTable } from '../../terminal/text-table.js';
+import { forgetWaiting } from '../reconfiguration/queued-requests.js';
+import {
+  type AskedReconfiguration,
+  addReconfigurationOptions,
+  type ReconfigurationOptions,
+  runReconfiguration,
+} from '../reconfiguration/run-reconfiguration.js';
 
 interface PreviewOptions extends DataOptions {
   readonly weight: number;
@@ -37,15 +42,15 @@ export function registerChange(program: Command, context: CliContext): void {
         const nodeNumber = (): number => findNode(node ?? '', client.topology).number;
         const request = requestOf(kind, nodeNumber, node, weight, options);
         const result = await client.admin.preview(request);
-        context.report.result(result as JsonValue, previewText(result as unknown as ChangePreview));
+        context.report.result(result as JsonValue, previewText(result as unknown as ReconfigurationPreview));
       });
     },
   );
   for (const kind of ['pause', 'resume', 'abort'] as const) {
     const command = change.command(kind).description(`${kind} the change that is under way`);
-    addChangeOptions(command).action(async (options: ChangeOptions) => {
+    addReconfigurationOptions(command).action(async (options: ReconfigurationOptions) => {
       if (kind === 'abort' && (await forgetsWaiting(context, options))) return;
-      await runChange(context, options, (_client, { pending }): AskedChange => {
+      await runReconfiguration(context, options, (_client, { pending }): AskedReconfiguration => {
         if (pending === undefined) throw new CliError('no-change', ExitCode.failed, 'no change is under way');
         const said = { pause: 'paused', resume: 'resumed', abort: 'aborted' }[kind];
         return {
@@ -68,7 +73,7 @@ export function registerChange(program: Command, context: CliContext): void {
 }
 
 /** With no change under way, `abort` drops the changes that wait to begin. Returns false if it dropped none. */
-function forgetsWaiting(context: CliContext, options: ChangeOptions): Promise<boolean> {
+function forgetsWaiting(context: CliContext, options: ReconfigurationOptions): Promise<boolean> {
   return withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
     if (topology.pending !== undefined) return false;
@@ -127,7 +132,7 @@ function requireNumber(text: string | undefined, what: string): number {
   return value;
 }
 
-function previewText(preview: ChangePreview): string {
+function previewText(preview: ReconfigurationPreview): string {
   const { waits, copies, bytes, replicas, replicationFactor, nodes, withoutQuorum } = preview;
   const rows = nodes.map((node) => [
     String(node.node),

@@ -1,10 +1,15 @@
 import type { ClusterTopology } from '@memdb/client';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
-import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { askNodes, findNode, NODE_HELP, serverWith } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import {
+  type AskedReconfiguration,
+  addReconfigurationOptions,
+  type ReconfigurationOptions,
+  runReconfiguration,
+} from '../reconfiguration/run-reconfiguration.js';
 
 /** `memdb leave NODE`: the node hands over its data, then its process exits with 0. */
 export function registerLeave(program: Command, context: CliContext): void {
@@ -12,8 +17,8 @@ export function registerLeave(program: Command, context: CliContext): void {
     .command('leave')
     .description('let a node hand over all it has and exit (needs the admin key)')
     .argument('<node>', NODE_HELP);
-  addChangeOptions(command).action((name: string, options: ChangeOptions) =>
-    runChange(context, options, async (client, topology): Promise<AskedChange> => {
+  addReconfigurationOptions(command).action((name: string, options: ReconfigurationOptions) =>
+    runReconfiguration(context, options, async (client, topology): Promise<AskedReconfiguration> => {
       const { number, address } = findNode(name, client.topology);
       const reports = await askNodes(client, topology, options.timeout);
       if (reports.get(number) === undefined) {
@@ -45,8 +50,8 @@ export function registerRemove(program: Command, context: CliContext): void {
     .command('remove')
     .description('forget a dead node for good; the other replicas make up for it (needs the admin key)')
     .argument('<node>', NODE_HELP);
-  addChangeOptions(command).action((name: string, options: ChangeOptions) =>
-    runChange(context, options, (client): AskedChange => {
+  addReconfigurationOptions(command).action((name: string, options: ReconfigurationOptions) =>
+    runReconfiguration(context, options, (client): AskedReconfiguration => {
       const { number, address } = findNode(name, client.topology);
       return {
         request: { kind: 'remove', node: number },
@@ -66,8 +71,8 @@ export function registerReplace(program: Command, context: CliContext): void {
     .command('replace')
     .description('give the place of a dead node to the next node that joins (needs the admin key)')
     .argument('<node>', NODE_HELP);
-  addChangeOptions(command).action((name: string, options: ChangeOptions) =>
-    runChange(context, options, (client): AskedChange => {
+  addReconfigurationOptions(command).action((name: string, options: ReconfigurationOptions) =>
+    runReconfiguration(context, options, (client): AskedReconfiguration => {
       const { number, address } = findNode(name, client.topology);
       return {
         request: { kind: 'replace', node: number },

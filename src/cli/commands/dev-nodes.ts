@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { ClusterFileNode } from '../cluster/cluster-file.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { runAttachedNode } from '../dev/attached-node.js';
 import { DevFiles } from '../dev/dev-files.js';
 import { planNodes, planOfRunning } from '../dev/dev-plan.js';

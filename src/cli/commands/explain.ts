@@ -1,13 +1,13 @@
 import type { OwnerConsensus, OwnerVersion } from '@memdb/client';
 import type { Command } from 'commander';
-import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import type { CliContext } from '../context/cli-context.js';
 import { ExitCode } from '../../terminal/cli-error.js';
-import type { JsonValue } from '../context/report.js';
 import { textTable } from '../../terminal/text-table.js';
 import { bytesField, expiryRow, showValue, valueFields } from '../../terminal/value-text.js';
+import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
+import type { JsonValue } from '../context/report.js';
 
-/** `memdb explain KEY`: where a key is, what each owner holds, and why one version wins. */
+/** `memdb explain KEY`: where a key is, what each replica holds, and why one version wins. */
 export function registerExplain(program: Command, context: CliContext): void {
   const command = program
     .command('explain')
@@ -23,20 +23,20 @@ export function registerExplain(program: Command, context: CliContext): void {
         found: bytes !== undefined,
         ...valueFields(bytes, expiresAt),
         stamp: { ...stamp },
-        owners: owners.map(ownerDocument),
+        owners: owners.map(replicaDocument),
       };
       const rows = [
         ['value', bytes === undefined ? '(absent)' : showValue(bytes)],
         ...expiryRow(expiresAt),
         ['partition', `${facts.partition}, hash ${facts.hash.toString(16).padStart(8, '0')}, epoch ${facts.epoch}`],
-        ...owners.map((owner) => [`${owner.place}. node ${owner.node}`, ownerText(owner)]),
+        ...owners.map((replica) => [`${replica.place}. node ${replica.node}`, replicaText(replica)]),
       ];
       context.report.result(document, `${textTable(rows)}\n${facts.why}\n`);
     });
   });
 }
 
-function ownerDocument({ node, place, holds, stamp, bytes, error, consensus }: OwnerVersion): JsonValue {
+function replicaDocument({ node, place, holds, stamp, bytes, error, consensus }: OwnerVersion): JsonValue {
   return {
     node,
     place,
@@ -52,7 +52,7 @@ function consensusDocument({ promised, accepted, isVote }: OwnerConsensus): Json
   return { promised: { ...promised }, accepted: accepted === undefined ? null : { ...accepted }, isVote };
 }
 
-function ownerText({ holds, stamp, bytes, error, consensus }: OwnerVersion): string {
+function replicaText({ holds, stamp, bytes, error, consensus }: OwnerVersion): string {
   if (stamp === undefined) return error === undefined ? 'no answer' : `no answer: ${error.message}`;
   const rounds = consensus === undefined ? '' : `; ${consensusText(consensus)}`;
   if (holds === 'nothing') return `nothing${rounds}`;

@@ -1,9 +1,9 @@
 import { type Client, MemDbError } from '@memdb/client';
 import type { Command } from 'commander';
-import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
+import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
 import { attempt } from '../exchange/attempt.js';
 import { counterValue } from '../exchange/bring-counter.js';
 import type { Entry } from '../exchange/entry.js';
@@ -19,7 +19,7 @@ const LINES_AT_ONCE = 100;
 /** Longer than the default, because each read queues behind earlier ones. */
 const TIMEOUT_MS = 10_000;
 /** Concurrent reads: the maximum, and the number at first, while the size of values is unknown. */
-const READS_UNDER_WAY = 32;
+const READS_IN_FLIGHT = 32;
 const READS_AT_FIRST = 4;
 const HELD_BYTES: number = 32 * 1024 * 1024;
 
@@ -111,22 +111,22 @@ async function* countersOf(
  * long as the longest so far.
  */
 async function* inOrder(work: AsyncIterable<Read>): AsyncGenerator<Entry | undefined, void, undefined> {
-  const underWay: Promise<Entry | undefined>[] = [];
+  const inFlight: Promise<Entry | undefined>[] = [];
   let longest: number | undefined;
   for await (const begin of work) {
     const result = begin();
     // It is awaited later. Until then, a failure must not count as an unhandled rejection.
     result.catch(() => {});
-    underWay.push(result);
-    while (underWay.length >= readsAtOnce(longest)) {
-      const entry = await underWay.shift();
+    inFlight.push(result);
+    while (inFlight.length >= readsAtOnce(longest)) {
+      const entry = await inFlight.shift();
       if (entry?.kind === 'key') longest = Math.max(longest ?? 1, entry.value.length);
       yield entry;
     }
   }
-  for (const result of underWay) yield await result;
+  for (const result of inFlight) yield await result;
 }
 
 function readsAtOnce(longest: number | undefined): number {
-  return longest === undefined ? READS_AT_FIRST : Math.max(1, Math.min(READS_UNDER_WAY, HELD_BYTES / longest));
+  return longest === undefined ? READS_AT_FIRST : Math.max(1, Math.min(READS_IN_FLIGHT, HELD_BYTES / longest));
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, progressNotes } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { type ImportResult, importEntries } from '../exchange/import-entries.js';
 import { readFile } from '../exchange/read-file.js';
 

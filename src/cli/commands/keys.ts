@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
+import { asText } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { asText } from '../../terminal/value-text.js';
 
 interface KeysOptions extends DataOptions {
   readonly prefix?: string;

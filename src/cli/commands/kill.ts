@@ -1,10 +1,10 @@
 import type { Client } from '@memdb/client';
 import { MemDbError } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 /** A killed node is asked this often whether it still runs, with this pause and this timeout. */
 const CHECKS = 20;

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { type LoadedConfig, loadConfig } from '../../config/load-config.js';
-import type { CliContext } from '../context/cli-context.js';
 import { collect, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
+import type { CliContext } from '../context/cli-context.js';
 
 interface ManagerOptions {
   readonly config?: string;

@@ -1,10 +1,10 @@
 import type { ClusterTopology } from '@memdb/client';
 import { formatOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { roundBytes, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { askNodes, type NodeReport, type Reports } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { roundBytes, textTable } from '../../terminal/text-table.js';
 
 /** `memdb nodes`: the nodes of the cluster and how they are. */
 export function registerNodes(program: Command, context: CliContext): void {

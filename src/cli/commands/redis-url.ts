@@ -2,15 +2,15 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { isWildcard } from '../../config/address.js';
 import { type KeyRing, parseKeys, type SharedKey } from '../../config/key-ring.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { CliIo } from '../../terminal/cli-io.js';
+import { defaultConfigFile } from '../../terminal/config-sources.js';
+import { asText } from '../../terminal/value-text.js';
 import { defaultDataDirectory, keysFileName } from '../cluster/cluster-file.js';
 import { runningCluster } from '../cluster/connection.js';
 import { readInstalledNode } from '../cluster/installed-node.js';
 import { redisUrl } from '../cluster/redis-url.js';
 import type { CliContext } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import type { CliIo } from '../../terminal/cli-io.js';
-import { defaultConfigFile } from '../../terminal/config-sources.js';
-import { asText } from '../../terminal/value-text.js';
 
 const devKeysFile = join(defaultDataDirectory, keysFileName);
 

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
+import { textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { preferenceLists } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { textTable } from '../../terminal/text-table.js';
 
-/** `memdb ring`: the owners of each partition. */
+/** `memdb ring`: the replicas of each partition. */
 export function registerRing(program: Command, context: CliContext): void {
   const command = program
     .command('ring')

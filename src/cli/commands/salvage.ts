@@ -2,12 +2,12 @@ import type { Command } from 'commander';
 import { furtherParts, partOf } from '../../platform/disk/data-parts.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import { DiskError } from '../../ports/disk.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { shellWord, showBytes } from '../../terminal/text-table.js';
 import { type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
 import { missingText } from '../backup/salvaged-text.js';
 import { type CliContext, progressNotes } from '../context/cli-context.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../context/report.js';
-import { shellWord, showBytes } from '../../terminal/text-table.js';
 
 interface SalvageCommandOptions {
   readonly from: readonly string[];

@@ -1,15 +1,15 @@
 import { type Command, Option } from 'commander';
 import { type ConfigSources, type LoadedConfig, loadConfig } from '../../config/load-config.js';
 import { printConfig } from '../../config/print-config.js';
-import { containerMemory } from '../../platform/process/container-memory.js';
-import type { CliContext, RegisterCommand } from '../context/cli-context.js';
-import type { ExitCode } from '../../terminal/cli-error.js';
-import type { CliIo } from '../../terminal/cli-io.js';
-import { collect, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
-import type { JsonValue } from '../context/report.js';
 import { loadKeys } from '../../daemon/load-keys.js';
 import { loadNodeTls } from '../../daemon/node-tls.js';
 import type { RunServerOptions } from '../../daemon/run-server.js';
+import { containerMemory } from '../../platform/process/container-memory.js';
+import type { ExitCode } from '../../terminal/cli-error.js';
+import type { CliIo } from '../../terminal/cli-io.js';
+import { collect, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
+import type { CliContext, RegisterCommand } from '../context/cli-context.js';
+import type { JsonValue } from '../context/report.js';
 
 interface ServerOptions {
   readonly config?: string;

@@ -1,13 +1,18 @@
 import type { ClusterTopology } from '@memdb/client';
 import type { Command } from 'commander';
 import { clusterSettingNames, clusterSettingRefusal, clusterSettingText } from '../../config/cluster-settings.js';
-import { type AskedChange, addChangeOptions, type ChangeOptions, runChange } from '../changes/follow-change.js';
-import { withAdmin } from '../cluster/connection.js';
-import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { textTable } from '../../terminal/text-table.js';
+import { withAdmin } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
+import {
+  type AskedReconfiguration,
+  addReconfigurationOptions,
+  type ReconfigurationOptions,
+  runReconfiguration,
+} from '../reconfiguration/run-reconfiguration.js';
 
-interface SettingOptions extends ChangeOptions {
+interface SettingOptions extends ReconfigurationOptions {
   readonly unset?: boolean;
 }
 
@@ -19,19 +24,19 @@ export function registerSetting(program: Command, context: CliContext): void {
     .argument('[name]')
     .argument('[value]')
     .option('--unset', 'take it away: the configuration of each node counts again');
-  addChangeOptions(command).action(
+  addReconfigurationOptions(command).action(
     async (name: string | undefined, value: string | undefined, options: SettingOptions) => {
       if (name === undefined) return await showAll(context, options);
       const wanted = options.unset === true ? undefined : value;
       const refusal = clusterSettingRefusal(name, wanted);
       if (refusal !== undefined) throw new CliError('setting-refused', ExitCode.usage, refusal);
       if (value === undefined && options.unset !== true) await showOne(name, context, options);
-      else await runChange(context, options, () => changeOf(name, wanted && clusterSettingText(name, wanted)));
+      else await runReconfiguration(context, options, () => changeOf(name, wanted && clusterSettingText(name, wanted)));
     },
   );
 }
 
-function changeOf(name: string, value: string | undefined): AskedChange {
+function changeOf(name: string, value: string | undefined): AskedReconfiguration {
   const text =
     value === undefined
       ? `${name} is set no more: each node goes by its configuration, or the default`
@@ -45,7 +50,7 @@ function changeOf(name: string, value: string | undefined): AskedChange {
   };
 }
 
-async function showAll(context: CliContext, options: ChangeOptions): Promise<void> {
+async function showAll(context: CliContext, options: ReconfigurationOptions): Promise<void> {
   await withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
     const settings = clusterSettingNames().map(({ name, help }) => ({ name, value: settingOf(topology, name), help }));
@@ -58,7 +63,7 @@ async function showAll(context: CliContext, options: ChangeOptions): Promise<voi
   });
 }
 
-async function showOne(name: string, context: CliContext, options: ChangeOptions): Promise<void> {
+async function showOne(name: string, context: CliContext, options: ReconfigurationOptions): Promise<void> {
   await withAdmin(context, options, async (client) => {
     const value = settingOf(await client.admin.topology(), name);
     if (value === undefined) context.exitCode = ExitCode.notFound;

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { findCluster, URL_HELP } from '../cluster/connection.js';
-import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { describeFailure } from '../../terminal/failure.js';
+import { findCluster, URL_HELP } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
 import { Report } from '../context/report.js';
 import { SharedClients } from '../shell/shared-clients.js';
 import { splitWords } from '../shell/split-words.js';

@@ -1,11 +1,11 @@
 import { lifetimeFor } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
 import { parseDurationMs } from '../../config/units.js';
-import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { valueFields } from '../../terminal/value-text.js';
+import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
 
 /** `memdb get KEY`: prints the raw value. A newline is added only on a terminal and in the shell. */
 export function registerGet(program: Command, context: CliContext): void {

@@ -3,11 +3,11 @@ import { type ClusterHealth, clusterHealth, formatOf, type NodeHealth } from '@m
 import { FORMAT_SETTING } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
-import { changeName, waitingChanges } from '../changes/waiting-changes.js';
+import { roundBytes, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { askNodes, type Reports, totalTransfer } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { roundBytes, textTable } from '../../terminal/text-table.js';
+import { reconfigurationName, waitingChanges } from '../reconfiguration/queued-requests.js';
 
 const HEALTH = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } as const;
 /** A node that has just started has connected to all others within this time. */
@@ -61,7 +61,7 @@ function statusOf(topology: ClusterTopology, reports: Reports) {
     partitionsRefusingWrites: health.unwritable,
     limits: [...reports].flatMap(([node, report]) => (report?.limits ?? []).map((limit) => ({ node, ...limit }))),
     pending: pendingOf(topology, reports),
-    waiting: waitingChanges(reports).map(changeName),
+    waiting: waitingChanges(reports).map(reconfigurationName),
     departing: topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number),
     settings: Object.fromEntries(settings.map(({ name, value }) => [name, value])),
   };
@@ -78,7 +78,7 @@ function healthOf(topology: ClusterTopology, reports: Reports): ClusterHealth {
 function pendingOf({ pending }: ClusterTopology, reports: Reports) {
   if (pending === undefined) return null;
   const { partitions: copies, filled, bytesTaken } = totalTransfer(reports);
-  const changes = pending.changes.map(changeName);
+  const changes = pending.changes.map(reconfigurationName);
   return { begun: pending.begun, paused: pending.isPaused, changes, copies, filled, bytesTaken };
 }
 

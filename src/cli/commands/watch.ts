@@ -1,9 +1,9 @@
 import { jsonOfEvent, type MemDbError, type WatchEvent } from '@memdb/client';
 import type { Command } from 'commander';
-import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import type { CliContext } from '../context/cli-context.js';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { showValue } from '../../terminal/value-text.js';
+import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
 
 interface WatchOptions extends DataOptions {
   readonly prefix?: string;

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { watchForChange } from '../../platform/disk/file-watch.js';
-import { clusterFileName } from '../cluster/cluster-file.js';
-import type { CliContext } from '../context/cli-context.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { StopRequest } from '../../terminal/stop-request.js';
+import { clusterFileName } from '../cluster/cluster-file.js';
+import type { CliContext } from '../context/cli-context.js';
 import type { DevFiles } from './dev-files.js';
 import { DevNode, type ServingNode } from './dev-node.js';
 import type { DevNodePlan } from './dev-plan.js';

@@ -1,10 +1,10 @@
 import { formatAddress } from '../../config/address.js';
 import type { KeyRing } from '../../config/key-ring.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
-import type { ClusterFile } from '../cluster/cluster-file.js';
-import type { CliContext } from '../context/cli-context.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import { RestartPause } from '../../terminal/restart-pause.js';
+import type { ClusterFile } from '../cluster/cluster-file.js';
+import type { CliContext } from '../context/cli-context.js';
 import type { DevFiles } from './dev-files.js';
 import { DevManager } from './dev-manager.js';
 import { DevNode } from './dev-node.js';

@@ -5,6 +5,7 @@ import { namesIn, removeInside } from '../../platform/disk/file-calls.js';
 import { FileDisk } from '../../platform/disk/file-disk.js';
 import { DiskError } from '../../ports/disk.js';
 import type { Random } from '../../ports/random.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import {
   type ClusterFile,
   type ClusterFileNode,
@@ -13,7 +14,6 @@ import {
   keysFileName,
   parseClusterFile,
 } from '../cluster/cluster-file.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import {
   type DevManagerPlan,
   type DevNodePlan,

@@ -1,7 +1,7 @@
 import { formatAddress } from '../../config/address.js';
 import type { NodeReport } from '../../platform/process/parent-channel.js';
-import type { ClusterFileNode } from '../cluster/cluster-file.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { ClusterFileNode } from '../cluster/cluster-file.js';
 import type { DevNodePlan } from './dev-plan.js';
 import { DevProcess, type DevProcessOptions } from './dev-process.js';
 

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { type Address, formatAddress, parseAddress } from '../../config/address.js';
 import { formatSecret, type KeyRing, type KeyRole, type SharedKey } from '../../config/key-ring.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { ClusterFileNode } from '../cluster/cluster-file.js';
 import { redisUrl } from '../cluster/redis-url.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 const loopback = '127.0.0.1';
 /** A node's http port is this far above its data port. That also limits the number of nodes. */

@@ -1,6 +1,6 @@
-import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { shellWord } from '../../terminal/text-table.js';
+import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.js';
 import { type DevNodePlan, portMax, redisPortOf } from './dev-plan.js';
 
 /** How the user runs this program. Outside a folder that has MemDB installed, `npx memdb` fetches an unrelated package. */

@@ -31,7 +31,7 @@ export interface BulkWriterOptions {
 /** The size of a batch, and how many are in flight: about 8 MiB in all, unless a single value is larger. */
 const BATCH_ITEMS = 256;
 const BATCH_BYTES: number = 1024 * 1024;
-const BATCHES_UNDER_WAY = 8;
+const BATCHES_IN_FLIGHT = 8;
 /** Errors that concern one item, not the cluster. */
 const ITEM_ERRORS: ReadonlySet<string> = new Set(['bad-request', 'key-empty', 'key-too-large', 'value-too-large']);
 
@@ -44,7 +44,7 @@ export class BulkWriter {
   readonly #options: BulkWriterOptions;
   #batch: Item[] = [];
   #batchBytes = 0;
-  readonly #underWay: Set<Promise<void>> = new Set();
+  readonly #inFlight: Set<Promise<void>> = new Set();
   /** The latest batch in flight for each key. A later batch with the same key waits for it. */
   readonly #batchOfKey: Map<string, Promise<void>> = new Map();
   #failure: unknown;
@@ -74,14 +74,14 @@ export class BulkWriter {
     this.#batchBytes += key.length + value.length;
     if (this.#batch.length < BATCH_ITEMS && this.#batchBytes < BATCH_BYTES) return;
     this.#send();
-    while (this.#underWay.size >= BATCHES_UNDER_WAY) await Promise.race(this.#underWay);
+    while (this.#inFlight.size >= BATCHES_IN_FLIGHT) await Promise.race(this.#inFlight);
     if (this.#failure !== undefined) throw this.#failure;
   }
 
   /** Sends the last batch and waits for all writes. */
   async finish(): Promise<void> {
     this.#send();
-    await Promise.all(this.#underWay);
+    await Promise.all(this.#inFlight);
     if (this.#failure !== undefined) throw this.#failure;
   }
 
@@ -97,10 +97,10 @@ export class BulkWriter {
         this.#failure ??= error;
       })
       .finally(() => {
-        this.#underWay.delete(work);
+        this.#inFlight.delete(work);
         for (const { name } of batch) if (this.#batchOfKey.get(name) === work) this.#batchOfKey.delete(name);
       });
-    this.#underWay.add(work);
+    this.#inFlight.add(work);
     for (const { name } of batch) this.#batchOfKey.set(name, work);
   }
 

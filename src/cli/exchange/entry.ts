@@ -1,4 +1,4 @@
-import { bytesOfBase64, isWellFormed, parseDeadlineMs, parseDurationMs } from '@memdb/protocol';
+import { bytesOfBase64, isWellFormed, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 
 /** One key or counter to import or export. */
 export type Entry =
@@ -83,7 +83,7 @@ function expiryOf(fields: ReadonlyMap<string, string>, nowMs: number): number | 
   const text = fields.get(given[0] ?? '')?.trim() ?? '';
   if (text === '') return undefined;
   if (given[0] === 'expiresat') {
-    const deadlineMs = parseDeadlineMs(text);
+    const deadlineMs = parseExpiresAtMs(text);
     return typeof deadlineMs === 'string' ? `expiresAt "${text}" ${deadlineMs}` : deadlineMs;
   }
   const isInMs = given[0] === 'ttlms';

@@ -82,7 +82,8 @@ export class EpochVote {
   #keep(state: AcceptorState<Uint8Array>, done: () => void): void {
     if (compareBallots(state.promised, this.#state.promised) < 0) throw new Error('the promised ballot would decrease');
     const value = state.accepted?.value ?? new Uint8Array(0);
-    if (this.#store.room(recordBytes(META.length, HEADER_BYTES + value.length), RecordKind.tombstone) !== 'ok') return;
+    if (this.#store.admission(recordBytes(META.length, HEADER_BYTES + value.length), RecordKind.tombstone) !== 'ok')
+      return;
     this.#state = state;
     const body = new BodyWriter()
       .u32(this.#epoch)

@@ -73,7 +73,7 @@ interface Told {
 
 /**
  * Holds this node's current epoch, learns of newer ones, and takes part in deciding the next
- * (docs/design/owners.md#epochs). Frames carry only an epoch's number; its value is fetched from a node that logged it.
+ * (docs/design/membership.md#epochs). Frames carry only an epoch's number; its value is fetched from a node that logged it.
  *
  * Invariants: an epoch is in the log before it is used; epochs only rise, in the log too; no epoch has two values.
  */
@@ -197,7 +197,7 @@ export class Epochs {
     if (!isPrepared(topology, () => this.learn(encoded))) return;
     // If the log has no room, the epoch is fetched again when the next frame carries its number.
     const bytes = recordBytes(EPOCH_META.length, encoded.length) * 2;
-    if (store.room(bytes, RecordKind.tombstone) !== 'ok') return;
+    if (store.admission(bytes, RecordKind.tombstone) !== 'ok') return;
     onLogging(topology, store.lastLsn);
     store.putMeta(EPOCH_META, encoded);
     this.#logged = { epoch: topology.epoch, encoded };
@@ -233,7 +233,7 @@ export class Epochs {
         request.answer(encodeEpochPromise(vote, accepted)),
       );
     } else {
-      if (!this.#mayFollow(accept.value)) {
+      if (!this.#isValidNextEpoch(accept.value)) {
         throw new ProtocolError('bad-request', start, `the value proposed for epoch ${accept.epoch} is invalid`);
       }
       this.#vote.onAccept(this.#current, accept, accept.value, (vote) => request.answer(encodeEpochAcceptance(vote)));
@@ -273,14 +273,14 @@ export class Epochs {
   ): void {
     // A late answer is about an epoch that may be in force by now. It must not count as malformed below.
     if (!this.#proposer.isTrying(attempt)) return;
-    if (promise.accepted !== undefined && !this.#mayFollow(promise.accepted.value)) {
+    if (promise.accepted !== undefined && !this.#isValidNextEpoch(promise.accepted.value)) {
       throw new ProtocolError('bad-request', 0, 'the value accepted for the next epoch is invalid');
     }
     this.#proposer.onPromise(link.number, attempt, promise, promise.accepted);
   }
 
   /** Whether a value can be this cluster's next epoch. Both proposer and acceptor check it. */
-  #mayFollow(value: Uint8Array): boolean {
+  #isValidNextEpoch(value: Uint8Array): boolean {
     const { epoch, clusterId } = readEpoch(value);
     return epoch === this.#current.epoch + 1 && Buffer.from(clusterId).equals(this.#current.clusterId);
   }

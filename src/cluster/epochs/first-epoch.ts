@@ -1,15 +1,17 @@
 import type { WireNode, WireTopology } from '@memdb/protocol';
-import type { NodeRecord } from './founding-messages.js';
+import type { NodeRecord } from './bootstrap-messages.js';
 import { type Placing, placeNodes } from './place-nodes.js';
 
 /** Epoch 1: the founders in the order of the seeds, numbered from 1. */
 export function composeFirstEpoch(
   clusterId: Uint8Array,
-  founders: readonly NodeRecord[],
+  initialMembers: readonly NodeRecord[],
   placing: Placing,
   hashSeed: number,
 ): WireTopology {
-  const nodes = founders.map((founder, index): WireNode => ({ number: index + 1, standing: 'member', ...founder }));
+  const nodes = initialMembers.map(
+    (initialMember, index): WireNode => ({ number: index + 1, standing: 'member', ...initialMember }),
+  );
   return {
     epoch: 1,
     clusterId,

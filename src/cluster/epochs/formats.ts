@@ -3,7 +3,7 @@ import { FORMAT_SETTING, formatOfFeatures } from '@memdb/protocol/internal';
 import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import type { PeerLink } from '../links/peer-link.js';
 
-/** The rules for a cluster's format (docs/design/owners.md#formats). */
+/** The rules for a cluster's format (docs/design/membership.md#formats). */
 
 /**
  * The highest format that this node and the peers of all these links offer. A peer that is away counts as offering the

@@ -16,7 +16,7 @@ export interface PlacedBefore {
 }
 
 /**
- * Says which nodes own which partitions (docs/design/owners.md#servers). The ring places servers, and each server
+ * Says which nodes own which partitions (docs/design/membership.md#servers). The ring places servers, and each server
  * shares its copies out among its nodes.
  *
  * Invariants: no server holds two copies of a partition; which servers hold it does not depend on how many nodes they
@@ -35,7 +35,7 @@ export function placeNodes(
     ...(before === undefined ? {} : { previous: serversBefore(before, servers) }),
   });
   const { replicas } = placement;
-  const copies = servers.map((): Copy[] => []);
+  const copies = servers.map((): ReplicaSlot[] => []);
   for (const [at, server] of placement.owners.entries()) {
     const partition = Math.floor(at / replicas);
     const holders = before === undefined ? NOBODY : rowOf(before.topology.owners, before.topology.replicas, partition);
@@ -50,26 +50,26 @@ export function placeNodes(
 
 const NOBODY: Uint16Array = new Uint16Array(0);
 
-/** One entry of the table of owners. */
-interface Copy {
+/** One entry of the table of replicas. */
+interface ReplicaSlot {
   readonly at: number;
-  /** Position in the preference list. The first owner has more work than the others. */
+  /** Position in the preference list. The first replica has more work than the others. */
   readonly rank: number;
-  /** The current owners of the partition. */
+  /** The current replicas of the partition. */
   readonly holders: Uint16Array;
 }
 
 interface Share {
   readonly node: number;
-  readonly held: Copy[];
+  readonly held: ReplicaSlot[];
   /** How many copies the node should hold. */
   readonly quota: number;
 }
 
 /** Divides a server's copies evenly among its nodes, moving as few as possible. */
-function shareOut(copies: readonly Copy[], server: readonly WireNode[]): Share[] {
-  const kept = server.map(({ number }) => ({ node: number, held: [] as Copy[] }));
-  const free: Copy[] = [];
+function shareOut(copies: readonly ReplicaSlot[], server: readonly WireNode[]): Share[] {
+  const kept = server.map(({ number }) => ({ node: number, held: [] as ReplicaSlot[] }));
+  const free: ReplicaSlot[] = [];
   for (const copy of copies) (kept.find(({ node }) => copy.holders.includes(node))?.held ?? free).push(copy);
   const shares = kept
     .sort((a, b) => b.held.length - a.held.length)
@@ -85,19 +85,19 @@ function shareOut(copies: readonly Copy[], server: readonly WireNode[]): Share[]
   return shares;
 }
 
-function lastOfCommonestRank(copies: readonly Copy[]): number {
+function lastOfCommonestRank(copies: readonly ReplicaSlot[]): number {
   const counts = Array.from(countsByRank(copies), (count = 0) => count);
   const commonest = counts.indexOf(Math.max(...counts));
   return copies.findLastIndex(({ rank }) => rank === commonest);
 }
 
-function countsByRank(copies: readonly Copy[]): (number | undefined)[] {
+function countsByRank(copies: readonly ReplicaSlot[]): (number | undefined)[] {
   const counts: (number | undefined)[] = [];
   for (const { rank } of copies) counts[rank] = (counts[rank] ?? 0) + 1;
   return counts;
 }
 
-/** The current owner table by server instead of by node. A replaced server already has its successor's id. */
+/** The current replica table by server instead of by node. A replaced server already has its successor's id. */
 function serversBefore({ topology, replaced }: PlacedBefore, next: readonly WireNode[][]): NamedPlacement {
   const { nodes, partitions, replicas } = topology;
   const servers = serversOf(nodes);

@@ -1,42 +1,42 @@
 import { Consistency } from '@memdb/protocol';
 import type { ReplicaSet } from './replica-sets.js';
 
-/** How many of the current owners an operation waits for and, while a change is pending, how many of the next. */
+/** How many of the current replicas an operation waits for and, while a change is pending, how many of the next. */
 export interface Quorum {
-  readonly owners: number;
+  readonly replicas: number;
   readonly next: number;
 }
 
-/** The quorum of a consistency level. For `one`, any current owner is enough. */
+/** The quorum of a consistency level. For `one`, any current replica is enough. */
 export function quorumOf(set: ReplicaSet, level: number): Quorum {
   switch (level) {
     case Consistency.one:
       return ONE;
     case Consistency.all:
-      return { owners: bitCount(set.owners), next: bitCount(set.next) };
+      return { replicas: bitCount(set.currentMask), next: bitCount(set.next) };
     default:
-      return { owners: set.majority, next: set.nextMajority };
+      return { replicas: set.majority, next: set.nextMajority };
   }
 }
 
 /**
  * The quorum of a `quorumGet` that asks for `replies` answers: 0 means a majority, 255 all. A read that asks for at
- * least a majority also waits for a majority of the next owners, so its guarantee holds during a change.
+ * least a majority also waits for a majority of the next replicas, so its guarantee holds during a change.
  */
 export function quorumOfReplies(set: ReplicaSet, replies: number): Quorum {
   if (replies === 0) return quorumOf(set, Consistency.quorum);
   if (replies === REPLIES_ALL) return quorumOf(set, Consistency.all);
-  const owners = Math.min(replies, bitCount(set.owners));
-  return { owners, next: owners >= set.majority ? set.nextMajority : 0 };
+  const replicas = Math.min(replies, bitCount(set.currentMask));
+  return { replicas, next: replicas >= set.majority ? set.nextMajority : 0 };
 }
 
 /** Whether `members`, a bit mask of positions in the set, make up the quorum. Hot. */
 export function isEnough(set: ReplicaSet, members: number, quorum: Quorum): boolean {
-  return bitCount(members & set.owners) >= quorum.owners && bitCount(members & set.next) >= quorum.next;
+  return bitCount(members & set.currentMask) >= quorum.replicas && bitCount(members & set.next) >= quorum.next;
 }
 
 const REPLIES_ALL = 255;
-const ONE: Quorum = { owners: 1, next: 0 };
+const ONE: Quorum = { replicas: 1, next: 0 };
 
 /** How many bits are set. Sets of replicas are kept as bits. */
 export function bitCount(bits: number): number {

@@ -4,8 +4,8 @@ import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import { rowOf } from './epoch-roles.js';
 
 /**
- * A set of owners; many partitions share one. While a change is pending it holds both the current and the next owners,
- * and a quorum needs a majority of each (docs/design/owners.md#a-change-has-two-epochs).
+ * A set of replicas; many partitions share one. While a change is pending it holds both the current and the next replicas,
+ * and a quorum needs a majority of each (docs/design/membership.md#a-change-has-two-epochs).
  */
 export interface ReplicaSet {
   readonly index: number;
@@ -13,18 +13,18 @@ export interface ReplicaSet {
   readonly members: readonly number[];
   /** Position of this node in `members`, -1 when it owns no replica. */
   readonly selfIndex: number;
-  /** Whether this node may coordinate: it is a current owner, not just a next one. */
+  /** Whether this node may coordinate: it is a current replica, not just a next one. */
   readonly coordinates: boolean;
-  /** Bit masks of the current and the next owners' positions. `next` is 0 unless these owners are changing. */
-  readonly owners: number;
+  /** Bit masks of the current and the next replicas' positions. `next` is 0 unless these replicas are changing. */
+  readonly currentMask: number;
   readonly next: number;
-  /** floor(owners / 2) + 1, and likewise of the next owners; 0 when there are none. */
+  /** floor(replicas / 2) + 1, and likewise of the next replicas; 0 when there are none. */
   readonly majority: number;
   readonly nextMajority: number;
 }
 
 /**
- * The current epoch's owners as arrays by partition, so that requests need no search. A node has one instance, updated
+ * The current epoch's replicas as arrays by partition, so that requests need no search. A node has one instance, updated
  * in place with each epoch, so all its users see the epoch in force.
  */
 export class ReplicaSets {
@@ -32,10 +32,10 @@ export class ReplicaSets {
   /** The cluster's format in this epoch. */
   format: number = FORMAT_FIRST;
   partitions = 0;
-  replicas = 0;
+  replicationFactor = 0;
   sets: readonly ReplicaSet[] = [];
   #setOfPartition: Uint16Array = new Uint16Array(0);
-  #owners: Uint16Array = new Uint16Array(0);
+  #currentMask: Uint16Array = new Uint16Array(0);
   readonly #self: number;
 
   constructor(topology: WireTopology, self: number) {
@@ -49,8 +49,8 @@ export class ReplicaSets {
     this.epoch = topology.epoch;
     this.format = formatOf(topology);
     this.partitions = partitions;
-    this.replicas = replicas;
-    this.#owners = owners;
+    this.replicationFactor = replicas;
+    this.#currentMask = owners;
     this.#setOfPartition = new Uint16Array(partitions);
     const sets: ReplicaSet[] = [];
     const known = new Map<string, number>();
@@ -69,7 +69,7 @@ export class ReplicaSets {
     this.sets = sets;
   }
 
-  /** The owners of a key hash. Hot. */
+  /** The replicas of a key hash. Hot. */
   ofHash(hash: number): ReplicaSet {
     return this.sets[this.#setOfPartition[partitionOfHash(hash, this.partitions)]];
   }
@@ -78,18 +78,18 @@ export class ReplicaSets {
     return this.sets[this.#setOfPartition[partition]];
   }
 
-  /** The current owners of a key hash, in the order in which they are asked. */
+  /** The current replicas of a key hash, in the order in which they are asked. */
   preferenceOfHash(hash: number): Uint16Array {
     return this.preference(partitionOfHash(hash, this.partitions));
   }
 
   preference(partition: number): Uint16Array {
-    return rowOf(this.#owners, this.replicas, partition);
+    return rowOf(this.#currentMask, this.replicationFactor, partition);
   }
 }
 
 function replicaSet(index: number, now: readonly number[], then: readonly number[], self: number): ReplicaSet {
-  const isMoving = now.length !== then.length || now.some((owner, at) => owner !== then[at]);
+  const isMoving = now.length !== then.length || now.some((replica, at) => replica !== then[at]);
   const members = ascending(new Set([...now, ...then]));
   const bitsOf = (nodes: readonly number[]): number =>
     nodes.reduce((bits, node) => bits | (1 << members.indexOf(node)), 0);
@@ -98,7 +98,7 @@ function replicaSet(index: number, now: readonly number[], then: readonly number
     members,
     selfIndex: members.indexOf(self),
     coordinates: now.includes(self),
-    owners: bitsOf(now),
+    currentMask: bitsOf(now),
     next: isMoving ? bitsOf(then) : 0,
     majority: Math.floor(now.length / 2) + 1,
     nextMajority: isMoving ? Math.floor(then.length / 2) + 1 : 0,

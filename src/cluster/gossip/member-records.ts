@@ -15,7 +15,7 @@ const GROWTH_MIN = 64;
 
 /**
  * Saves gossip's member entries in the log. After a restart the node can then find the members without a live seed, and
- * still knows their restart counts and log ends (docs/design/owners.md#copied-directories).
+ * still knows their restart counts and log ends (docs/design/membership.md#copied-directories).
  */
 export class MemberRecords {
   readonly #store: Store;
@@ -52,7 +52,7 @@ export class MemberRecords {
   #put(uuid: string, members: readonly Member[]): boolean {
     const name = `${PREFIX}${uuid}`;
     const value = encodeMembers(members);
-    if (this.#store.room(recordBytes(name.length, value.length), RecordKind.tombstone) !== 'ok') return false;
+    if (this.#store.admission(recordBytes(name.length, value.length), RecordKind.tombstone) !== 'ok') return false;
     this.#store.putMeta(name, value);
     return true;
   }

@@ -55,7 +55,7 @@ export interface MembershipOptions {
 
 /**
  * Tracks which nodes are alive, and their addresses. It decides nothing about data
- * (docs/design/owners.md#membership-decides-nothing-about-data).
+ * (docs/design/membership.md#membership-decides-nothing-about-data).
  *
  * Gossip tells all nodes which members are alive. `MemberLinks` tells which of them this node itself can reach.
  */

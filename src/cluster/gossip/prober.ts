@@ -17,7 +17,7 @@ type Probe =
 
 /** A probe on behalf of another member. */
 interface RelayedProbe {
-  readonly asker: string;
+  readonly replyTo: string;
   readonly askerSequence: number;
   readonly target: string;
   readonly untilMs: number;
@@ -37,7 +37,7 @@ export interface ProberOptions {
   readonly relays: (count: number, target: string) => string[];
   readonly ping: (target: string, sequence: number) => void;
   readonly askRelay: (relay: string, sequence: number, target: string) => void;
-  readonly answerRelay: (asker: string, sequence: number, reached: boolean) => void;
+  readonly answerRelay: (replyTo: string, sequence: number, reached: boolean) => void;
   /** Neither the target nor any relay answered within the round. */
   readonly failed: (target: string) => void;
 }
@@ -76,7 +76,7 @@ export class Prober {
     const relayed = this.#relayed.get(sequence);
     if (relayed?.target !== from) return;
     this.#relayed.delete(sequence);
-    this.#options.answerRelay(relayed.asker, relayed.askerSequence, true);
+    this.#options.answerRelay(relayed.replyTo, relayed.askerSequence, true);
   }
 
   /** A relay says whether it reached the target. */
@@ -88,13 +88,13 @@ export class Prober {
   }
 
   /** Another member asks whether a target can be reached from here. */
-  probeFor(asker: string, askerSequence: number, target: string, nowMs: number): void {
+  probeFor(replyTo: string, askerSequence: number, target: string, nowMs: number): void {
     if (this.#relayed.size === RELAYED_MAX) {
-      this.#options.answerRelay(asker, askerSequence, false);
+      this.#options.answerRelay(replyTo, askerSequence, false);
       return;
     }
     const sequence = this.#options.nextSequence();
-    this.#relayed.set(sequence, { asker, askerSequence, target, untilMs: nowMs + RELAY_MS });
+    this.#relayed.set(sequence, { replyTo, askerSequence, target, untilMs: nowMs + RELAY_MS });
     this.#options.ping(target, sequence);
   }
 
@@ -125,10 +125,10 @@ export class Prober {
   }
 
   #giveUpRelayed(nowMs: number): void {
-    for (const [sequence, { asker, askerSequence, untilMs }] of this.#relayed) {
+    for (const [sequence, { replyTo, askerSequence, untilMs }] of this.#relayed) {
       if (nowMs < untilMs) continue;
       this.#relayed.delete(sequence);
-      this.#options.answerRelay(asker, askerSequence, false);
+      this.#options.answerRelay(replyTo, askerSequence, false);
     }
   }
 }

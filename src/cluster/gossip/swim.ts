@@ -213,8 +213,8 @@ export class Swim {
         this.counts.relaysAsked++;
         this.#send(relay, { kind: 'relay', sequence, target, members: this.#news(this.#others.get(target), true) });
       },
-      answerRelay: (asker, sequence, reached) =>
-        this.#send(asker, { kind: 'relayed', sequence, reached, members: this.#news() }),
+      answerRelay: (replyTo, sequence, reached) =>
+        this.#send(replyTo, { kind: 'relayed', sequence, reached, members: this.#news() }),
       failed: (target) => this.#accuse(target),
     });
   }

@@ -32,7 +32,7 @@ export interface AdmissionClientOptions {
 
 /**
  * Before a starting node answers requests, a majority of the voters must confirm that its data directory is not a copy
- * or an older state, which would have lost later promises (docs/design/owners.md#copied-directories). Members that it
+ * or an older state, which would have lost later promises (docs/design/membership.md#copied-directories). Members that it
  * meets afterwards are asked too, and a refusal by any of them ends the process.
  *
  * Invariant: once admitted, always admitted, until the process ends.

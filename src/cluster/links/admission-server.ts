@@ -44,7 +44,7 @@ interface Waiting {
 }
 
 /**
- * Answers the introductions of starting nodes (docs/design/owners.md#copied-directories). A start is welcome if it is
+ * Answers the introductions of starting nodes (docs/design/membership.md#copied-directories). A start is welcome if it is
  * the node's latest, its log has lost nothing, the previous process is gone, and no live node has its address.
  */
 export class AdmissionServer {

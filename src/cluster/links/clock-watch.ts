@@ -1,5 +1,5 @@
 import { FRAME_HEADER_BYTES, frameCorrelation, serverOf } from '@memdb/protocol';
-import type { MajorityClock, ToldClock } from './majority-clock.js';
+import type { MajorityClock, ReportedClock } from './majority-clock.js';
 import type { PeerLink, PeerLinkContext } from './peer-link.js';
 import { TICK_MS } from './timing.js';
 
@@ -55,7 +55,7 @@ export class ClockWatch {
   hear(): void {
     const { self, clock, context, links, reachable } = this.#options;
     // The nodes of a server read one clock, which counts once.
-    const clocks = new Map<string, ToldClock>();
+    const clocks = new Map<string, ReportedClock>();
     for (const link of links) {
       if (link?.isUp !== true || link.clock === undefined || link.peer === undefined) continue;
       const server = serverOf(link.peer.identity);

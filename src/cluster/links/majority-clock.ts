@@ -1,7 +1,7 @@
 import type { Clock } from '../../ports/clock.js';
 
 /** The last reading of a member's clock. */
-export interface ToldClock {
+export interface ReportedClock {
   /** Unix milliseconds; 0 from a release that does not tell its clock. */
   readonly wallMs: number;
   /** The member read its clock between these two times of this node's monotonic clock. */
@@ -65,12 +65,12 @@ export class MajorityClock {
   }
 
   /** Recomputes the bounds from the readings of the connected members. `nowMs` is monotonic. */
-  hear(clocks: readonly ToldClock[], nowMs: number): void {
+  hear(clocks: readonly ReportedClock[], nowMs: number): void {
     const told = clocks.filter(({ wallMs }) => wallMs !== 0);
     const majority = Math.floor((told.length + 1) / 2) + 1;
-    const roundTripMs = ({ askedMs, heardMs }: ToldClock): number => Math.min(heardMs - askedMs, ROUND_TRIP_MS_MAX);
+    const roundTripMs = ({ askedMs, heardMs }: ReportedClock): number => Math.min(heardMs - askedMs, ROUND_TRIP_MS_MAX);
     // A recent reading is not extrapolated to now, because the local monotonic clock may jump.
-    const shownMs = ({ wallMs, heardMs, isRecent }: ToldClock): number => wallMs + (isRecent ? 0 : nowMs - heardMs);
+    const shownMs = ({ wallMs, heardMs, isRecent }: ReportedClock): number => wallMs + (isRecent ? 0 : nowMs - heardMs);
     const earliest = told.map(shownMs).sort((a, b) => b - a);
     const latest = told.map((clock) => shownMs(clock) + roundTripMs(clock)).sort((a, b) => b - a);
     this.#over = {

@@ -40,7 +40,7 @@ export interface Profile {
   readonly health: number;
   /**
    * LSN up to which its log is synced. If the node restarts with a shorter log, its directory is a copy and has lost
-   * acknowledged records (docs/design/owners.md#copied-directories).
+   * acknowledged records (docs/design/membership.md#copied-directories).
    */
   readonly logEnd: number;
 }

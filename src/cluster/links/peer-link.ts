@@ -22,7 +22,7 @@ import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Address, Connection, ConnectionHandler, Transport } from '../../ports/transport.js';
 import type { Turn } from '../../ports/turn.js';
-import type { ToldClock } from './majority-clock.js';
+import type { ReportedClock } from './majority-clock.js';
 
 export type LinkState =
   | { readonly kind: 'waiting'; readonly timer: Timer }
@@ -77,7 +77,7 @@ export class PeerLink implements ConnectionHandler {
   /** Number of the last ping that was answered; 0 for none. */
   answered = 0;
   /** The last reading of the peer's clock; kept while the link is down. */
-  clock: ToldClock | undefined;
+  clock: ReportedClock | undefined;
   #questions = 0;
   /** The outstanding ping whose answer will be the next clock reading. */
   #clockAsked: { readonly question: number; readonly atMs: number } | undefined;
@@ -88,7 +88,7 @@ export class PeerLink implements ConnectionHandler {
   /**
    * The restart count of the member at the other end while the link is usable for data, and otherwise 0. While it is
    * not 0, all replies on this link come from that start, and the member's earlier starts are fenced for good: none of
-   * their frames is handled any more, on any connection (docs/design/owners.md#fencing-earlier-starts).
+   * their frames is handled any more, on any connection (docs/design/membership.md#fencing-earlier-starts).
    */
   generation = 0;
   /** How this node introduced itself in the last handshake. */

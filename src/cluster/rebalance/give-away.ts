@@ -4,7 +4,7 @@ import { RecordKind, recordBytes } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { rowOf } from '../epochs/epoch-roles.js';
 import { Handover, type HandoverOptions } from './handover.js';
-import { formerPartitions, isOwnerOf, leftoversBefore } from './transfer-plan.js';
+import { formerPartitions, isReplicaOf, leftoversBefore } from './transfer-plan.js';
 
 export interface GivingAwayOptions extends HandoverOptions {
   readonly self: number;
@@ -15,10 +15,10 @@ export interface GivingAwayOptions extends HandoverOptions {
 const DROP_BYTES: number = recordBytes(32, 8);
 
 /**
- * Disposes of partitions that this node holds but does not own (docs/design/owners.md#former-owners). A partition that
+ * Disposes of partitions that this node holds but does not own (docs/design/membership.md#former-owners). A partition that
  * it used to own is handed over and then dropped. One that it fetched for an aborted change is dropped at once.
  *
- * Invariant: a current or next owner never drops the partition.
+ * Invariant: a current or next replica never drops the partition.
  */
 export class GivingAway {
   readonly #options: GivingAwayOptions;
@@ -65,7 +65,7 @@ export class GivingAway {
   }
 
   /**
-   * Whether the node may enter `next`. It may not while it has stale data that it would then serve as an owner. In that
+   * Whether the node may enter `next`. It may not while it has stale data that it would then serve as a replica. In that
    * case the data is being dropped, and `onClean` is called when it is gone.
    */
   isPrepared(next: WireTopology, filling: number, onClean: () => void): boolean {
@@ -93,7 +93,7 @@ export class GivingAway {
 
   /** Whether `next` gives this node a partition that is still being erased from the index. */
   #comesBack(next: WireTopology): boolean {
-    return [...this.#dropping].some((partition) => isOwnerOf(next, this.#options.self, partition));
+    return [...this.#dropping].some((partition) => isReplicaOf(next, this.#options.self, partition));
   }
 
   /** Starts to drop the leftovers of aborted changes. True if there are none. */
@@ -105,16 +105,18 @@ export class GivingAway {
   }
 
   #isClean(partition: number): boolean {
-    const { audit } = this.#options.store;
-    const { counter, cutoffMs } = audit.floorOf(partition);
-    return audit.keysOf(partition) === 0 && counter === 0 && cutoffMs === 0 && !this.#dropping.has(partition);
+    const { partitionVersions } = this.#options.store;
+    const { counter, cutoffMs } = partitionVersions.watermarkOf(partition);
+    return (
+      partitionVersions.keysOf(partition) === 0 && counter === 0 && cutoffMs === 0 && !this.#dropping.has(partition)
+    );
   }
 
   /** False when the log has no room for the drop record. */
   #drop(partition: number): boolean {
     const { store } = this.#options;
     if (this.#dropping.has(partition)) return true;
-    if (store.room(DROP_BYTES, RecordKind.tombstone) !== 'ok') return false;
+    if (store.admission(DROP_BYTES, RecordKind.tombstone) !== 'ok') return false;
     this.#dropping.add(partition);
     this.#dropped.value++;
     store.drop(partition, () => {

@@ -21,7 +21,7 @@ import {
   recordNode,
 } from '../../model/record.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
-import { AUDIT_TABLE_WORDS } from '../../storage/index/partition-digests.js';
+import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
 import type { Segment } from '../../storage/log/segment.js';
 import type { Store } from '../../storage/store.js';
 import type { PeerAnswer, PeerAsks } from './peer-asks.js';
@@ -35,7 +35,7 @@ export interface HandoverOptions {
   readonly isPending: (partition: number) => boolean;
 }
 
-/** The next step with the current owner. */
+/** The next step with the current replica. */
 type Step =
   | { readonly kind: 'stream' }
   | { readonly kind: 'compare' }
@@ -43,38 +43,38 @@ type Step =
   | { readonly kind: 'send'; readonly lacking: readonly AuditVersion[]; readonly buckets: readonly number[] };
 
 /**
- * Hands a partition that this node used to own to each of its owners in turn. First the owner must acknowledge the
+ * Hands a partition that this node used to own to each of its replicas in turn. First the replica must acknowledge the
  * stream of all writes that this node coordinated. Then the two compare digests, because this node may also hold writes
- * from a node that is gone, or from before the owner's time. For each bucket that differs the owner lists its versions
+ * from a node that is gone, or from before the replica's time. For each bucket that differs the replica lists its versions
  * and is sent the missing ones.
  *
- * Invariant: `isDone` means that every owner durably holds all of this node's versions in the partition, or newer ones.
+ * Invariant: `isDone` means that every replica durably holds all of this node's versions in the partition, or newer ones.
  */
 export class Handover {
   readonly partition: number;
   readonly #options: HandoverOptions;
-  /** Owners that may lack something. */
-  readonly #owners: number[];
+  /** Replicas that may lack something. */
+  readonly #replicas: number[];
   #step: Step = { kind: 'stream' };
   /** The log's end at the time when this node had no more pending writes to the partition; 0 until then. */
   #mark = 0;
-  #underway = 0;
+  #inFlight = 0;
   #failed = false;
   /** No request is sent before this time. */
   #dueMs = 0;
 
-  constructor(partition: number, owners: readonly number[], options: HandoverOptions) {
+  constructor(partition: number, replicas: readonly number[], options: HandoverOptions) {
     this.partition = partition;
-    this.#owners = [...owners];
+    this.#replicas = [...replicas];
     this.#options = options;
   }
 
   get isDone(): boolean {
-    return this.#owners.length === 0;
+    return this.#replicas.length === 0;
   }
 
   get isAsking(): boolean {
-    return this.#underway > 0;
+    return this.#inFlight > 0;
   }
 
   /** Takes steps until it has to wait for an answer or for `#dueMs`. */
@@ -84,20 +84,20 @@ export class Handover {
       if (isPending(this.partition)) return;
       this.#mark = store.lastLsn;
     }
-    while (!this.isDone && !this.isAsking && nowMs >= this.#dueMs) this.#advance(this.#owners[0], nowMs);
+    while (!this.isDone && !this.isAsking && nowMs >= this.#dueMs) this.#advance(this.#replicas[0], nowMs);
   }
 
-  #advance(owner: number, nowMs: number): void {
+  #advance(replica: number, nowMs: number): void {
     const { store, cursorOf } = this.#options;
     const { partition } = this;
-    const floor = store.audit.floorOf(partition);
+    const watermark = store.partitionVersions.watermarkOf(partition);
     switch (this.#step.kind) {
       case 'stream':
-        if (cursorOf(owner) >= this.#mark) this.#step = { kind: 'compare' };
+        if (cursorOf(replica) >= this.#mark) this.#step = { kind: 'compare' };
         else this.#failed = true;
         break;
       case 'compare':
-        this.#ask(owner, Opcode.auditTable, encodeAuditTableRequest(partition, floor), nowMs, (answer) =>
+        this.#ask(replica, Opcode.auditTable, encodeAuditTableRequest(partition, watermark), nowMs, (answer) =>
           this.#onTable(answer),
         );
         break;
@@ -105,45 +105,45 @@ export class Handover {
         const [bucket, ...buckets] = this.#step.buckets;
         if (bucket === undefined) this.#onHeld();
         else {
-          this.#ask(owner, Opcode.auditList, encodeAuditListRequest(partition, floor, bucket), nowMs, (answer) =>
+          this.#ask(replica, Opcode.auditList, encodeAuditListRequest(partition, watermark, bucket), nowMs, (answer) =>
             this.#onList(answer, bucket, buckets),
           );
         }
         break;
       }
       case 'send':
-        this.#send(owner, this.#step.lacking, this.#step.buckets, nowMs);
+        this.#send(replica, this.#step.lacking, this.#step.buckets, nowMs);
     }
     this.#settle(nowMs);
   }
 
   #settle(nowMs: number): void {
-    if (this.#failed && this.#underway === 0) this.#rotate(nowMs);
+    if (this.#failed && this.#inFlight === 0) this.#rotate(nowMs);
   }
 
-  #ask(owner: number, opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
-    const asked = this.#options.asks.ask(owner, opcode, body, nowMs, (answer) => {
-      this.#underway--;
+  #ask(replica: number, opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
+    const asked = this.#options.asks.ask(replica, opcode, body, nowMs, (answer) => {
+      this.#inFlight--;
       if (answer === undefined) this.#failed = true;
       else done(answer);
       this.#settle(nowMs);
     });
-    if (asked) this.#underway++;
+    if (asked) this.#inFlight++;
     else this.#failed = true;
   }
 
-  /** After a failure, moves the current owner to the end of the list and pauses. */
+  /** After a failure, moves the current replica to the end of the list and pauses. */
   #rotate(nowMs: number): void {
-    const owner = this.#owners.shift();
-    if (owner !== undefined) this.#owners.push(owner);
+    const replica = this.#replicas.shift();
+    if (replica !== undefined) this.#replicas.push(replica);
     this.#step = { kind: 'stream' };
     this.#failed = false;
     this.#dueMs = nowMs + TRANSFER_WAIT_MS;
   }
 
   #onTable({ view, start, end }: PeerAnswer): void {
-    const theirs = decodeAuditTable(view, start, end, AUDIT_TABLE_WORDS);
-    const own = this.#options.store.audit.tableOf(this.partition, theirs.floor);
+    const theirs = decodeAuditTable(view, start, end, ANTI_ENTROPY_TABLE_WORDS);
+    const own = this.#options.store.partitionVersions.tableOf(this.partition, theirs.floor);
     const buckets: number[] = [];
     for (let at = 0; at < own.length; at += 2) {
       if (own[at] !== theirs.table[at] || own[at + 1] !== theirs.table[at + 1]) buckets.push(at / 2);
@@ -152,25 +152,29 @@ export class Handover {
   }
 
   #onList({ view, start, end }: PeerAnswer, bucket: number, buckets: readonly number[]): void {
-    const { audit } = this.#options.store;
+    const { partitionVersions } = this.#options.store;
     const theirs = decodeAuditList(view, start, end);
-    const own = audit.list(this.partition, bucket, Number.POSITIVE_INFINITY, theirs.floor);
+    const own = partitionVersions.list(this.partition, bucket, Number.POSITIVE_INFINITY, theirs.floor);
     const lacking = missingVersions(theirs.versions, own, theirs.floor);
     this.#step = lacking.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking, buckets };
   }
 
-  /** Sends the first batch of missing versions. The owner answers each once it, or a newer one, is durable there. */
-  #send(owner: number, lacking: readonly AuditVersion[], buckets: readonly number[], nowMs: number): void {
+  /** Sends the first batch of missing versions. The replica answers each once it, or a newer one, is durable there. */
+  #send(replica: number, lacking: readonly AuditVersion[], buckets: readonly number[], nowMs: number): void {
     const rest = lacking.slice(HANDOVER_REPAIRS_MAX);
     this.#step = rest.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking: rest, buckets };
-    this.#options.store.audit.find(this.partition, lacking.slice(0, HANDOVER_REPAIRS_MAX), (segment, offset) => {
-      this.#ask(owner, Opcode.repair, repairOf(segment, offset), nowMs, () => {});
-      return true;
-    });
+    this.#options.store.partitionVersions.find(
+      this.partition,
+      lacking.slice(0, HANDOVER_REPAIRS_MAX),
+      (segment, offset) => {
+        this.#ask(replica, Opcode.repair, repairOf(segment, offset), nowMs, () => {});
+        return true;
+      },
+    );
   }
 
   #onHeld(): void {
-    this.#owners.shift();
+    this.#replicas.shift();
     this.#step = { kind: 'stream' };
   }
 }

@@ -12,10 +12,15 @@ import {
   type TransferVersion,
   type WireFloor,
 } from '@memdb/protocol';
-import { AUDIT_FETCH_MAX, TRANSFER_LOOKS_MAX, TRANSFER_PAGE_BYTES, TRANSFER_WAIT_MS } from '../../model/limits.js';
-import { NO_FLOOR } from '../../storage/index/floors.js';
+import {
+  ANTI_ENTROPY_FETCH_MAX,
+  TRANSFER_LOOKS_MAX,
+  TRANSFER_PAGE_BYTES,
+  TRANSFER_WAIT_MS,
+} from '../../model/limits.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
-import { AUDIT_TABLE_WORDS, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
+import { ANTI_ENTROPY_TABLE_WORDS, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
+import { NO_WATERMARK } from '../../storage/index/watermarks.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
 import type { Store } from '../../storage/store.js';
 import type { PeerAnswer, PeerAsks } from './peer-asks.js';
@@ -40,13 +45,13 @@ type Step =
   | { readonly kind: 'promises'; readonly place: TransferPlace };
 
 /**
- * Copies one partition from its current owners, one after the other, until it holds the data of enough of them
- * (docs/design/owners.md#moving-partitions). An empty partition is first copied in pages, from any source. Then digests
+ * Copies one partition from its current replicas, one after the other, until it holds the data of enough of them
+ * (docs/design/membership.md#moving-partitions). An empty partition is first copied in pages, from any source. Then digests
  * are compared, and the source lists its versions in the buckets that differ. Once this node has each listed version or a
  * newer one, it takes over the source's promises, and the source is verified. Concurrent writes cannot keep this from
- * ending, because they also go to the next owners.
+ * ending, because they also go to the next replicas.
  *
- * Invariant: for each owner in `verified`, this node has all that the owner held and had promised when it entered the
+ * Invariant: for each replica in `verified`, this node has all that the replica held and had promised when it entered the
  * pending epoch.
  */
 export class PartitionFill {
@@ -61,7 +66,7 @@ export class PartitionFill {
   #source = 0;
   #step: Step = { kind: 'compare' };
   /** The purge watermark that the source sent with its digests. */
-  #sourceFloor: WireFloor = NO_FLOOR;
+  #sourceWatermark: WireFloor = NO_WATERMARK;
   #isAsking = false;
   #looks = 0;
   /** The partition's `droppedLsn` at the first request of this epoch. */
@@ -74,9 +79,9 @@ export class PartitionFill {
     if (isEmpty) this.#bulk = firstPlace(plan);
   }
 
-  /** Whether this node holds the data of enough owners. If it is a current owner, it counts itself. */
+  /** Whether this node holds the data of enough replicas. If it is a current replica, it counts itself. */
   get isTaken(): boolean {
-    const own = this.plan.isOwner ? 1 : 0;
+    const own = this.plan.isReplica ? 1 : 0;
     return this.verified.size + own >= this.plan.needed;
   }
 
@@ -105,7 +110,7 @@ export class PartitionFill {
   #choose(nowMs: number, reachable: (member: number) => boolean): number {
     const { sources, partition } = this.plan;
     for (let turn = 0; turn < sources.length; turn++) {
-      // Different partitions begin with different owners.
+      // Different partitions begin with different replicas.
       const source = sources[(partition + turn) % sources.length];
       const failedMs = this.#failedMs.get(source) ?? Number.NEGATIVE_INFINITY;
       if (!this.verified.has(source) && reachable(source) && nowMs - failedMs >= TRANSFER_WAIT_MS) return source;
@@ -116,10 +121,10 @@ export class PartitionFill {
   #ask(step: Step, nowMs: number): void {
     const { store } = this.#options;
     const { partition } = this.plan;
-    const floor = store.audit.floorOf(partition);
+    const watermark = store.partitionVersions.watermarkOf(partition);
     switch (step.kind) {
       case 'compare':
-        this.#send(Opcode.auditTable, encodeAuditTableRequest(partition, floor), nowMs, (answer) =>
+        this.#send(Opcode.auditTable, encodeAuditTableRequest(partition, watermark), nowMs, (answer) =>
           this.#onTable(answer, nowMs),
         );
         return;
@@ -133,7 +138,7 @@ export class PartitionFill {
         return;
       case 'list': {
         const { low, high, position } = step;
-        const request = { partition, floor, position, bucketsLow: low, bucketsHigh: high };
+        const request = { partition, floor: watermark, position, bucketsLow: low, bucketsHigh: high };
         this.#send(Opcode.transferList, encodeTransferListRequest(request), nowMs, (answer) =>
           this.#onList(answer, low, high),
         );
@@ -190,16 +195,16 @@ export class PartitionFill {
   }
 
   #onTable({ view, start, end }: PeerAnswer, nowMs: number): void {
-    const { audit } = this.#options.store;
+    const { partitionVersions } = this.#options.store;
     const { partition } = this.plan;
-    const theirs = decodeAuditTable(view, start, end, AUDIT_TABLE_WORDS);
-    this.#sourceFloor = theirs.floor;
+    const theirs = decodeAuditTable(view, start, end, ANTI_ENTROPY_TABLE_WORDS);
+    this.#sourceWatermark = theirs.floor;
     // First, or a state that this source has purged, and another has sent, would keep a later plain version out.
-    if (!audit.adoptSerialFloor(partition, theirs.floor)) {
+    if (!partitionVersions.adoptSerialWatermark(partition, theirs.floor)) {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;
       return;
     }
-    const buckets = differingBuckets([audit.tableOf(partition, theirs.floor), theirs.table]);
+    const buckets = differingBuckets([partitionVersions.tableOf(partition, theirs.floor), theirs.table]);
     if (hasNoBucket(buckets)) this.#goOn(undefined);
     else if (this.#bulk !== undefined) this.#step = { kind: 'page' };
     else this.#step = { kind: 'list', ...buckets, position: 0 };
@@ -247,10 +252,10 @@ export class PartitionFill {
     else this.#step = { kind: 'promises', place: next };
   }
 
-  /** Marks the source as verified. A new owner first adopts the source's purge watermark. */
+  /** Marks the source as verified. A new replica first adopts the source's purge watermark. */
   #onHeld(nowMs: number): void {
-    const { isOwner, partition } = this.plan;
-    if (isOwner || this.#options.store.audit.adoptFloor(partition, this.#sourceFloor)) {
+    const { isReplica, partition } = this.plan;
+    if (isReplica || this.#options.store.partitionVersions.adoptWatermark(partition, this.#sourceWatermark)) {
       this.verified.add(this.#source);
       this.#source = 0;
     } else this.dueMs = nowMs + TRANSFER_WAIT_MS;
@@ -269,10 +274,10 @@ export class PartitionFill {
 
   /** Which of these versions are neither held here nor superseded. */
   #lackingOf(versions: readonly TransferVersion[]): TransferVersion[] {
-    const { audit } = this.#options.store;
+    const { partitionVersions } = this.#options.store;
     const { partition } = this.plan;
-    const own = audit.likeThose(partition, versions);
-    return missingVersions(own, versions, audit.floorOf(partition));
+    const own = partitionVersions.likeThose(partition, versions);
+    return missingVersions(own, versions, partitionVersions.watermarkOf(partition));
   }
 }
 
@@ -284,7 +289,7 @@ function firstPlace({ partition }: FillPlan): TransferPlace {
 function firstOf(lacking: readonly TransferVersion[]): readonly TransferVersion[] {
   let bytes = 0;
   let count = 0;
-  while (count < lacking.length && count < AUDIT_FETCH_MAX && bytes < TRANSFER_PAGE_BYTES)
+  while (count < lacking.length && count < ANTI_ENTROPY_FETCH_MAX && bytes < TRANSFER_PAGE_BYTES)
     bytes += lacking[count++].bytes;
   return lacking.slice(0, count);
 }

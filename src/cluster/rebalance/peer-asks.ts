@@ -7,7 +7,7 @@ import {
   frameOpcode,
   Opcode,
 } from '@memdb/protocol';
-import { AUDIT_ANSWER_MS } from '../../model/limits.js';
+import { ANTI_ENTROPY_ANSWER_MS } from '../../model/limits.js';
 import type { PeerLink } from '../links/peer-link.js';
 
 /** The body of an answer: `bytes[start, end)`. Valid within the call. */
@@ -34,7 +34,7 @@ export const REPAIR_SLOT = 0xffff;
  * Open requests to peers about moving partitions. Each gets an answer or a failure exactly once, unless the epoch
  * changes first. Then all requests are dropped without a callback, and the callers ask again.
  *
- * Invariant: an answer counts only if it was given in the epoch of its request (docs/design/owners.md#epochs).
+ * Invariant: an answer counts only if it was given in the epoch of its request (docs/design/membership.md#epochs).
  */
 export class PeerAsks {
   readonly #links: readonly (PeerLink | undefined)[];
@@ -60,7 +60,7 @@ export class PeerAsks {
     const correlation =
       opcode === Opcode.repair ? ((this.#repairs++ << 16) | REPAIR_SLOT) >>> 0 : link.nextCorrelation();
     link.send(opcode, body, correlation);
-    this.#asks.set(nameOf(member, opcode, correlation), { member, done, dueMs: nowMs + AUDIT_ANSWER_MS });
+    this.#asks.set(nameOf(member, opcode, correlation), { member, done, dueMs: nowMs + ANTI_ENTROPY_ANSWER_MS });
     return true;
   }
 

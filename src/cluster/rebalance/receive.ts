@@ -31,10 +31,10 @@ export interface ReceivingOptions {
 
 /**
  * The receiving side of a change. Fills the partitions that this node gains, and verifies those that it keeps while
- * their other owners change. It works on several partitions at once, with one source each, at a limited rate.
+ * their other replicas change. It works on several partitions at once, with one source each, at a limited rate.
  *
- * Invariants: a partition counts as full only when it has the data of enough owners (`FillPlan`), that data is synced,
- * and so is a lease of the Lamport clock above every stamp that those owners had seen. They may have purged deletions
+ * Invariants: a partition counts as full only when it has the data of enough replicas (`FillPlan`), that data is synced,
+ * and so is a lease of the Lamport clock above every stamp that those replicas had seen. They may have purged deletions
  * up to there, so this node must never stamp a write below it. "Full" holds for one change only.
  */
 export class Receiving {
@@ -116,7 +116,7 @@ export class Receiving {
 
   #begin(topology: WireTopology): void {
     const { self, store, asks } = this.#options;
-    const { audit } = store;
+    const { partitionVersions } = store;
     this.#begun = topology.pending?.begun ?? 0;
     if (this.#begun !== 0) this.#bytesBefore = this.#bytes.value;
     const options = {
@@ -126,7 +126,7 @@ export class Receiving {
     };
     this.#fills = new Map(
       fillPlans(topology, self).map((plan) => {
-        return [plan.partition, new PartitionFill(plan, audit.keysOf(plan.partition) === 0, options)];
+        return [plan.partition, new PartitionFill(plan, partitionVersions.keysOf(plan.partition) === 0, options)];
       }),
     );
     this.#full = new Set(this.#ledger.read(this.#begun).filter((partition) => this.#fills.has(partition)));
@@ -134,12 +134,12 @@ export class Receiving {
     this.#waiting = [...this.#fills.values()].filter(({ plan }) => !this.#full.has(plan.partition));
   }
 
-  /** A node that never owned a partition has no purge watermark for it (docs/design/copies.md#purging-deletions). */
-  #assertKnowsNothing({ partition, isOwner }: FillPlan): void {
+  /** A node that never owned a partition has no purge watermark for it (docs/design/replication.md#purging-deletions). */
+  #assertKnowsNothing({ partition, isReplica }: FillPlan): void {
     const { store, self } = this.#options;
     const isFormer = this.#topology.former.some((entry) => entry.partition === partition && entry.node === self);
-    const { counter } = store.audit.floorOf(partition);
-    assert(isOwner || isFormer || counter === 0, `partition ${partition} has a floor before it is filled`);
+    const { counter } = store.partitionVersions.watermarkOf(partition);
+    assert(isReplica || isFormer || counter === 0, `partition ${partition} has a floor before it is filled`);
   }
 
   #advance(fill: PartitionFill, nowMs: number): void {
@@ -147,7 +147,7 @@ export class Receiving {
     if (fill.isTaken || fill.isAsking || fill.dueMs > nowMs) return;
     if (!this.budget.allows(nowMs)) return;
     // Like repairs, transfers may exceed the memory limit, because they only restore acknowledged writes.
-    if (store.room(recordBytes(0, 0), RecordKind.tombstone) !== 'ok') return;
+    if (store.admission(recordBytes(0, 0), RecordKind.tombstone) !== 'ok') return;
     if (fill.advance(nowMs, reachable)) return;
     // No source can be asked, so another partition gets the turn.
     this.#active.delete(fill);
@@ -164,7 +164,7 @@ export class Receiving {
       return;
     }
     const { partitions } = this.#topology;
-    if (store.room(recordBytes(32, partitions), RecordKind.tombstone) !== 'ok') return;
+    if (store.admission(recordBytes(32, partitions), RecordKind.tombstone) !== 'ok') return;
     const begun = this.#begun;
     const filled = taken.map(({ plan }) => plan.partition);
     this.#isWriting = true;

@@ -1,22 +1,22 @@
 import type { WireTopology } from '@memdb/protocol';
 import { isSameSet, nodeOf, rowOf } from '../epochs/epoch-roles.js';
 
-/** A partition whose owners are changing, as one of the next owners sees it. */
+/** A partition whose replicas are changing, as one of the next replicas sees it. */
 export interface FillPlan {
   readonly partition: number;
-  /** The current owners, except this node. */
+  /** The current replicas, except this node. */
   readonly sources: readonly number[];
   /**
-   * How many current owners' data this node needs, so that every majority of them includes one
-   * (docs/design/owners.md#moving-partitions). For an even number half is enough. That matters with two copies, where
-   * the change that removes a dead owner has only one source left.
+   * How many current replicas' data this node needs, so that every majority of them includes one
+   * (docs/design/membership.md#moving-partitions). For an even number half is enough. That matters with two copies, where
+   * the change that removes a dead replica has only one source left.
    */
   readonly needed: number;
-  /** Whether this node is a current owner. Its own data then counts towards `needed`. */
-  readonly isOwner: boolean;
+  /** Whether this node is a current replica. Its own data then counts towards `needed`. */
+  readonly isReplica: boolean;
 }
 
-/** The partitions of which a node becomes an owner by the pending change, or stays one while others change. */
+/** The partitions of which a node becomes a replica by the pending change, or stays one while others change. */
 export function fillPlans(topology: WireTopology, self: number): FillPlan[] {
   const { pending, owners, replicas, partitions } = topology;
   if (pending === undefined) return [];
@@ -27,9 +27,9 @@ export function fillPlans(topology: WireTopology, self: number): FillPlan[] {
     if (!then.includes(self) || isSameSet(now, then)) continue;
     plans.push({
       partition,
-      sources: [...now].filter((owner) => owner !== self),
+      sources: [...now].filter((replica) => replica !== self),
       needed: Math.ceil(now.length / 2),
-      isOwner: now.includes(self),
+      isReplica: now.includes(self),
     });
   }
   return plans;
@@ -37,7 +37,9 @@ export function fillPlans(topology: WireTopology, self: number): FillPlan[] {
 
 /** Partitions that a node used to own and has to hand over, because it may hold the only copy of a write. */
 export function formerPartitions(topology: WireTopology, self: number): number[] {
-  const mine = topology.former.filter(({ partition, node }) => node === self && !isOwnerOf(topology, self, partition));
+  const mine = topology.former.filter(
+    ({ partition, node }) => node === self && !isReplicaOf(topology, self, partition),
+  );
   return mine.map(({ partition }) => partition);
 }
 
@@ -46,7 +48,7 @@ export function formerPartitions(topology: WireTopology, self: number): number[]
  * change and must not be served later, since deletions that hide it may have been purged. `filling` is the epoch that
  * began the change for which the node is filling partitions; 0 for none.
  *
- * Partitions of which it is a listed former owner are kept, because they are not purged. A removed node never owns
+ * Partitions of which it is a listed former replica are kept, because they are not purged. A removed node never owns
  * anything again, and keeps all its data for inspection.
  */
 export function leftoversBefore(topology: WireTopology, self: number, filling: number): number[] {
@@ -64,7 +66,7 @@ export function leftoversBefore(topology: WireTopology, self: number, filling: n
 }
 
 /** Whether a node owns a partition, or will after the pending change. */
-export function isOwnerOf({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
+export function isReplicaOf({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
   if (rowOf(owners, replicas, partition).includes(node)) return true;
   return pending !== undefined && rowOf(pending.owners, pending.replicas, partition).includes(node);
 }

@@ -27,13 +27,13 @@ import {
   recordKindLength,
 } from '../../model/record.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { type Floor, NO_FLOOR } from '../../storage/index/floors.js';
 import type { ScanWindow } from '../../storage/index/ordered-scan.js';
 import { type Buckets, bucketOfHash, hasBucket } from '../../storage/index/partition-digests.js';
+import { NO_WATERMARK, type Watermark } from '../../storage/index/watermarks.js';
 import { appendMoved, appendPromise } from '../../storage/log/moved-record.js';
 import type { Segment } from '../../storage/log/segment.js';
+import { isPurgedState, listedVersion } from '../../storage/partition-versions.js';
 import type { Store } from '../../storage/store.js';
-import { isPurgedState, listedVersion } from '../../storage/version-audit.js';
 import { rowOf } from '../epochs/epoch-roles.js';
 import type { PeerRequest } from '../links/peer-request.js';
 
@@ -54,7 +54,7 @@ interface Job {
   slices: number;
   /** For a list: its buckets, and the floor of the node that asks. */
   readonly buckets: Buckets;
-  readonly floor: Floor;
+  readonly watermark: Watermark;
   readonly records: OutgoingBuffer;
   readonly versions: TransferVersion[];
 }
@@ -63,10 +63,10 @@ const TWO_32 = 4294967296;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * The sending side of a change: gives a partition's next owners pages of records or promises, and lists of versions.
+ * The sending side of a change: gives a partition's next replicas pages of records or promises, and lists of versions.
  * It reads the index one slice at a time, so that no client operation waits for long.
  *
- * Invariants: it answers only as a current owner in the pending epoch, and only once the records are synced.
+ * Invariants: it answers only as a current replica in the pending epoch, and only once the records are synced.
  */
 export class TransferSource {
   readonly #options: TransferSourceOptions;
@@ -114,7 +114,7 @@ export class TransferSource {
         isPromises: place.isPromises === true,
         slices: 0,
         buckets: { low: list?.bucketsLow ?? 0, high: list?.bucketsHigh ?? 0 },
-        floor: list?.floor ?? NO_FLOOR,
+        watermark: list?.floor ?? NO_WATERMARK,
         records: new OutgoingBuffer(),
         versions: [],
       });
@@ -122,7 +122,7 @@ export class TransferSource {
     }
   }
 
-  /** Whether a change is pending and this node is a current owner of the partition. */
+  /** Whether a change is pending and this node is a current replica of the partition. */
   #speaksOf(partition: number): boolean {
     const { pending, owners, replicas } = this.#topology;
     return pending !== undefined && rowOf(owners, replicas, partition).includes(this.#options.self);
@@ -143,7 +143,7 @@ export class TransferSource {
     const window = store.scanWindow;
     if (job.epoch !== this.#topology.epoch) return this.#refuse(job, 'wrong-epoch', 'the epoch has changed meanwhile');
     const isList = job.request.opcode === Opcode.transferList;
-    if (job.isPromises && !store.audit.hasSerial(partition)) return this.#finish(job, undefined);
+    if (job.isPromises && !store.partitionVersions.hasSerial(partition)) return this.#finish(job, undefined);
     window.collect(partition, position, after, NO_BYTES, undefined);
     // Only a page can resume between keys with the same hash; a list cannot.
     if (isList && window.truncated) return this.#refuse(job, 'unavailable', 'too many keys share a hash: take pages');
@@ -179,7 +179,7 @@ export class TransferSource {
       const hash = recordHash(kind, bytes, view, keyStart, recordKeyLength(view, offset), this.#topology.hashSeed);
       if (!hasBucket(job.buckets, bucketOfHash(hash))) continue;
       window.verify(at);
-      if (isPurgedState(job.floor, segment, offset)) continue;
+      if (isPurgedState(job.watermark, segment, offset)) continue;
       const size = paddedRecordBytes(lengthOf(recordKindLength(view, offset)));
       versions.push({ ...listedVersion(segment, offset, hash, this.#topology.hashSeed, true), bytes: size });
       read += size;
@@ -200,11 +200,11 @@ export class TransferSource {
     const { store } = this.#options;
     const { request, versions, records } = job;
     const { partition } = job.place;
-    const floor = store.audit.floorOf(partition);
+    const watermark = store.partitionVersions.watermarkOf(partition);
     const body =
       request.opcode === Opcode.transferList
-        ? encodeTransferList({ partition, floor, next: next?.position, versions })
-        : encodeTransferPage(partition, floor, next, records.bytes.subarray(0, records.end));
+        ? encodeTransferList({ partition, floor: watermark, next: next?.position, versions })
+        : encodeTransferPage(partition, watermark, next, records.bytes.subarray(0, records.end));
     store.whenSynced(() => {
       this.#held--;
       request.answer(body);

@@ -38,12 +38,12 @@ export interface TransfersOptions {
   readonly isPending: (partition: number) => boolean;
   /** Called when fetched records include writes that this node coordinated and then lost in a crash. */
   readonly onReturned: () => void;
-  /** Called when a former owner has dropped a partition, so that purging need not wait for that node. */
+  /** Called when a former replica has dropped a partition, so that purging need not wait for that node. */
   readonly onReleased: (partition: number, node: number) => void;
 }
 
 /**
- * Moves partitions to new owners while the cluster serves (docs/design/owners.md#moving-partitions). This node fills
+ * Moves partitions to new replicas while the cluster serves (docs/design/membership.md#moving-partitions). This node fills
  * the partitions that it gains, answers other nodes that do so, and hands over those it lost. Only epochs decide
  * ownership.
  */
@@ -54,7 +54,7 @@ export class Transfers {
   readonly #receiving: Receiving;
   readonly #givingAway: GivingAway;
   /**
-   * By former owner: the partitions that it still holds, by its last report in this epoch. Until it has released a
+   * By former replica: the partitions that it still holds, by its last report in this epoch. Until it has released a
    * partition it may have the only copy of a write, so the partition is not purged and epochs keep listing that node.
    */
   readonly #reported: Map<number, ReadonlySet<number>> = new Map();
@@ -101,7 +101,7 @@ export class Transfers {
     return this.#givingAway.holdings.length === 0;
   }
 
-  /** Whether a former owner has reported in the current epoch that it no longer holds the partition. */
+  /** Whether a former replica has reported in the current epoch that it no longer holds the partition. */
   isReleased({ partition, node }: WireFormerOwner): boolean {
     if (node === this.#options.self) return !this.#givingAway.holdings.includes(partition);
     return this.#reported.get(node)?.has(partition) === false;

@@ -1,8 +1,8 @@
 import { HandedConnections } from '../../platform/network/tcp-listener.js';
 import type { ParentChannel } from '../../platform/process/parent-channel.js';
 import { RemoteCalls } from '../../platform/process/remote-calls.js';
-import type { ProcessContext } from '../../terminal/cli-io.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { ProcessContext } from '../../terminal/cli-io.js';
 import { describeFailure } from '../../terminal/failure.js';
 import { ServerProcess } from '../server-process.js';
 import type { Assignment, ProcessCalls, SupervisorCalls } from './assignment.js';

@@ -29,7 +29,7 @@ export function needsSupervisor({ node, storage }: MemDbConfig): boolean {
 }
 
 /**
- * Runs the processes of one server (docs/design/owners.md#servers). It starts them, restarts those that die, and owns
+ * Runs the processes of one server (docs/design/membership.md#servers). It starts them, restarts those that die, and owns
  * the ports that they share. It holds no data, and no request passes through it.
  */
 export class Supervisor {

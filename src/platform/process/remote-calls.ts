@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 export type HandedSocket = Socket;
 
 /** The IPC channel between parent and child: `process` at one end, a `ChildProcess` at the other. */
-export interface Line {
+export interface IpcChannel {
   readonly connected: boolean;
   send?(
     message: object,
@@ -26,12 +26,12 @@ type Message =
 
 /** Remote calls in both directions between a parent and a child process, over their IPC channel (`Line`). */
 export class RemoteCalls<There extends Served<There>> {
-  readonly #line: Line;
+  readonly #line: IpcChannel;
   readonly #waiting: Map<number, (result: never) => void> = new Map();
   #lastId = 0;
 
   /** A function of `here` that throws ends this process, as any other bug does. */
-  constructor(line: Line, here: object) {
+  constructor(line: IpcChannel, here: object) {
     this.#line = line;
     line.on('message', async (received, socket) => {
       const message = received as Message;

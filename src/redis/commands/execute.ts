@@ -8,14 +8,14 @@ export function execute(
   { key, plan }: KeyPlan<Plan | ScriptPlan>,
   mayBeStale = false,
 ): Promise<Reply> {
-  if (plan.kind === 'look' || plan.kind === 'script') return database.step(key, (view) => view.runLater(plan));
+  if (plan.kind === 'modify' || plan.kind === 'script') return database.step(key, (view) => view.runLater(plan));
   return executeDirectly(database, key, plan, mayBeStale);
 }
 
 async function executeDirectly(
   database: Database,
   key: Uint8Array,
-  plan: Exclude<Plan, { kind: 'look' }>,
+  plan: Exclude<Plan, { kind: 'modify' }>,
   mayBeStale: boolean,
 ): Promise<Reply> {
   switch (plan.kind) {

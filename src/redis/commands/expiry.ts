@@ -1,4 +1,4 @@
-import { type ChangeExpiry, DEADLINE_MS_MAX } from '@memdb/protocol';
+import { type ChangeExpiry, EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import {
   type Arguments,
   INTEGER_MAX,
@@ -9,7 +9,7 @@ import {
   shownOf,
   syntaxError,
 } from './arguments.js';
-import { DELETED, type Looked, oneIfApplied, type Plan, planChange } from './plan.js';
+import { DELETED, type Modified, oneIfApplied, type Plan, planChange } from './plan.js';
 import { RedisError, type Reply } from './reply.js';
 
 /** How an argument gives a deadline: in seconds or milliseconds, from now or as Unix time. */
@@ -74,7 +74,7 @@ function deadlineOf(
   const base = isAbsolute ? 0n : BigInt(Math.floor(nowMs));
   const ms = number * unitMs;
   if (ms < INTEGER_MIN || ms + base > INTEGER_MAX) throw invalidExpiry(command);
-  return Math.min(Number(ms + base), DEADLINE_MS_MAX);
+  return Math.min(Number(ms + base), EXPIRES_AT_MS_MAX);
 }
 
 /** Like `deadlineOf`, but the argument must be positive, as SET and SETEX demand. */
@@ -104,8 +104,8 @@ export function planExpire(given: Arguments, form: DeadlineForm, nowMs: number, 
     return planChange({ condition: { kind: 'present' }, effect, expiry }, oneIfApplied);
   }
   return {
-    kind: 'look',
-    look: ({ value, expiresAtMs }): Looked => {
+    kind: 'modify',
+    modify: ({ value, expiresAtMs }): Modified => {
       if (value === undefined) return { reply: 0 };
       // No expiry counts as the latest possible one.
       const heldMs = expiresAtMs === 0 ? Number.POSITIVE_INFINITY : expiresAtMs;
@@ -139,8 +139,8 @@ function conditionsOf(given: Arguments): ReadonlySet<string> {
 /** PERSIST and GETEX PERSIST. A value without a deadline is not rewritten, since that would abort a WATCH on it. */
 export function planPersist(replyOf: (value: Uint8Array | undefined, isTakenOff: boolean) => Reply): Plan {
   return {
-    kind: 'look',
-    look: ({ value, expiresAtMs }): Looked => {
+    kind: 'modify',
+    modify: ({ value, expiresAtMs }): Modified => {
       const isTakenOff = value !== undefined && expiresAtMs !== 0;
       const reply = replyOf(value, isTakenOff);
       return isTakenOff ? { reply, next: { value, expiresAtMs: 0 } } : { reply };

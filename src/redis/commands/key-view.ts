@@ -1,7 +1,7 @@
 import type { KeyChange } from '@memdb/protocol';
 import { applyChange, type KeyContent } from '../../model/apply-change.js';
 import { NOT_AN_INTEGER } from './arguments.js';
-import { DELETED, type Looked, type NextContent, type Plan, type ScriptPlan } from './plan.js';
+import { DELETED, type Modified, type NextContent, type Plan, type ScriptPlan } from './plan.js';
 import { ErrorAfterWrite, RedisError, type Reply } from './reply.js';
 import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
 import { ValueEditor } from './value-editor.js';
@@ -68,8 +68,8 @@ export class KeyView {
         return 1;
       case 'read':
         return plan.reply(content);
-      case 'look': {
-        const { reply, next, patch } = plan.look(content);
+      case 'modify': {
+        const { reply, next, patch } = plan.modify(content);
         const { value = NO_BYTES, expiresAtMs } = content;
         if (patch !== undefined) this.#put({ value: this.#editor.write(value, patch.at, patch.part), expiresAtMs });
         else if (next !== undefined) this.#put(next);
@@ -94,11 +94,13 @@ export class KeyView {
     if (plan.kind !== 'script') return this.run(plan);
     if (this.#content === undefined) throw new RedisError(CROSS_SLOT);
     this.#editor.release();
-    const looked = plan.look(this.#content);
-    return looked instanceof Promise ? looked.then((later) => this.#afterScript(later)) : this.#afterScript(looked);
+    const modified = plan.modify(this.#content);
+    return modified instanceof Promise
+      ? modified.then((later) => this.#afterScript(later))
+      : this.#afterScript(modified);
   }
 
-  #afterScript({ reply, next }: Looked): Reply {
+  #afterScript({ reply, next }: Modified): Reply {
     if (next === undefined) return reply;
     this.#put(next);
     return reply instanceof RedisError ? new ErrorAfterWrite(reply.message) : reply;

@@ -10,7 +10,7 @@ import {
 } from './arguments.js';
 import { add, type Decimal, decimalOf, decimalText, isLess, subtract } from './decimal.js';
 import { ExpiryOption } from './expiry.js';
-import { type Looked, type Plan, planChange } from './plan.js';
+import { type Modified, type Plan, planChange } from './plan.js';
 import { Fraction, RedisError } from './reply.js';
 
 /** As in Redis. A longer value is refused unread, since a transaction may ask thousands of times. */
@@ -41,8 +41,8 @@ function numberIn(value: Uint8Array | undefined): bigint {
 export function planAddFraction([, amount]: Arguments): Plan {
   const by = fractionOf(amount);
   return {
-    kind: 'look',
-    look: ({ value, expiresAtMs }): Looked => {
+    kind: 'modify',
+    modify: ({ value, expiresAtMs }): Modified => {
       const sum = decimalText(add(fractionIn(value), by));
       return { reply: sum, next: { value: Buffer.from(sum), expiresAtMs } };
     },
@@ -139,8 +139,8 @@ function planBoundedFraction(asked: BoundedAdd, nowMs: number): Plan {
   if (least !== undefined && most !== undefined && isLess(most, least)) throw new RedisError(LEAST_ABOVE_MOST);
   const expiry = expiryOf(asked, nowMs);
   return {
-    kind: 'look',
-    look: ({ value, expiresAtMs }): Looked => {
+    kind: 'modify',
+    modify: ({ value, expiresAtMs }): Modified => {
       const before = fractionIn(value);
       const sum = add(before, by);
       const isBelow = least !== undefined && isLess(sum, least);

@@ -10,9 +10,9 @@ import type { ScriptView } from './scripts.js';
 
 const OTHER_KEY =
   'CROSSSLOT a script works on one key, which has to be the one that its caller names; this is another key: ';
-/** A `look` plan may parse the value as a decimal, and compute with hundreds of digits. */
-const LOOK_WORK: number = 32 * 1024;
-const LOOK_WORK_PER_BYTE = 12;
+/** A `modify` plan may parse the value as a decimal, and compute with hundreds of digits. */
+const MODIFY_WORK: number = 32 * 1024;
+const MODIFY_WORK_PER_BYTE = 12;
 
 /** Finds a command by its name, in any case. */
 export type FindCommand = (name: Uint8Array) => Command | undefined;
@@ -79,7 +79,7 @@ export class OneKeyView implements ScriptView {
       return this.#view.run(plan);
     } finally {
       const bytes = (this.next ?? this.#content)?.value?.length ?? 0;
-      this.work += plan.kind === 'look' ? LOOK_WORK + bytes * LOOK_WORK_PER_BYTE : bytes;
+      this.work += plan.kind === 'modify' ? MODIFY_WORK + bytes * MODIFY_WORK_PER_BYTE : bytes;
     }
   }
 }

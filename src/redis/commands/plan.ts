@@ -20,20 +20,20 @@ export type Plan =
   | { readonly kind: 'delete' }
   /** Replies 1 if the key has a value, otherwise 0. */
   | { readonly kind: 'exists' }
-  /** One serial operation: the owners of the key agree on it. */
+  /** One serial operation: the replicas of the key agree on it. */
   | { readonly kind: 'change'; readonly change: KeyChange; readonly reply: (changed: ChangeReply) => Reply }
   /** Computes the reply from the content of the key. */
   | { readonly kind: 'read'; readonly reply: (content: KeyContent) => Reply }
-  /** Read-modify-write: `next` is stored if the key has not changed meanwhile; otherwise `look` runs again. */
-  | { readonly kind: 'look'; readonly look: (content: KeyContent) => Looked };
+  /** Read-modify-write: `next` is stored if the key has not changed meanwhile; otherwise `modify` runs again. */
+  | { readonly kind: 'modify'; readonly modify: (content: KeyContent) => Modified };
 
-/** Like a `look` plan, but it may be asynchronous, since a slow script runs in another thread. */
+/** Like a `modify` plan, but it may be asynchronous, since a slow script runs in another thread. */
 export interface ScriptPlan {
   readonly kind: 'script';
-  readonly look: (content: KeyContent) => Looked | Promise<Looked>;
+  readonly modify: (content: KeyContent) => Modified | Promise<Modified>;
 }
 
-export interface Looked {
+export interface Modified {
   readonly reply: Reply;
   readonly next?: NextContent;
   /** In place of `next`: writes `part` into the value, at the offset `at`. */

@@ -4,7 +4,7 @@ import { checkFlushMode } from './all-keys.js';
 import { type Arguments, integerOf } from './arguments.js';
 import { type Command, type ScriptCommand, type ServerContext, subcommandOf } from './command.js';
 import { type FindCommand, OneKeyView } from './one-key-view.js';
-import type { Looked } from './plan.js';
+import type { Modified } from './plan.js';
 import { RecentWords } from './recent-words.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import type { Script, ScriptOutcome, Scripts } from './scripts.js';
@@ -29,12 +29,12 @@ function evaluation(
     const script = scriptOf(given[0], scripts);
     const call = { keys: given.slice(2, end), arguments: given.slice(end), isReadOnly };
     const key = call.keys.at(0);
-    const look = (content: KeyContent | undefined): Looked | Promise<Looked> => {
+    const modify = (content: KeyContent | undefined): Modified | Promise<Modified> => {
       const outcome = scripts.run(script, call, () => new OneKeyView(find, key, content, context));
-      return outcome instanceof Promise ? outcome.then(lookedOf) : lookedOf(outcome);
+      return outcome instanceof Promise ? outcome.then(modifiedOf) : modifiedOf(outcome);
     };
-    if (key === undefined) return { plans: [], join: async () => (await look(undefined)).reply };
-    return { plans: [{ key, plan: { kind: 'script', look } }], join: onlyReply };
+    if (key === undefined) return { plans: [], join: async () => (await modify(undefined)).reply };
+    return { plans: [{ key, plan: { kind: 'script', modify } }], join: onlyReply };
   };
   const flags = ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])];
   return { kind: 'script', name, arity: -3, flags, keys: [0, 0, 0], step };
@@ -50,7 +50,8 @@ function keyCountOf(count: Uint8Array, left: number): number {
   return keyCount;
 }
 
-const lookedOf = ({ reply, view: { next } }: ScriptOutcome<OneKeyView>): Looked => (next ? { reply, next } : { reply });
+const modifiedOf = ({ reply, view: { next } }: ScriptOutcome<OneKeyView>): Modified =>
+  next ? { reply, next } : { reply };
 const onlyReply = (replies: readonly Reply[]): Reply => replies[0];
 
 const bySource = (source: Uint8Array, scripts: Scripts): Script => scripts.add(source);

@@ -2,7 +2,7 @@ import { type ChangeCondition, type ChangeExpiry, VALUE_BYTES_HARD_MAX } from '@
 import { recordBytes } from '../../model/record.js';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
 import { type DeadlineForm, ExpiryOption, lifetimeOf, planPersist } from './expiry.js';
-import { DELETED, type Looked, type NextContent, oneIfApplied, type Plan, planChange } from './plan.js';
+import { DELETED, type Modified, type NextContent, oneIfApplied, type Plan, planChange } from './plan.js';
 import { OK, RedisError, type Reply, Status } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
@@ -151,8 +151,8 @@ export function planSetRange([, offset, part]: Arguments): Plan {
   const at = integerOf(offset);
   if (at < 0n) throw new RedisError('ERR offset is out of range');
   return {
-    kind: 'look',
-    look: ({ value = NO_BYTES }): Looked => {
+    kind: 'modify',
+    modify: ({ value = NO_BYTES }): Modified => {
       if (part.length === 0) return { reply: value.length };
       return { reply: Math.max(value.length, Number(at) + part.length), patch: { at: Number(at), part } };
     },
@@ -175,7 +175,7 @@ export function deleteIf(condition: ChangeCondition): Plan {
   return planChange(change, ({ applied, value }) => (applied && value !== undefined ? 1 : 0));
 }
 
-/** MEMORY USAGE: the bytes that the key's record takes on each owner. */
+/** MEMORY USAGE: the bytes that the key's record takes on each replica. */
 export function planMemoryUsage(key: Uint8Array, given: Arguments): Plan {
   const options = new OptionReader(given, 0);
   while (!options.isOver) {

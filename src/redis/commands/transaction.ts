@@ -4,7 +4,7 @@ import type { Database } from './database.js';
 import { write } from './execute.js';
 import { CROSS_SLOT, KeyView } from './key-view.js';
 import { KEYS_AT_ONCE, KeyWindow } from './key-window.js';
-import type { KeyPlan, Looked, Plan, ScriptPlan } from './plan.js';
+import type { KeyPlan, Modified, Plan, ScriptPlan } from './plan.js';
 import { NO_LIST, RedisError, type Reply } from './reply.js';
 import { bytesIn, REPLY_BYTES_MAX } from './reply-size.js';
 
@@ -73,12 +73,12 @@ export async function transact(
   return database.step(key, async (view) => {
     if (watched !== undefined && !view.isAsAt(watched.content)) return NO_LIST;
     // Other clients' steps share `view`. With a view of its own, a transaction that gives up leaves nothing there.
-    const look = async (content: KeyContent): Promise<Looked> => {
+    const modify = async (content: KeyContent): Promise<Modified> => {
       const own = new KeyView(content);
       const reply = await runSteps(database, steps, () => own);
       return { reply, ...(own.next && { next: own.next }) };
     };
-    return (await view.runLater({ kind: 'script', look })) as readonly Reply[];
+    return (await view.runLater({ kind: 'script', modify })) as readonly Reply[];
   });
 }
 

@@ -52,5 +52,5 @@ export class BusyKeys {
 
 /** Whether the plan runs through `Database.step`. */
 function isStep({ plan }: Use): boolean {
-  return plan?.kind === 'look' || plan?.kind === 'script';
+  return plan?.kind === 'modify' || plan?.kind === 'script';
 }

@@ -137,7 +137,7 @@ export class CommandRunner {
 
   /** Hot. */
   #mustWait(): boolean {
-    return this.#isAlone || this.#database.isHeldUp;
+    return this.#isAlone || this.#database.isThrottled;
   }
 
   /** Hot. */

@@ -72,7 +72,7 @@ export class FastPath {
     const ttlMs = plainTtlMs(command);
     if (ttlMs === NOT_PLAIN) return this.#runSerially(command, bytes) || this.#runMany(command, bytes);
     const isSet = command.count > 2;
-    if (runner.isBusyWith(command) || (isSet && operations.isHeldUp(target.inflight + 1, bytes))) return false;
+    if (runner.isBusyWith(command) || (isSet && operations.isThrottled(target.inflight + 1, bytes))) return false;
     runner.lastCommand = isSet ? 'set' : 'get';
     this.#runPlain(command, 1, isSet, ttlMs, order.begin());
     return true;
@@ -98,7 +98,7 @@ export class FastPath {
     if (known === undefined) return false;
     const operation = OPERATION.reset('change', Namespace.key);
     if (!known.fill(operation.change, command, Math.floor(turn.beginMs))) return false;
-    if (runner.isBusyWith(command) || operations.isHeldUp(target.inflight + 1, bytes)) return false;
+    if (runner.isBusyWith(command) || operations.isThrottled(target.inflight + 1, bytes)) return false;
     runner.lastCommand = known.name;
     operation.key.point(command.bytes, command.view, command.starts[1], command.lengths[1]);
     operations.runSerially(this.#begin(Opcode.change, order.begin() | (known.form << NUMBER_BITS), 0), operation);

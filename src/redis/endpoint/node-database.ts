@@ -20,7 +20,7 @@ import { ClusterDatabase } from '../commands/cluster-database.js';
 import type { KeySteps } from '../commands/key-steps.js';
 import type { KeyStep } from '../commands/key-view.js';
 import { KEYS_AT_ONCE } from '../commands/key-window.js';
-import { HeldCalls } from './held-calls.js';
+import { BackpressureQueue } from './backpressure-queue.js';
 
 export interface NodeDatabaseOptions {
   readonly operations: Operations;
@@ -69,7 +69,7 @@ export class NodeDatabase extends ClusterDatabase {
   readonly #options: NodeDatabaseOptions;
   /** By key: the read that precedes a step, until it is answered. Later steps on the key wait for it too. */
   readonly #firstReads: Map<string, Promise<KeyContent>> = new Map();
-  readonly #held: HeldCalls;
+  readonly #held: BackpressureQueue;
 
   constructor(options: NodeDatabaseOptions, session: LocalSession, selection: DatabaseSelection) {
     super();
@@ -77,11 +77,11 @@ export class NodeDatabase extends ClusterDatabase {
     this.#selection = selection;
     // Redis clients send no token, so assume that the client has seen every stamp that this node has.
     this.#client = new LocalClient(options.operations, session, () => options.lamport.current);
-    this.#held = new HeldCalls(options.timers, options.turn, () => options.operations.deadlineOf(0));
+    this.#held = new BackpressureQueue(options.timers, options.turn, () => options.operations.deadlineOf(0));
   }
 
   /** Whether operations wait for the node to have room. */
-  get isHeldUp(): boolean {
+  get isThrottled(): boolean {
     return !this.#held.isEmpty;
   }
 
@@ -102,7 +102,7 @@ export class NodeDatabase extends ClusterDatabase {
 
   async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
     const { operations, turn } = this.#options;
-    if (expiresAtMs - turn.beginMs < TTL_MS_MAX || operations.carriesDeadlines) {
+    if (expiresAtMs - turn.beginMs < TTL_MS_MAX || operations.carriesExpiry) {
       const stored = this.prefixed(key);
       return this.#call(stored.length + value.length, (receiver) =>
         this.#client.set(stored, value, expiresAtMs, receiver),
@@ -166,13 +166,13 @@ export class NodeDatabase extends ClusterDatabase {
   /** Queues the call while the node has no room, or earlier calls wait. `written`: bytes, or undefined for a read. */
   #begin(written: number | undefined, begin: () => void): void {
     if (this.#held.isEmpty && !this.#mustWait(written)) begin();
-    else this.#held.add({ isHeldUp: () => this.#mustWait(written), begin });
+    else this.#held.add({ isThrottled: () => this.#mustWait(written), begin });
   }
 
   #mustWait(written: number | undefined): boolean {
     const { inflight } = this.#client;
     return (
-      inflight >= KEYS_AT_ONCE || (written !== undefined && this.#options.operations.isHeldUp(inflight + 1, written))
+      inflight >= KEYS_AT_ONCE || (written !== undefined && this.#options.operations.isThrottled(inflight + 1, written))
     );
   }
 }

@@ -28,13 +28,13 @@ const LIMITS: RespLimits = { argumentsMax: MiB, argumentBytesMax: 64 * MiB, requ
 const UNAUTHENTICATED_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, requestBytesMax: 4096 };
 /**
  * Approximate limit for the bytes of a connection's unanswered commands, each counted as at least `COMMAND_BYTES_MIN`.
- * It is below the load at which an owner refuses writes (`WriteLoad`).
+ * It is below the load at which a replica refuses writes (`WriteLoad`).
  */
 const WINDOW_BYTES: number = 256 * 1024;
 const COMMAND_BYTES_MIN = 512;
 /**
  * While the node has this many serial operations under way, a connection may have only `OWN_COMMANDS`. With many
- * more, rounds would run into their deadlines, and the owner of a busy key would refuse requests (`SERIAL_WAITING_MAX`).
+ * more, rounds would run into their deadlines, and the replica of a busy key would refuse requests (`SERIAL_WAITING_MAX`).
  */
 const SERIAL_MAX = 1024;
 const OWN_COMMANDS = 2;
@@ -280,7 +280,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const bytes = starts[count - 1] + lengths[count - 1] - starts[0];
     if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= WINDOW_BYTES) return false;
     if (Math.max(pending, this.inflight) >= this.#context.inflightMax() || this.#isPaused) return false;
-    if (pending >= OWN_COMMANDS && this.#context.operations.serialUnderWay >= SERIAL_MAX) return false;
+    if (pending >= OWN_COMMANDS && this.#context.operations.serialInFlight >= SERIAL_MAX) return false;
     if (this.out.end + this.#order.earlyBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     if (this.#fast.run(request, bytes)) return true;
     const words = request.words(this.#runner.isInTransaction);

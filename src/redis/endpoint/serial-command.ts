@@ -1,5 +1,5 @@
-import { DEADLINE_MS_MAX } from '@memdb/protocol';
-import { type Change, Condition, Effect, Expiry, Tells } from '../../model/change.js';
+import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
+import { type Change, Condition, Effect, Expiry, Returns } from '../../model/change.js';
 import { isWord, NOT_PLAIN, positiveAt, unitMsAt } from './plain-command.js';
 import type { RespRequest } from './resp-reader.js';
 
@@ -50,12 +50,12 @@ export function serialCommandOf(request: RespRequest): SerialCommand | undefined
 }
 
 function fillAdd(change: Change, amount: number, sign: number): boolean {
-  change.reset(Condition.none, Effect.add, Expiry.keep, Tells.after).amount = sign * amount;
+  change.reset(Condition.none, Effect.add, Expiry.keep, Returns.after).amount = sign * amount;
   return amount !== NOT_PLAIN;
 }
 
 function fillPut(change: Change, { bytes, view, starts, lengths }: RespRequest, condition: number): boolean {
-  change.reset(condition, Effect.put, Expiry.never, Tells.nothing).value.point(bytes, view, starts[2], lengths[2]);
+  change.reset(condition, Effect.put, Expiry.never, Returns.nothing).value.point(bytes, view, starts[2], lengths[2]);
   return true;
 }
 
@@ -68,21 +68,21 @@ function fillSet(change: Change, request: RespRequest, nowMs: number): boolean {
   if (!isNew && !isWord(request, conditionAt, 'xx')) return false;
   fillPut(change, request, isNew ? Condition.absent : Condition.present);
   const unitAt = conditionAt === 5 ? 3 : 4;
-  return count === 4 || fillDeadline(change, nowMs, positiveAt(request, unitAt + 1), unitMsAt(request, unitAt));
+  return count === 4 || fillExpiry(change, nowMs, positiveAt(request, unitAt + 1), unitMsAt(request, unitAt));
 }
 
 function fillExpire(change: Change, request: RespRequest, nowMs: number, unitMs: number): boolean {
-  change.reset(Condition.present, Effect.keep, Expiry.at, Tells.nothing);
-  return request.count === 3 && fillDeadline(change, nowMs, positiveAt(request, 2), unitMs);
+  change.reset(Condition.present, Effect.keep, Expiry.at, Returns.nothing);
+  return request.count === 3 && fillExpiry(change, nowMs, positiveAt(request, 2), unitMs);
 }
 
 function fillGetAndExpire(change: Change, request: RespRequest, nowMs: number): boolean {
-  change.reset(Condition.present, Effect.keep, Expiry.at, Tells.before);
-  return request.count === 4 && fillDeadline(change, nowMs, positiveAt(request, 3), unitMsAt(request, 2));
+  change.reset(Condition.present, Effect.keep, Expiry.at, Returns.before);
+  return request.count === 4 && fillExpiry(change, nowMs, positiveAt(request, 3), unitMsAt(request, 2));
 }
 
-function fillDeadline(change: Change, nowMs: number, time: number, unitMs: number): boolean {
+function fillExpiry(change: Change, nowMs: number, time: number, unitMs: number): boolean {
   change.expiry = Expiry.at;
-  change.expiresAtMs = Math.min(nowMs + time * unitMs, DEADLINE_MS_MAX);
+  change.expiresAtMs = Math.min(nowMs + time * unitMs, EXPIRES_AT_MS_MAX);
   return time !== NOT_PLAIN && unitMs !== NOT_PLAIN;
 }

@@ -126,10 +126,10 @@ export class ScriptQueue {
   }
 
   #lookLater(): void {
-    this.#timer = this.#timers.start(LOOK_MS, () => this.#look());
+    this.#timer = this.#timers.start(LOOK_MS, () => this.#modify());
   }
 
-  #look(): void {
+  #modify(): void {
     const [first] = this.#waiting;
     const looksMax = 1 + Math.min(Math.floor(this.#commands / COMMANDS_PER_LOOK), MORE_LOOKS_MAX);
     if (this.#isReady && first !== undefined && ++this.#looks > looksMax) {

@@ -1,23 +1,23 @@
 import { BodyReader, BodyWriter, readPartitionFloor, writePartitionFloor } from '@memdb/protocol';
-import { readWireFloor, writeWireFloor } from '@memdb/protocol/internal';
-import type { Floor } from '../../storage/index/floors.js';
-import { AUDIT_TABLE_WORDS } from '../../storage/index/partition-digests.js';
+import { readWireWatermark, writeWireWatermark } from '@memdb/protocol/internal';
+import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
 import type { Survey, SurveyRequest } from '../../storage/index/purge.js';
+import type { Watermark } from '../../storage/index/watermarks.js';
 
 /**
  * Bodies of the frames of a purge (PROTOCOL.md, "Purging"). The decoders throw `ProtocolError`. Not hot.
  *
- * purgeSurvey  u32 partition · floor · u64 counter · buckets as two u32
- *   reply      floor · u64 starts · u64 LSN · u64 cutoff · u64 limit · u64 forgotten · u32 erasable · the table
- * purgeCommit  u32 partition · floor · u64 LSN; no reply
+ * purgeSurvey  u32 partition · watermark · u64 counter · buckets as two u32
+ *   reply      watermark · u64 starts · u64 LSN · u64 cutoff · u64 limit · u64 forgotten · u32 erasable · the table
+ * purgeCommit  u32 partition · watermark · u64 LSN; no reply
  * purgeWanted  u32 partition; no reply
  */
 
-/** An owner's answer to a survey. */
+/** A replica's answer to a survey. */
 export interface SurveyReply extends Survey {
-  /** Its own floor. */
-  readonly floor: Floor;
-  /** The sum of the restart counts of all owners, as far as this one has heard of them. */
+  /** Its own watermark. */
+  readonly watermark: Watermark;
+  /** The sum of the restart counts of all replicas, as far as this one has heard of them. */
   readonly starts: number;
   /** The survey covers its log up to here. */
   readonly lsn: number;
@@ -27,7 +27,7 @@ export interface SurveyReply extends Survey {
 
 export interface PurgeCommit {
   readonly partition: number;
-  readonly floor: Floor;
+  readonly watermark: Watermark;
   /** The LSN of the receiver's first answer in this purge. */
   readonly lsn: number;
 }
@@ -40,8 +40,8 @@ export interface Body {
   readonly end: number;
 }
 
-export function encodeSurveyRequest({ partition, floor, counter, buckets }: SurveyRequest): Uint8Array {
-  return writePartitionFloor(new BodyWriter(), partition, floor)
+export function encodeSurveyRequest({ partition, watermark, counter, buckets }: SurveyRequest): Uint8Array {
+  return writePartitionFloor(new BodyWriter(), partition, watermark)
     .u64(counter)
     .u32(buckets.low)
     .u32(buckets.high)
@@ -50,14 +50,17 @@ export function encodeSurveyRequest({ partition, floor, counter, buckets }: Surv
 
 export function decodeSurveyRequest(body: Body): SurveyRequest {
   return read('purgeSurvey', body, (reader) => ({
-    ...readPartitionFloor(reader, body.view),
+    ...readPartitionWatermark(reader, body.view),
     counter: reader.u64('counter'),
     buckets: { low: reader.u32('buckets'), high: reader.u32('buckets') },
   }));
 }
 
 export function encodeSurveyReply(reply: SurveyReply): Uint8Array {
-  const body = writeWireFloor(new BodyWriter(), reply.floor).u64(reply.starts).u64(reply.lsn).u64(reply.cutoffMs);
+  const body = writeWireWatermark(new BodyWriter(), reply.watermark)
+    .u64(reply.starts)
+    .u64(reply.lsn)
+    .u64(reply.cutoffMs);
   body.u64(reply.limit).u64(reply.forgotten).u32(reply.erasable);
   for (const word of reply.table) body.u32(word);
   return body.finish();
@@ -65,23 +68,26 @@ export function encodeSurveyReply(reply: SurveyReply): Uint8Array {
 
 export function decodeSurveyReply(body: Body): SurveyReply {
   return read('answer to purgeSurvey', body, (reader) => ({
-    floor: readWireFloor(reader, body.view),
+    watermark: readWireWatermark(reader, body.view),
     starts: reader.u64('starts'),
     lsn: reader.u64('LSN'),
     cutoffMs: reader.u64('cutoff'),
     limit: reader.u64('limit'),
     forgotten: reader.u64('forgotten'),
     erasable: reader.u32('erasable'),
-    table: new Int32Array(AUDIT_TABLE_WORDS).map(() => reader.u32('digest')),
+    table: new Int32Array(ANTI_ENTROPY_TABLE_WORDS).map(() => reader.u32('digest')),
   }));
 }
 
-export function encodePurgeCommit({ partition, floor, lsn }: PurgeCommit): Uint8Array {
-  return writePartitionFloor(new BodyWriter(), partition, floor).u64(lsn).finish();
+export function encodePurgeCommit({ partition, watermark, lsn }: PurgeCommit): Uint8Array {
+  return writePartitionFloor(new BodyWriter(), partition, watermark).u64(lsn).finish();
 }
 
 export function decodePurgeCommit(body: Body): PurgeCommit {
-  return read('purgeCommit', body, (reader) => ({ ...readPartitionFloor(reader, body.view), lsn: reader.u64('LSN') }));
+  return read('purgeCommit', body, (reader) => ({
+    ...readPartitionWatermark(reader, body.view),
+    lsn: reader.u64('LSN'),
+  }));
 }
 
 export function encodePurgeWanted(partition: number): Uint8Array {
@@ -101,4 +107,9 @@ function read<Message>(
   const message = fields(reader);
   reader.finish();
   return message;
+}
+
+function readPartitionWatermark(reader: BodyReader, view: DataView): Pick<PurgeCommit, 'partition' | 'watermark'> {
+  const { partition, floor } = readPartitionFloor(reader, view);
+  return { partition, watermark: floor };
 }

@@ -21,7 +21,7 @@ export interface PurgeReplicaOptions {
   readonly purgePace: PurgePace;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
-  /** The LSN of the oldest plain write to these owners that this node has yet to answer; infinity for none. */
+  /** The LSN of the oldest plain write to these replicas that this node has yet to answer; infinity for none. */
   readonly pendingLsn: (set: ReplicaSet) => number;
   /**
    * Makes this node give up its ballots below `counter`, except on values that live beyond `cutoffMs`. Returns a counter
@@ -30,7 +30,7 @@ export interface PurgeReplicaOptions {
   readonly closeBallots: (partition: number, counter: number, cutoffMs: number) => number;
 }
 
-/** This node as one of the owners that must agree on a purge (docs/design/copies.md#purging-deletions). */
+/** This node as one of the replicas that must agree on a purge (docs/design/replication.md#purging-deletions). */
 export class PurgeReplica {
   readonly history: CounterHistory;
   readonly #options: PurgeReplicaOptions;
@@ -50,29 +50,29 @@ export class PurgeReplica {
    */
   survey(request: SurveyRequest): SurveyReply | undefined {
     const { sets, store, lamport, turn, purgePace, pendingLsn, closeBallots } = this.#options;
-    const { partition, counter, floor } = request;
+    const { partition, counter, watermark } = request;
     const set = sets.ofPartition(partition);
     const starts = this.#startsOf(set);
     lamport.observe(counter);
     if (!set.coordinates || set.next !== 0 || starts === undefined || !lamport.hasStamps(0, 1)) return undefined;
     const { wallMs, nowMs } = turn;
-    const cutoffMs = Math.max(0, Math.floor(wallMs - store.audit.expiredKeptMs));
-    const oldest = closeBallots(partition, counter, Math.max(cutoffMs, floor.cutoffMs));
+    const cutoffMs = Math.max(0, Math.floor(wallMs - store.partitionVersions.expiredKeptMs));
+    const oldest = closeBallots(partition, counter, Math.max(cutoffMs, watermark.cutoffMs));
     const remembersMs = store.isShortOfMemory ? purgePace.remembersShortMs : purgePace.remembersMs;
-    const { table, limit, erasable, forgotten } = store.audit.survey(request, {
+    const { table, limit, erasable, forgotten } = store.partitionVersions.survey(request, {
       wallMs,
       cutoffMs,
       forgets: this.history.at(nowMs - remembersMs),
-      keptLsn: store.audit.purgeableLsn,
+      keptLsn: store.partitionVersions.purgeableLsn,
       pendingLsn: pendingLsn(set),
     });
-    const own = store.audit.floorOf(partition);
+    const own = store.partitionVersions.watermarkOf(partition);
     return {
       table,
       limit: Math.min(limit, oldest),
       erasable,
       forgotten,
-      floor: own,
+      watermark: own,
       starts,
       lsn: store.lastLsn,
       cutoffMs,
@@ -80,15 +80,15 @@ export class PurgeReplica {
   }
 
   /** False if the log has no room for the floor. */
-  commit({ partition, floor, lsn }: PurgeCommit): boolean {
-    const erased = this.#options.store.audit.purge(partition, floor, lsn);
+  commit({ partition, watermark, lsn }: PurgeCommit): boolean {
+    const erased = this.#options.store.partitionVersions.purge(partition, watermark, lsn);
     this.#purged.value += erased ?? 0;
     return erased !== undefined;
   }
 
   /**
    * A node that has crashed may have sent records that its own log lost, and they may still be in flight. A peer ignores
-   * them once it has heard of the restart. So all owners must have heard of the same restarts.
+   * them once it has heard of the restart. So all replicas must have heard of the same restarts.
    */
   #startsOf({ members }: ReplicaSet): number | undefined {
     const { self, generation, links } = this.#options;

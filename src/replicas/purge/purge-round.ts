@@ -1,21 +1,21 @@
 import { PURGE_ATTEMPTS_MAX } from '../../model/limits.js';
-import { type Floor, higherFloor, risesAbove } from '../../storage/index/floors.js';
 import { ALL_BUCKETS, type Buckets, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
 import type { SurveyRequest } from '../../storage/index/purge.js';
+import { higherWatermark, risesAbove, type Watermark } from '../../storage/index/watermarks.js';
 import type { SurveyReply } from './messages.js';
 
 /**
- * One purge of one partition, as its first owner sees it. It surveys all owners, and again in the buckets where writes
+ * One purge of one partition, as its first replica sees it. It surveys all replicas, and again in the buckets where writes
  * in flight made them differ, until each bucket has been equal once.
  */
 export class PurgeRound {
   readonly partition: number;
   /** Answers are awaited. */
   isAsking = false;
-  /** By owner: the LSN of its first answer. Later records were not compared in every bucket. */
+  /** By replica: the LSN of its first answer. Later records were not compared in every bucket. */
   lsns: readonly number[] = [];
   readonly #counter: number;
-  #floor: Floor;
+  #watermark: Watermark;
   #buckets: Buckets = ALL_BUCKETS;
   #attempts = 0;
   #limit = Number.POSITIVE_INFINITY;
@@ -24,24 +24,27 @@ export class PurgeRound {
   #erasable = 0;
 
   /** The floor is to rise from `floor` to `counter`. */
-  constructor(partition: number, counter: number, floor: Floor) {
+  constructor(partition: number, counter: number, watermark: Watermark) {
     this.partition = partition;
     this.#counter = counter;
-    this.#floor = floor;
+    this.#watermark = watermark;
   }
 
   get request(): SurveyRequest {
-    const floor = this.#floor;
-    const counter = Math.max(this.#counter, floor.serial?.counter ?? 0);
-    return { partition: this.partition, counter, buckets: this.#buckets, floor };
+    const watermark = this.#watermark;
+    const counter = Math.max(this.#counter, watermark.serial?.counter ?? 0);
+    return { partition: this.partition, counter, buckets: this.#buckets, watermark };
   }
 
-  /** Takes the answers of all owners to `request`, always in the same order. */
+  /** Takes the answers of all replicas to `request`, always in the same order. */
   take(replies: readonly SurveyReply[]): 'agreed' | 'again' | 'over' {
     const [own, ...others] = replies;
     if (++this.#attempts > PURGE_ATTEMPTS_MAX || others.some(({ starts }) => starts !== own.starts)) return 'over';
-    if (replies.some(({ floor }) => risesAbove(floor, this.#floor))) {
-      this.#floor = replies.reduce((highest, { floor }) => higherFloor(highest, floor), this.#floor);
+    if (replies.some(({ watermark }) => risesAbove(watermark, this.#watermark))) {
+      this.#watermark = replies.reduce(
+        (highest, { watermark }) => higherWatermark(highest, watermark),
+        this.#watermark,
+      );
       this.#buckets = ALL_BUCKETS;
       return 'again';
     }
@@ -57,9 +60,9 @@ export class PurgeRound {
     return hasNoBucket(this.#buckets) ? 'agreed' : 'again';
   }
 
-  /** The floor on which the owners have agreed. */
-  get agreed(): Floor {
-    const { serial, cutoffMs } = this.#floor;
+  /** The floor on which the replicas have agreed. */
+  get agreed(): Watermark {
+    const { serial, cutoffMs } = this.#watermark;
     const counter = Math.max(this.#limit, serial?.counter ?? 0);
     const forgotten = Math.max(this.#forgotten, serial?.forgotten ?? 0);
     return { counter, node: 0, cutoffMs: Math.max(this.#cutoffMs, cutoffMs), serial: { counter, forgotten } };

@@ -29,26 +29,26 @@ export interface PurgerOptions extends PurgeReplicaOptions {
 /** A partition that this node owns. */
 interface Owned {
   readonly partition: number;
-  /** The other owners, and the former owners that may still hold something. */
+  /** The other replicas, and the former replicas that may still hold something. */
   readonly others: readonly number[];
   former: readonly number[];
   /** When it was last surveyed, and when it was last purged or seen with nothing to purge. */
   surveyedMs: number;
   cleanMs: number;
-  /** Another owner has asked for a purge. */
+  /** Another replica has asked for a purge. */
   isWanted: boolean;
 }
 
 const NOT_NOW = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
-/** The other owners ask for a purge when none has come for this many intervals. */
+/** The other replicas ask for a purge when none has come for this many intervals. */
 const WANTED_AFTER_INTERVALS = 3;
 const MS_PER_SECOND = 1000;
 
 /**
- * Erases deleted and expired keys, plain and serial (docs/design/copies.md#purging-deletions). The first owner of a
- * partition runs a `PurgeRound`, and tells the other owners the result.
+ * Erases deleted and expired keys, plain and serial (docs/design/replication.md#purging-deletions). The first replica of a
+ * partition runs a `PurgeRound`, and tells the other replicas the result.
  *
- * Invariants: a floor rises only by agreement of all owners, in one epoch. Only one node raises it, and logs it before
+ * Invariants: a floor rises only by agreement of all replicas, in one epoch. Only one node raises it, and logs it before
  * it tells the others, so of two floors of a partition one covers the other.
  */
 export class Purger {
@@ -78,7 +78,7 @@ export class Purger {
     this.#tick();
   }
 
-  /** Another epoch is in force, which ends every round. There may be new owners, which hold nothing yet. */
+  /** Another epoch is in force, which ends every round. There may be new replicas, which hold nothing yet. */
   onEpoch(topology: WireTopology): void {
     const { self, sets, turn, telemetry } = this.#options;
     this.#asks.forget();
@@ -103,7 +103,7 @@ export class Purger {
     }
   }
 
-  /** A former owner reports in this epoch that it has dropped the partition, so purges no longer wait for it. */
+  /** A former replica reports in this epoch that it has dropped the partition, so purges no longer wait for it. */
   onReleased(partition: number, node: number): void {
     const owned = this.#owned.get(partition);
     if (owned !== undefined) owned.former = owned.former.filter((former) => former !== node);
@@ -169,8 +169,9 @@ export class Purger {
     this.#timer = timers.start(purgePace.tickMs, this.#tick);
     this.#replica.history.sample(nowMs, lamport.current);
     this.#asks.expire(nowMs);
-    const earned = PURGE_KEYS_PER_TICK + PURGE_KEYS_PER_MORTAL * (store.audit.mortalsAdded - this.#mortalsAdded);
-    this.#mortalsAdded = store.audit.mortalsAdded;
+    const earned =
+      PURGE_KEYS_PER_TICK + PURGE_KEYS_PER_MORTAL * (store.partitionVersions.mortalsAdded - this.#mortalsAdded);
+    this.#mortalsAdded = store.partitionVersions.mortalsAdded;
     this.#budget = Math.min(this.#budget, 0) + earned;
     for (const round of [...this.#rounds.values()]) if (!round.isAsking) this.#ask(round);
     const intervalMs = store.isShortOfMemory ? purgePace.intervalShortMs : purgePace.intervalMs;
@@ -185,7 +186,7 @@ export class Purger {
   };
 
   #hasGone({ partition }: Owned): boolean {
-    return this.#options.store.audit.hasGone(partition, this.#options.turn.wallMs);
+    return this.#options.store.partitionVersions.hasGone(partition, this.#options.turn.wallMs);
   }
 
   #canAgree({ partition, others, former }: Owned): boolean {
@@ -194,7 +195,7 @@ export class Purger {
     return isSettled && sets.format >= FORMAT_SERIAL_STREAMS && others.every((member) => links[member]?.isUp === true);
   }
 
-  /** Begins a round, or asks the first owner for one. */
+  /** Begins a round, or asks the first replica for one. */
   #serve(owned: Owned, nowMs: number): void {
     const { self, sets, store, links, purgePace } = this.#options;
     const { partition } = owned;
@@ -206,13 +207,13 @@ export class Purger {
       return;
     }
     if (this.#budget <= 0 || this.#rounds.size >= PURGE_ROUNDS_MAX || this.#rounds.has(partition)) return;
-    // Every node surveys for the other first owners too.
-    this.#budget -= store.audit.keysOf(partition) * sets.replicas;
+    // Every node surveys for the other first replicas too.
+    this.#budget -= store.partitionVersions.keysOf(partition) * sets.replicationFactor;
     owned.surveyedMs = nowMs;
     this.#owned.delete(partition);
     this.#owned.set(partition, owned);
     const counter = this.#replica.history.at(nowMs - purgePace.ageMs) + 1;
-    const round = new PurgeRound(partition, counter, store.audit.floorOf(partition));
+    const round = new PurgeRound(partition, counter, store.partitionVersions.watermarkOf(partition));
     this.#rounds.set(partition, round);
     this.#ask(round);
   }
@@ -246,13 +247,13 @@ export class Purger {
     if (outcome === 'again') return;
     owned.isWanted = false;
     this.#rounds.delete(partition);
-    const floor = round.agreed;
-    if (outcome === 'over' || !this.#replica.commit({ partition, floor, lsn: round.lsns[0] })) return;
+    const watermark = round.agreed;
+    if (outcome === 'over' || !this.#replica.commit({ partition, watermark, lsn: round.lsns[0] })) return;
     owned.cleanMs = turn.nowMs;
     store.whenSynced(() => {
       if (this.#owned.get(partition) !== owned) return;
       for (const [at, member] of owned.others.entries()) {
-        const body = encodePurgeCommit({ partition, floor, lsn: round.lsns[at + 1] });
+        const body = encodePurgeCommit({ partition, watermark, lsn: round.lsns[at + 1] });
         if (links[member]?.isUp === true) links[member].send(Opcode.purgeCommit, body, 0);
       }
       turn.wake();

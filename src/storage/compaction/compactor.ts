@@ -23,7 +23,7 @@ const POLL_MS = 250;
 /** Work units per appended record. In a segment that is 40 % live, each costs 1 record passed and 0.7 copied. */
 const UNITS_PER_APPENDED = 6;
 /** Work per turn: two slices, 0.6 ms. The appends that earn so much work cost several times that. */
-const TURN_UNITS_MAX: number = 2 * SLICE_UNITS;
+const WORK_PER_TURN_MAX: number = 2 * SLICE_UNITS;
 /** Less work than this is left to the timer. */
 const TURN_UNITS_MIN = 256;
 /** Most bytes copied per byte appended. With the log 67 % live, chosen segments are 40 % live: 0.7 copied frees 1. */
@@ -132,7 +132,7 @@ export class Compactor {
   keepUp(records: number): void {
     if (this.#sealed && this.#isIdle && this.#begin()) this.#schedule(SLICE_PAUSE_MS);
     if (this.#job === undefined) return;
-    const units = Math.min(records * UNITS_PER_APPENDED, TURN_UNITS_MAX);
+    const units = Math.min(records * UNITS_PER_APPENDED, WORK_PER_TURN_MAX);
     if (units >= TURN_UNITS_MIN) this.#slice(this.#job, units);
   }
 

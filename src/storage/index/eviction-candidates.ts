@@ -59,7 +59,7 @@ export class EvictionCandidates {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
       const { view } = segment;
-      // A flipped bit would delete another key, on every owner.
+      // A flipped bit would delete another key, on every replica.
       verifyRecord(segment, offset);
       const kind = segment.kindAt(offset);
       if (

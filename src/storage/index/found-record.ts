@@ -16,7 +16,7 @@ import {
 import { readHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
-import type { Floors } from './floors.js';
+import type { Watermarks } from './watermarks.js';
 
 /** The result of `Store.lookup`. The object is reused, so read it before the next lookup. */
 export class FoundRecord {
@@ -50,10 +50,10 @@ export class FoundRecord {
   }
 
   /** Describes an absent key, whose stamp is the floor of its partition. Hot. */
-  miss(floors: Floors, partition: number): false {
+  miss(watermarks: Watermarks, partition: number): false {
     this.serial = false;
-    this.counter = floors.counters[partition];
-    this.node = floors.nodes[partition];
+    this.counter = watermarks.counters[partition];
+    this.node = watermarks.nodes[partition];
     return false;
   }
 

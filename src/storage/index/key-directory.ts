@@ -20,19 +20,19 @@ import { goneAtMs, headAt, LASTING, recordHasValue } from '../../model/serial-re
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
-import { Floors, type KeptFloor, SERIAL_PURGES_META } from './floors.js';
 import { KeyIndex } from './hash-table.js';
 import { KeyCensus } from './key-census.js';
 import { MetaRecords } from './meta-records.js';
 import { VersionTable } from './partition-digests.js';
 import type { Placement } from './placement.js';
+import { type KeptWatermark, SERIAL_PURGES_META, Watermarks } from './watermarks.js';
 
 /** How a record compares with the version that the index holds. */
 export const Verdict = { newest: 0, duplicate: 1, superseded: 2 } as const;
 
 /**
  * What compaction does with a record: it drops a superseded one, moves a live one, and carries along a purged one that
- * must still hide older versions in the log (docs/design/copies.md#purged-tombstones-stay-in-the-log).
+ * must still hide older versions in the log (docs/design/replication.md#purged-tombstones-stay-in-the-log).
  */
 export const Fate = { drop: 0, move: 1, carry: 2 } as const;
 
@@ -46,7 +46,7 @@ export class KeyDirectory {
   readonly metas: MetaRecords = new MetaRecords();
   /** Digests of the index, for comparison with other replicas. */
   readonly versions: VersionTable = new VersionTable();
-  readonly floors: Floors = new Floors();
+  readonly watermarks: Watermarks = new Watermarks();
   readonly census: KeyCensus = new KeyCensus(this);
   /** By partition: records up to this LSN were dropped with the partition; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
@@ -60,7 +60,7 @@ export class KeyDirectory {
   entries = 0;
   registers = 0;
   /** The highest counter of any stamp or ballot that was admitted. */
-  highestCounter = 0;
+  highestLamportCounter = 0;
   /** After a verdict other than `newest`: the stamp that the index holds, and whether it is that of a serial key. */
   heldCounter = 0;
   heldNode = 0;
@@ -96,7 +96,7 @@ export class KeyDirectory {
 
   #reset(partitions: number): void {
     this.versions.reset(partitions);
-    this.floors.reset(partitions);
+    this.watermarks.reset(partitions);
     this.census.reset();
     this.dropped = new Float64Array(partitions);
     this.keys = 0;
@@ -129,7 +129,7 @@ export class KeyDirectory {
     // After a restart the node's clock must be above every ballot that it promised.
     const promised = isConsensus(kind) ? headAt(view, offset).promisedCounter : 0;
     const counter = Math.max(promised, recordCounter(view, offset));
-    if (counter > this.highestCounter) this.highestCounter = counter;
+    if (counter > this.highestLamportCounter) this.highestLamportCounter = counter;
     const partition = index.foundPartition;
     const held = index.foundFor(hash);
     if (held === 0) index.insertFound(segments.locationOf(segment, offset));
@@ -137,7 +137,7 @@ export class KeyDirectory {
       index.replaceFound(segments.locationOf(segment, offset));
       index.noteWritten(kind !== RecordKind.tombstone);
       this.#retire(segments.segmentAt(held), segments.offsetAt(held), partition, hash);
-      if (this.#isBelowFloor(partition, view, offset)) this.versions.late[partition] = 1;
+      if (this.#isBelowWatermark(partition, view, offset)) this.versions.late[partition] = 1;
     }
     this.#enter(partition, hash, kind, view, offset);
     segment.gainLive(offset, paddedRecordBytes(lengthOf(kindLength)));
@@ -150,7 +150,7 @@ export class KeyDirectory {
   admitNext(segment: Segment, offset: number, bytes: number, kind: number, counter: number, hash: number): void {
     const { index, versions, segments } = this;
     const { view } = segment;
-    if (counter > this.highestCounter) this.highestCounter = counter;
+    if (counter > this.highestLamportCounter) this.highestLamportCounter = counter;
     const partition = index.foundPartition;
     const held = index.foundFor(hash);
     const isLasting = kind === RecordKind.value && recordFlags(view, offset) === 0;
@@ -171,7 +171,7 @@ export class KeyDirectory {
         this.#retire(heldSegment, heldOffset, partition, hash);
         this.#enter(partition, hash, kind, view, offset);
       }
-      if (counter <= this.floors.highestCounter && this.#isBelowFloor(partition, view, offset)) {
+      if (counter <= this.watermarks.highestLamportCounter && this.#isBelowWatermark(partition, view, offset)) {
         versions.late[partition] = 1;
       }
     }
@@ -194,7 +194,8 @@ export class KeyDirectory {
     const keyStart = offset + RECORD_HEADER_BYTES;
     const held = this.index.find(hash, view, keyStart, recordKeyLength(view, offset), namespaceOf(kind));
     const partition = this.index.foundPartition;
-    if (held === 0) return this.#isBelowFloor(partition, view, offset) ? this.#belowFloor(partition) : Verdict.newest;
+    if (held === 0)
+      return this.#isBelowWatermark(partition, view, offset) ? this.#belowWatermark(partition) : Verdict.newest;
     this.#held = held;
     return this.#compare(this.segments.segmentAt(held).view, this.segments.offsetAt(held), view, offset);
   }
@@ -232,7 +233,7 @@ export class KeyDirectory {
     if (kind === RecordKind.tombstone) return Fate.carry;
     // An expired value or serial state that was purged hides older versions too. One that no floor covers must not come
     // back itself.
-    return isRecordPurgedBy(this.floors.of(this.index.foundPartition), view, offset) ? Fate.carry : Fate.drop;
+    return isRecordPurgedBy(this.watermarks.of(this.index.foundPartition), view, offset) ? Fate.carry : Fate.drop;
   }
 
   /**
@@ -283,8 +284,8 @@ export class KeyDirectory {
    * Raises a partition's floor and erases the versions that it covers, up to the floor's LSN. Returns their number. The
    * caller writes the floor's meta record.
    */
-  purge(partition: number, floor: KeptFloor): number {
-    this.floors.raise(partition, floor);
+  purge(partition: number, watermark: KeptWatermark): number {
+    this.watermarks.raise(partition, watermark);
     this.versions.late[partition] = 0;
     if (this.versions.mortal[partition] === 0) return 0;
     const { segments } = this;
@@ -297,7 +298,7 @@ export class KeyDirectory {
       const offset = segments.offsetAt(location);
       const goneMs = goneAtMs(segment.kindAt(offset), view, offset);
       if (goneMs === LASTING) return;
-      if (segment.lsnAt(offset) <= floor.lsn && isRecordErasedBy(floor, view, offset)) {
+      if (segment.lsnAt(offset) <= watermark.lsn && isRecordErasedBy(watermark, view, offset)) {
         // A flipped bit may make a value look expired.
         verifyRecord(segment, offset);
         hashes.push(hash | 0);
@@ -305,7 +306,7 @@ export class KeyDirectory {
         return;
       }
       if (goneMs < firstGoneMs) firstGoneMs = goneMs;
-      if (isRecordPurgedBy(floor, view, offset)) this.versions.late[partition] = 1;
+      if (isRecordPurgedBy(watermark, view, offset)) this.versions.late[partition] = 1;
     });
     for (let at = 0; at < hashes.length; at++) this.erase(hashes[at] >>> 0, locations[at]);
     this.versions.firstGoneMs[partition] = firstGoneMs;
@@ -362,9 +363,9 @@ export class KeyDirectory {
   }
 
   /** The verdict for an absent key at or below the floor: it counts as deleted at the floor. */
-  #belowFloor(partition: number): number {
-    this.heldCounter = this.floors.counters[partition];
-    this.heldNode = this.floors.nodes[partition];
+  #belowWatermark(partition: number): number {
+    this.heldCounter = this.watermarks.counters[partition];
+    this.heldNode = this.watermarks.nodes[partition];
     this.heldSerial = false;
     this.#held = 0;
     return Verdict.superseded;
@@ -372,7 +373,7 @@ export class KeyDirectory {
 
   /** Notes for compaction that the record was already superseded when it was appended. */
   #noteRefused(segment: Segment, offset: number): void {
-    this.highestCounter = Math.max(this.highestCounter, recordCounter(segment.view, offset));
+    this.highestLamportCounter = Math.max(this.highestLamportCounter, recordCounter(segment.view, offset));
     if (segment.kindAt(offset) !== RecordKind.tombstone) segment.late = true;
     this.#noteHiding(segment, offset, 1);
   }
@@ -405,9 +406,9 @@ export class KeyDirectory {
   }
 
   /** Only for plain versions: an acceptor judges serial states, and counters are never deleted. */
-  #isBelowFloor(partition: number, view: DataView, offset: number): boolean {
+  #isBelowWatermark(partition: number, view: DataView, offset: number): boolean {
     if (kindOf(recordKindLength(view, offset)) >= RecordKind.serial) return false;
-    return this.floors.covers(partition, recordCounter(view, offset), recordNode(view, offset));
+    return this.watermarks.covers(partition, recordCounter(view, offset), recordNode(view, offset));
   }
 
   /** Counts a record that entered the index (`by` 1) or left it (-1). */

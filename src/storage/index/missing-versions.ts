@@ -1,7 +1,7 @@
 import { type AuditVersion, compareStamps } from '@memdb/protocol';
 import { RecordKind } from '../../model/record.js';
 import { compareVersions } from '../../model/version-order.js';
-import type { Floor } from './floors.js';
+import type { Watermark } from './watermarks.js';
 
 /**
  * The peer's versions in a bucket that this replica lacks: newer ones, and those of keys that it does not hold. Keys
@@ -11,7 +11,7 @@ import type { Floor } from './floors.js';
 export function missingVersions<V extends AuditVersion>(
   own: readonly AuditVersion[],
   theirs: readonly V[],
-  floor: Floor,
+  watermark: Watermark,
 ): V[] {
   const ownByHash = byHash(own);
   const theirsByHash = byHash(theirs);
@@ -22,7 +22,7 @@ export function missingVersions<V extends AuditVersion>(
       // Floors do not apply to counters, and lists leave out the serial states that they cover.
       const covered =
         version.kind < RecordKind.serial &&
-        compareStamps(version.counter, version.node, floor.counter, floor.node) <= 0;
+        compareStamps(version.counter, version.node, watermark.counter, watermark.node) <= 0;
       if (held.length === 0 && covered) continue;
       if (held.some((other) => compare(other, version) === 0)) continue;
       const oneKey = held.length <= 1 && versions.length === 1;

@@ -12,8 +12,8 @@ import { sameBytes } from '../../model/same-bytes.js';
 import { recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
-import type { Floor } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
+import type { Watermark } from './watermarks.js';
 
 /** Index slots looked at in one slice: a cache miss or two each, 0.03 to 0.08 ms (`bench/micro/storage.ts`). */
 const SCAN_SLICE_SLOTS = 256;
@@ -51,8 +51,8 @@ export class ScanWindow {
   }
 
   /** The partition's floor. An absent key counts as deleted with this stamp. */
-  floorOf(partition: number): Floor {
-    return this.#directory.floors.of(partition);
+  watermarkOf(partition: number): Watermark {
+    return this.#directory.watermarks.of(partition);
   }
 
   /**

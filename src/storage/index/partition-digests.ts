@@ -2,15 +2,15 @@ import { RecordKind } from '../../model/record.js';
 import { goneAtMs, LASTING } from '../../model/serial-record.js';
 
 /** Buckets of a partition: 512 bytes of tables each, 128 KiB for 256 partitions; 60 keys a bucket at a million keys. */
-export const AUDIT_BUCKETS = 64;
+export const ANTI_ENTROPY_BUCKETS = 64;
 /** Length of a partition's table: two 32-bit words per bucket. */
-export const AUDIT_TABLE_WORDS: number = AUDIT_BUCKETS * 2;
+export const ANTI_ENTROPY_TABLE_WORDS: number = ANTI_ENTROPY_BUCKETS * 2;
 
 const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
 
 /**
  * Digests of a node's data. Each partition and hash bucket has 64 bits: the XOR of a mix of (key hash, stamp, kind)
- * over all newest versions (docs/design/copies.md#comparison). Replicas with equal tables hold the same versions.
+ * over all newest versions (docs/design/replication.md#comparison). Replicas with equal tables hold the same versions.
  * Adding and removing a version are the same operation, in any order. Flags, such as expiry, are not included.
  *
  * Hot: `toggle` runs once for each version admitted and once for each it replaces, about 10 ns with its memory;
@@ -34,7 +34,7 @@ export class VersionTable {
   late: Uint8Array = new Uint8Array(0);
 
   reset(partitions: number): void {
-    this.words = new Int32Array(partitions * AUDIT_TABLE_WORDS);
+    this.words = new Int32Array(partitions * ANTI_ENTROPY_TABLE_WORDS);
     this.mortal = new Int32Array(partitions);
     this.firstGoneMs = new Float64Array(partitions).fill(Number.POSITIVE_INFINITY);
     this.serial = new Int32Array(partitions);
@@ -62,13 +62,13 @@ export class VersionTable {
     view: DataView,
     offset: number,
   ): void {
-    const base = partition * AUDIT_TABLE_WORDS;
+    const base = partition * ANTI_ENTROPY_TABLE_WORDS;
     toggle(this.words, base, hash, RecordKind.value, heldView, heldOffset);
     toggle(this.words, base, hash, RecordKind.value, view, offset);
   }
 
   #change(partition: number, hash: number, kind: number, view: DataView, offset: number, by: number): void {
-    toggle(this.words, partition * AUDIT_TABLE_WORDS, hash, kind, view, offset);
+    toggle(this.words, partition * ANTI_ENTROPY_TABLE_WORDS, hash, kind, view, offset);
     const goneMs = goneAtMs(kind, view, offset);
     if (goneMs !== LASTING) {
       this.mortal[partition] += by;
@@ -105,7 +105,7 @@ export function hasNoBucket({ low, high }: Buckets): boolean {
 export function differingBuckets([first, ...others]: readonly Int32Array[]): Buckets {
   let low = 0;
   let high = 0;
-  for (let bucket = 0; bucket < AUDIT_BUCKETS; bucket++) {
+  for (let bucket = 0; bucket < ANTI_ENTROPY_BUCKETS; bucket++) {
     const at = bucket * 2;
     if (others.every((other) => other[at] === first[at] && other[at + 1] === first[at + 1])) continue;
     if (bucket < 32) low |= 1 << bucket;
@@ -115,7 +115,7 @@ export function differingBuckets([first, ...others]: readonly Int32Array[]): Buc
 }
 
 export function bucketOfHash(hash: number): number {
-  return hash & (AUDIT_BUCKETS - 1);
+  return hash & (ANTI_ENTROPY_BUCKETS - 1);
 }
 
 /**

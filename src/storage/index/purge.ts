@@ -5,24 +5,31 @@ import { isRecordPurgedBy, retryBoundOf } from '../../model/purge-rules.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordCounter, writeRecordHeader } from '../../model/record.js';
 import { goneAtMs, LASTING, readHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
-import type { Floor } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
-import { AUDIT_TABLE_WORDS, type Buckets, bucketOfHash, hasBucket, isAllBuckets, toggle } from './partition-digests.js';
+import {
+  ANTI_ENTROPY_TABLE_WORDS,
+  type Buckets,
+  bucketOfHash,
+  hasBucket,
+  isAllBuckets,
+  toggle,
+} from './partition-digests.js';
+import type { Watermark } from './watermarks.js';
 
 /** Size of the meta records of a purge, to pass to `Store.room`. */
-export const FLOOR_RECORD_BYTES = 128;
+export const WATERMARK_RECORD_BYTES = 128;
 
-/** What the first owner of a partition asks of each owner, itself included. */
+/** What the first replica of a partition asks of each replica, itself included. */
 export interface SurveyRequest {
   readonly partition: number;
   /** Only records whose stamp and ballot have lower counters count. */
   readonly counter: number;
   readonly buckets: Buckets;
-  /** The highest floor of any owner. What it covers does not count, since some owners have erased it. */
-  readonly floor: Floor;
+  /** The highest floor of any replica. What it covers does not count, since some replicas have erased it. */
+  readonly watermark: Watermark;
 }
 
-/** What this owner is prepared to purge. */
+/** What this replica is prepared to purge. */
 export interface SurveyBounds {
   /** Unix milliseconds: now, and the latest deadline of a value that may go. */
   readonly wallMs: number;
@@ -38,16 +45,16 @@ export interface SurveyBounds {
 export interface Survey {
   /** Digests of the requested buckets. */
   readonly table: Int32Array;
-  /** The highest counter to which this owner lets the floor rise. */
+  /** The highest counter to which this replica lets the floor rise. */
   readonly limit: number;
   /** How many records a purge would erase, and the top sequence of the operations that they remember. */
   readonly erasable: number;
   readonly forgotten: number;
 }
 
-/** One walk over a partition that prepares a purge (docs/design/copies.md#purging-deletions). 50 ns a key. */
+/** One walk over a partition that prepares a purge (docs/design/replication.md#purging-deletions). 50 ns a key. */
 export class PartitionSurvey implements Survey {
-  readonly table: Int32Array = new Int32Array(AUDIT_TABLE_WORDS);
+  readonly table: Int32Array = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
   limit: number;
   erasable = 0;
   forgotten = 0;
@@ -71,13 +78,13 @@ export class PartitionSurvey implements Survey {
     const { view } = segment;
     const kind = segment.kindAt(offset);
     if (kind > RecordKind.serial) return;
-    const { counter, floor } = this.#request;
+    const { counter, watermark } = this.#request;
     const bounds = this.#bounds;
     const goneMs = goneAtMs(kind, view, offset);
     const isMortal = goneMs !== LASTING;
     if (isMortal && goneMs < this.#firstGoneMs) this.#firstGoneMs = goneMs;
     const lsn = segment.lsnAt(offset);
-    if (isMortal && isRecordPurgedBy(floor, view, offset)) {
+    if (isMortal && isRecordPurgedBy(watermark, view, offset)) {
       if (lsn <= bounds.keptLsn) this.erasable++;
       return;
     }
@@ -88,30 +95,31 @@ export class PartitionSurvey implements Survey {
     else if (top < counter) toggle(this.table, 0, hash, kind, view, offset);
     if (top >= counter) return;
     // The cutoff never falls, so after a clock error it may cover a value that has not expired.
-    const isCovered = isMortal && goneMs <= Math.max(bounds.cutoffMs, floor.cutoffMs);
+    const isCovered = isMortal && goneMs <= Math.max(bounds.cutoffMs, watermark.cutoffMs);
     const mustStay = isCovered && (goneMs > bounds.wallMs || lsn > bounds.keptLsn);
-    // A write that a serial state has replaced here must not complete its quorum at an owner that has purged that state.
+    // A write that a serial state has replaced here must not complete its quorum at a replica that has purged that state.
     if (mustStay || (isSerial && lsn > bounds.pendingLsn)) {
-      if (top >= (isSerial ? (floor.serial?.counter ?? 0) : floor.counter)) this.limit = Math.min(this.limit, top);
+      if (top >= (isSerial ? (watermark.serial?.counter ?? 0) : watermark.counter))
+        this.limit = Math.min(this.limit, top);
     } else if (isCovered) this.#count(isSerial ? retryBoundOf(HEAD, view, operationsAt) : 0);
   }
 
   #count(retryBound: number): void {
-    if (retryBound > Math.max(this.#bounds.forgets, this.#request.floor.serial?.forgotten ?? 0)) return;
+    if (retryBound > Math.max(this.#bounds.forgets, this.#request.watermark.serial?.forgotten ?? 0)) return;
     this.erasable++;
     this.forgotten = Math.max(this.forgotten, retryBound);
   }
 
   /**
    * A bare promise and a recent opening count as the plain version that they stand on. A round ranks them by it, so no
-   * owner's floor may pass it without knowing it.
+   * replica's floor may pass it without knowing it.
    */
   #toggleBase(hash: number): void {
     const isBare = HEAD.acceptedCounter === 0;
     const content = isBare ? HEAD.content : HEAD.baseContent;
     const counter = isBare ? HEAD.stampCounter : HEAD.baseCounter;
     if (content === NO_BASE || content === SerialContent.never || counter >= this.#request.counter) return;
-    if (content === SerialContent.tombstone && counter < this.#request.floor.counter) return;
+    if (content === SerialContent.tombstone && counter < this.#request.watermark.counter) return;
     const kind = kindOfContent(content);
     writeRecordHeader(BASE, 0, kind, 0, 0, counter, isBare ? HEAD.stampNode : HEAD.baseNode, 0);
     toggle(this.table, 0, hash, kind, BASE, 0);

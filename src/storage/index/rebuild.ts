@@ -1,9 +1,9 @@
 import { isData, RecordKind } from '../../model/record.js';
 import type { Segment } from '../log/segment.js';
 import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
-import { decodeFloor, partitionOfFloorMeta } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
 import { decodeDrop, eraseDropped, partitionOfDropMeta } from './partition-drop.js';
+import { decodeWatermark, partitionOfWatermarkMeta } from './watermarks.js';
 
 /** Builds the index again from the segments, after `KeyDirectory.place`. */
 export function rebuild(directory: KeyDirectory): void {
@@ -14,7 +14,7 @@ export function rebuild(directory: KeyDirectory): void {
     segment.expiringBytes = 0;
     admitAll(directory, segment);
   }
-  applyFloors(directory);
+  applyWatermarks(directory);
 }
 
 function admitAll(directory: KeyDirectory, segment: Segment): void {
@@ -43,16 +43,16 @@ export function applyDrop(directory: KeyDirectory, name: string): void {
 /**
  * Takes the floors from their meta records and erases what they purged: recovery admits everything first, so that a
  * purged tombstone still hides the older versions in the log
- * (docs/design/copies.md#purged-tombstones-stay-in-the-log).
+ * (docs/design/replication.md#purged-tombstones-stay-in-the-log).
  */
-export function applyFloors(directory: KeyDirectory): void {
+export function applyWatermarks(directory: KeyDirectory): void {
   const { metas } = directory;
   for (const name of metas.names) {
-    const partition = partitionOfFloorMeta(name);
+    const partition = partitionOfWatermarkMeta(name);
     const value = partition === undefined ? undefined : metas.value(name);
     if (partition === undefined || value === undefined || partition >= directory.index.partitions) continue;
-    const floor = decodeFloor(value);
-    if (floor.counter > directory.highestCounter) directory.highestCounter = floor.counter;
-    if (metas.lsnOf(name) > directory.dropped[partition]) directory.purge(partition, floor);
+    const watermark = decodeWatermark(value);
+    if (watermark.counter > directory.highestLamportCounter) directory.highestLamportCounter = watermark.counter;
+    if (metas.lsnOf(name) > directory.dropped[partition]) directory.purge(partition, watermark);
   }
 }

@@ -7,9 +7,9 @@ import {
   isNewer,
   outranks,
   relay,
+  reportedAt,
   takesOpening,
   takeTransferred,
-  toldAt,
 } from '../../model/acceptor-rules.js';
 import { isStatePurgedBy } from '../../model/purge-rules.js';
 import {
@@ -50,15 +50,15 @@ export class SerialIntake {
    * very one that is promised. If true, the caller stores the record as it is. Hot.
    */
   isPlainlyAccepted(view: DataView, at: number, hash: number): boolean {
-    const { index, segments, floors } = this.#directory;
+    const { index, segments, watermarks } = this.#directory;
     const proposal = this.#proposal;
     readHead(proposal, view, at);
     const namespace = namespaceOf(kindOf(recordKindLength(view, at)));
     const held = this.#directory.locate(hash, view, at + RECORD_HEADER_BYTES, recordKeyLength(view, at), namespace);
     if (!proposal.isVote) return false;
     if (held === 0) {
-      const isAboveFloor = proposal.acceptedCounter >= floors.serialCounters[index.foundPartition];
-      return isAboveFloor && proposal.baseContent === SerialContent.never;
+      const isAboveWatermark = proposal.acceptedCounter >= watermarks.serialCounters[index.foundPartition];
+      return isAboveWatermark && proposal.baseContent === SerialContent.never;
     }
     const segment = segments.segmentAt(held);
     const offset = segments.offsetAt(held);
@@ -78,13 +78,13 @@ export class SerialIntake {
     const { namespace, key } = nameAt(records, at);
     const proposal = stateAt(records, at);
     const own = this.#own(namespace, hash, key);
-    const floor = this.#states.floorOf(namespace, hash).serial?.counter ?? 0;
+    const watermark = this.#states.watermarkOf(namespace, hash).serial?.counter ?? 0;
     const isAgain = hasAccepted(own, proposal.accepted);
-    const isBarred = proposal.base !== undefined && !takesOpening(toldAt(own, wallMs), proposal.base);
-    const next = isAgain ? acceptAgain(own, proposal) : isBarred ? undefined : accept(own, proposal, floor);
+    const isBarred = proposal.base !== undefined && !takesOpening(reportedAt(own, wallMs), proposal.base);
+    const next = isAgain ? acceptAgain(own, proposal) : isBarred ? undefined : accept(own, proposal, watermark);
     if (next !== undefined) this.#states.keep(namespace, hash, key, next, own);
     if (next !== undefined || isAgain) return true;
-    this.promisedCounter = own.promised.counter || floor;
+    this.promisedCounter = own.promised.counter || watermark;
     this.#noteRefused(namespace, hash, key, own, proposal);
     return false;
   }
@@ -102,7 +102,7 @@ export class SerialIntake {
     }
     const own = this.#own(namespace, hash, key);
     if (copy.accepted.counter !== 0) {
-      const next = relay(own, copy, this.#states.floorOf(namespace, hash).serial?.counter);
+      const next = relay(own, copy, this.#states.watermarkOf(namespace, hash).serial?.counter);
       if (next !== undefined) this.#states.keep(namespace, hash, key, next, own);
       else this.#noteRefused(namespace, hash, key, own, copy);
     } else if (own.promised.counter === 0 && isNewerCopy(copy, own)) {
@@ -111,15 +111,15 @@ export class SerialIntake {
     }
   }
 
-  /** Stores the state that a source or a former owner has sent to this new owner. What is purged counts as absent. */
+  /** Stores the state that a source or a former replica has sent to this new replica. What is purged counts as absent. */
   takeTransferred(namespace: number, hash: number, key: Uint8Array, sent: SerialState): void {
-    const floor = this.#states.floorOf(namespace, hash);
+    const watermark = this.#states.watermarkOf(namespace, hash);
     const unlessPurged = (state: SerialState): SerialState =>
-      isStatePurgedBy(floor, state) ? { ...FRESH_SERIAL_STATE, promised: state.promised } : state;
+      isStatePurgedBy(watermark, state) ? { ...FRESH_SERIAL_STATE, promised: state.promised } : state;
     const held = this.#own(namespace, hash, key);
     const [own, copy] = [unlessPurged(held), unlessPurged(sent)];
     // The floor keeps such a promise.
-    const isKept = copy.content === SerialContent.never && copy.promised.counter < (floor.serial?.counter ?? 0);
+    const isKept = copy.content === SerialContent.never && copy.promised.counter < (watermark.serial?.counter ?? 0);
     if (isKept && copy.accepted.counter === 0 && held.promised.counter === 0) return;
     const next = takeTransferred(own, copy, isNewerCopy(copy, own));
     if (next !== undefined) this.#states.keep(namespace, hash, key, next, held);
@@ -139,7 +139,7 @@ export class SerialIntake {
   }
 
   #noteRefused(namespace: number, hash: number, key: Uint8Array, own: SerialState, copy: SerialState): void {
-    if (!isNewer(copy, own) || isStatePurgedBy(this.#states.floorOf(namespace, hash), copy)) return;
+    if (!isNewer(copy, own) || isStatePurgedBy(this.#states.watermarkOf(namespace, hash), copy)) return;
     this.lagging.note(namespace, key, hash, copy);
   }
 

@@ -35,8 +35,8 @@ import {
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { AppendVersion } from './append-version.js';
-import { type Floor, NO_FLOOR } from './floors.js';
 import type { KeyDirectory } from './key-directory.js';
+import { NO_WATERMARK, type Watermark } from './watermarks.js';
 
 /**
  * This node's acceptor state for each key, stored in the log like any version (docs/design/serial-keys.md#rounds).
@@ -63,15 +63,15 @@ export class SerialStates {
   }
 
   /** The purge watermark that applies to a key with this hash. Registers are never purged. */
-  floorOf(namespace: number, hash: number): Floor {
-    const { floors, index } = this.#directory;
-    return namespace === Namespace.key ? floors.of(partitionOfHash(hash, index.partitions)) : NO_FLOOR;
+  watermarkOf(namespace: number, hash: number): Watermark {
+    const { watermarks, index } = this.#directory;
+    return namespace === Namespace.key ? watermarks.of(partitionOfHash(hash, index.partitions)) : NO_WATERMARK;
   }
 
-  /** `floorOf(…).serial.forgotten`, or 0, for a key. Hot. */
+  /** `watermarkOf(…).serial.forgotten`, or 0, for a key. Hot. */
   forgottenOf(hash: number): number {
-    const { floors, index } = this.#directory;
-    return floors.forgotten[partitionOfHash(hash, index.partitions)];
+    const { watermarks, index } = this.#directory;
+    return watermarks.forgotten[partitionOfHash(hash, index.partitions)];
   }
 
   /** As `look`, but returns a copy that may be kept. */
@@ -85,11 +85,11 @@ export class SerialStates {
    * its content. An absent key has the floor of its partition as the stamp.
    */
   look(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
-    const { index, segments, floors } = this.#directory;
+    const { index, segments, watermarks } = this.#directory;
     const location = this.#directory.locate(hash, view, keyStart, keyLength, namespace);
     if (location === 0) {
       const partition = index.foundPartition;
-      const stamp = { counter: floors.counters[partition], node: floors.nodes[partition] };
+      const stamp = { counter: watermarks.counters[partition], node: watermarks.nodes[partition] };
       return { ...FRESH_SERIAL_STATE, stamp };
     }
     const segment = segments.segmentAt(location);
@@ -114,7 +114,7 @@ export class SerialStates {
     if (compareBallots(next.promised, held.promised) < 0) {
       throw new Error(`a promise of ballot ${next.promised.counter} replaces that of ${held.promised.counter}`);
     }
-    const isVoid = held.base !== undefined || isStatePurgedBy(this.floorOf(namespace, hash), held);
+    const isVoid = held.base !== undefined || isStatePurgedBy(this.watermarkOf(namespace, hash), held);
     if (compareBallots(next.accepted, held.accepted) < 0 && !isVoid) {
       throw new Error(`ballot ${next.accepted.counter} was accepted after ${held.accepted.counter}`);
     }

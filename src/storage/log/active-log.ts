@@ -2,7 +2,7 @@ import { RECORD_BYTES_MAX } from '../../model/record.js';
 import { BATCH_HEADER_BYTES } from './batch-header.js';
 import type { BufferPool } from './buffer-pool.js';
 import type { LogWriter } from './log-writer.js';
-import type { Room } from './options.js';
+import type { Admission } from './options.js';
 import type { SealedFiles } from './sealed-files.js';
 import { Segment } from './segment.js';
 import { SEGMENT_HEADER_BYTES, segmentPath, writeSegmentHeader } from './segment-header.js';
@@ -75,7 +75,7 @@ export class ActiveLog {
   }
 
   /** Whether `bytes`, padded, can be appended. Hot. */
-  room(bytes: number): Room {
+  admission(bytes: number): Admission {
     const { active } = this;
     const files = this.#files;
     // Such a record never fits. The configuration keeps values below this size.
@@ -96,7 +96,7 @@ export class ActiveLog {
   }
 
   /** A record that ends beyond its file makes the file grow, and is refused while the disk has no space for that. */
-  #roomBeyond(fileBytes: number, end: number, bytes: number): Room {
+  #roomBeyond(fileBytes: number, end: number, bytes: number): Admission {
     const files = this.#files;
     if (files === undefined || end <= fileBytes) return 'ok';
     return files.supply.hasSpaceFor(files.writer.growingBytes + bytes) ? 'ok' : 'disk-full';
@@ -113,12 +113,12 @@ export class ActiveLog {
   }
 
   /** Whether a run of `bytes` in total, whose largest record has `largest` bytes, can be appended. */
-  roomForRun(bytes: number, largest: number): Room {
-    if (this.#files === undefined) return this.room(largest);
+  admissionForRun(bytes: number, largest: number): Admission {
+    if (this.#files === undefined) return this.admission(largest);
     const { supply } = this.#files;
-    if (bytes <= this.#usableBytes) return this.room(bytes);
+    if (bytes <= this.#usableBytes) return this.admission(bytes);
     const free = (this.#mayLeaveOutgrown() ? 0 : this.freeBytes) + supply.count * (this.#usableBytes - largest);
-    return bytes + largest <= free && this.#segments.mayGrow ? this.room(largest) : 'busy';
+    return bytes + largest <= free && this.#segments.mayGrow ? this.admission(largest) : 'busy';
   }
 
   /**

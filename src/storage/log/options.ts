@@ -11,7 +11,7 @@ import type { Segment } from './segment.js';
 export type Durability = 'sync' | 'interval' | 'none';
 
 /** Whether a record can be appended. `busy` ends by itself within moments, `disk-full` when space is freed. */
-export type Room = 'ok' | 'busy' | 'disk-full' | 'memory-full';
+export type Admission = 'ok' | 'busy' | 'disk-full' | 'memory-full';
 
 /** What happens at the bounds on memory and entries: new values are refused, or the least recently used keys go. */
 export type EvictionMode = 'reject' | 'lru' | 'allkeys-lru';
@@ -37,7 +37,7 @@ export interface StoreOptions {
   readonly memoryBytesMax: number;
   /** Bound on keys with a value; 0 for none. */
   readonly entriesMax: number;
-  /** With `lru` the store remembers which keys are used, and the owner of the store evicts. */
+  /** With `lru` the store remembers which keys are used, and the replica of the store evicts. */
   readonly eviction: EvictionMode;
   /**
    * The lowest LSN that a reader may still access, through a cursor or a segment kept from an append; by default there

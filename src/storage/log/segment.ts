@@ -42,7 +42,7 @@ export class Segment {
   headerBytes = 0;
   /**
    * Bytes of tombstones and expiring values that the index does not point to. Purged ones among them must be kept as
-   * long as they hide an older version (docs/design/copies.md#purged-tombstones-stay-in-the-log).
+   * long as they hide an older version (docs/design/replication.md#purged-tombstones-stay-in-the-log).
    */
   tombstoneBytes = 0;
   expiringBytes = 0;

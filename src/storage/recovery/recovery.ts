@@ -1,7 +1,7 @@
 import { type Disk, DiskError, type DiskFile } from '../../ports/disk.js';
 import { KeyDirectory } from '../index/key-directory.js';
 import { decodePlacement, PLACEMENT_META } from '../index/placement.js';
-import { applyFloors, rebuild } from '../index/rebuild.js';
+import { applyWatermarks, rebuild } from '../index/rebuild.js';
 import { BATCH_HEADER_BYTES } from '../log/batch-header.js';
 import type { BufferPool } from '../log/buffer-pool.js';
 import type { ProvenPoint } from '../log/log-writer.js';
@@ -370,7 +370,7 @@ class Recovery {
   #applyPlacement(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
     if (placement === undefined || this.#directory.isPlacedAs(placement)) {
-      applyFloors(this.#directory);
+      applyWatermarks(this.#directory);
       return;
     }
     this.#directory.place(placement);

@@ -144,7 +144,7 @@ function counterList(name: Uint8Array): Uint8Array {
   return bytes;
 }
 
-const floor = { counter: 5, node: 1, cutoffMs: 9 };
+const watermark = { counter: 5, node: 1, cutoffMs: 9 };
 const versions = [{ hash: 1, counter: 2, node: 3, kind: 2 }];
 const node: WireNode = {
   standing: 'member',
@@ -188,8 +188,8 @@ export const bodiesTarget: FuzzTarget = {
         former: [{ partition: 1, node: 1 }],
       }),
       encodeRequest({ kind: 'move', node: 1, zone: 'z', host: 'h' }),
-      encodeTransferList({ partition: 1, floor, next: 7, versions: [{ ...versions[0], bytes: 40 }] }),
-      encodeTransferPage(1, floor, undefined, new Uint8Array(40)),
+      encodeTransferList({ partition: 1, floor: watermark, next: 7, versions: [{ ...versions[0], bytes: 40 }] }),
+      encodeTransferPage(1, watermark, undefined, new Uint8Array(40)),
       encodeHoldings([1, 2]),
       encodeKill({ node: node.uuid, isGraceful: false }),
       encodeEpochPrepare({ epoch: 2, ballot }),
@@ -202,8 +202,8 @@ export const bodiesTarget: FuzzTarget = {
       encodeRelay(member.uuid, [member]),
       encodeRelayed(true, [member]),
       encodeAuditDiffering([1, 2, 3]),
-      encodeAuditRoots([{ partition: 1, floor, first: 1, second: 2 }]),
-      encodeAuditList({ partition: 1, floor, bucket: 2, versions }),
+      encodeAuditRoots([{ partition: 1, floor: watermark, first: 1, second: 2 }]),
+      encodeAuditList({ partition: 1, floor: watermark, bucket: 2, versions }),
       encodeAuditFetch(1, versions),
       counterList(new Uint8Array(0)),
       counterList(new Uint8Array([65])),

@@ -155,9 +155,9 @@ export const peerTarget: FuzzTarget = nodeTarget('peer', Role.node, () => [
     [Opcode.streamAck, new Uint8Array(16)],
     [Opcode.pledge, new Uint8Array(40)],
     [Opcode.announceEpoch, new Uint8Array(60)],
-    [Opcode.auditRoots, encodeAuditRoots([{ partition: 1, floor: FLOOR, first: 1, second: 2 }])],
-    [Opcode.auditTable, encodeAuditTableRequest(1, FLOOR)],
-    [Opcode.auditList, encodeAuditListRequest(1, FLOOR, 2)],
+    [Opcode.auditRoots, encodeAuditRoots([{ partition: 1, floor: WATERMARK, first: 1, second: 2 }])],
+    [Opcode.auditTable, encodeAuditTableRequest(1, WATERMARK)],
+    [Opcode.auditList, encodeAuditListRequest(1, WATERMARK, 2)],
     [Opcode.auditFetch, encodeAuditFetch(1, [{ hash: 1, counter: 2, node: 3, kind: 2 }])],
     [Opcode.auditRoots, encodeAuditDiffering([1, 2])],
     [Opcode.logNames, encodeLogNamesRequest({ namespace: Namespace.key, afterLsn: 1, prefixes: [USER], waits: false })],
@@ -170,7 +170,7 @@ export const peerTarget: FuzzTarget = nodeTarget('peer', Role.node, () => [
 
 const PLACE = { partition: 0, position: 0, after: new Uint8Array(0) };
 const USER = new Uint8Array([117]);
-const FLOOR = { counter: 0, node: 0, cutoffMs: 0 };
+const WATERMARK = { counter: 0, node: 0, cutoffMs: 0 };
 
 function scans(flags: number): Uint8Array[] {
   const body = encodeScanRequest(PLACE, USER);

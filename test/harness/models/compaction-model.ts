@@ -2,7 +2,7 @@ import type { Model, OnStep } from './explore.js';
 import { Steps } from './steps.js';
 
 /**
- * What compaction may leave out of one replica's log (docs/design/copies.md#purged-tombstones-stay-in-the-log). The log
+ * What compaction may leave out of one replica's log (docs/design/replication.md#purged-tombstones-stay-in-the-log). The log
  * holds records of one key, k@30 and its deletion t@40, and the floor that says that t was purged. Each lies in a
  * segment of its own, which can be compacted at any time; k may come once more, late, from a peer's stream. A restart
  * knows nothing but the log.
@@ -14,10 +14,10 @@ export interface CompactionRules {
    */
   readonly carried: 'while-hiding' | 'behind-older' | 'never';
   /** What comes below a floor does not reach the log. */
-  readonly isBelowFloorKeptOut: boolean;
+  readonly isBelowWatermarkKeptOut: boolean;
 }
 
-export const COMPACTION_RULES: CompactionRules = { carried: 'while-hiding', isBelowFloorKeptOut: true };
+export const COMPACTION_RULES: CompactionRules = { carried: 'while-hiding', isBelowWatermarkKeptOut: true };
 
 const SLOTS: readonly number[] = [0, 1, 2, 3, 4];
 
@@ -25,7 +25,7 @@ const SLOTS: readonly number[] = [0, 1, 2, 3, 4];
 const NOTHING = 0;
 const VALUE = 1;
 const TOMBSTONE = 2;
-const FLOOR = 3;
+const WATERMARK = 3;
 
 /** Segments that were written so far. */
 const LENGTH: number = SLOTS.length;
@@ -79,11 +79,11 @@ class CompactionModel {
     const append = (kind: number): Steps => steps.set(slot, kind).set(LENGTH, slot + 1);
     if (fields[INDEX] === NOTHING && fields[RAISED] === 0) append(VALUE).set(INDEX, VALUE).take('k@30 is stored');
     else if (fields[INDEX] === TOMBSTONE) append(VALUE).take('k@30 comes late, superseded');
-    else if (fields[INDEX] === NOTHING && !this.#rules.isBelowFloorKeptOut)
+    else if (fields[INDEX] === NOTHING && !this.#rules.isBelowWatermarkKeptOut)
       append(VALUE).take('k@30 comes below the floor');
     if (fields[RAISED] === 0 && fields[INDEX] !== TOMBSTONE)
       append(TOMBSTONE).set(INDEX, TOMBSTONE).take('t@40 is stored');
-    if (fields[INDEX] === TOMBSTONE) append(FLOOR).set(INDEX, NOTHING).set(RAISED, 1).take('t@40 is purged');
+    if (fields[INDEX] === TOMBSTONE) append(WATERMARK).set(INDEX, NOTHING).set(RAISED, 1).take('t@40 is purged');
   }
 
   #compact(): void {
@@ -110,10 +110,10 @@ class CompactionModel {
     const { fields } = steps;
     const isThere = (kind: number): boolean => SLOTS.some((slot) => fields[slot] === kind);
     const newest = isThere(TOMBSTONE) ? TOMBSTONE : isThere(VALUE) ? VALUE : NOTHING;
-    const isPurged = newest === TOMBSTONE && isThere(FLOOR);
+    const isPurged = newest === TOMBSTONE && isThere(WATERMARK);
     steps
       .set(INDEX, isPurged ? NOTHING : newest)
-      .set(RAISED, isThere(FLOOR) ? 1 : 0)
+      .set(RAISED, isThere(WATERMARK) ? 1 : 0)
       .take('a restart');
   }
 }

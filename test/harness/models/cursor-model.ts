@@ -2,7 +2,7 @@ import type { Model, OnStep } from './explore.js';
 import { Steps } from './steps.js';
 
 /**
- * What a coordinator owes a peer (docs/design/copies.md#streams). It appends three records and sends each, in any
+ * What a coordinator owes a peer (docs/design/replication.md#streams). It appends three records and sends each, in any
  * order: what is streamed after the link came back and what is written meanwhile overtake each other. The link may be
  * cut, the peer may crash before it has synced, and so may the coordinator, whose next records then take the same LSNs
  * again.

@@ -4,9 +4,9 @@ import { holdsEnough, NEW, NODES, OLD, STREAMS } from './moving-key.js';
 import { Steps } from './steps.js';
 
 /**
- * A plain write and the read that follows it, while a key moves from the owners R0 R1 R2 to R1 R2 R3
- * (docs/design/owners.md#a-change-has-two-epochs). Epoch 0 is the one before, 1 is pending, 2 is committed, or the
- * change is aborted and it names the old owners again. Each node learns an epoch when it likes. The write may begin in
+ * A plain write and the read that follows it, while a key moves from the replicas R0 R1 R2 to R1 R2 R3
+ * (docs/design/membership.md#a-change-has-two-epochs). Epoch 0 is the one before, 1 is pending, 2 is committed, or the
+ * change is aborted and it names the old replicas again. Each node learns an epoch when it likes. The write may begin in
  * any epoch, at any node that may coordinate then; so may the read, once the write was acknowledged.
  *
  * A write-back is a write with a stamp that exists already, and a read that came first is a reason for one: what holds
@@ -18,7 +18,7 @@ export interface PlainRules {
   readonly pendingWrite: 'both' | 'old' | 'new';
   /** A node answers requests of its very epoch only, and answers of another epoch are not counted. */
   readonly isFenced: boolean;
-  /** How many old owners each new owner must hold the state of, itself included where it is one. */
+  /** How many old replicas each new replica must hold the state of, itself included where it is one. */
   readonly sources: number;
   /** A source logs the pending epoch before its stream begins. */
   readonly isSourceLogged: boolean;
@@ -35,7 +35,7 @@ export const PLAIN_RULES: PlainRules = {
 const EPOCH = 0;
 const STORED = 4;
 const STREAMED = 8;
-/** Of epoch 2: 0 nothing yet, 1 the new owners, 2 the old ones again. */
+/** Of epoch 2: 0 nothing yet, 1 the new replicas, 2 the old ones again. */
 const DECIDED: number = STREAMED + STREAMS.length;
 const WRITER: number = DECIDED + 1;
 /** The epoch in which the write began; 3: it did not yet. */
@@ -145,10 +145,10 @@ class PlainModel {
     this.#decide(2, 'the change is aborted');
   }
 
-  #decide(owners: number, what: string): void {
+  #decide(replicas: number, what: string): void {
     // Which streams there were no longer matters.
     for (const index of STREAMS.keys()) this.#steps.set(STREAMED + index, 0);
-    this.#steps.set(DECIDED, owners).take(what);
+    this.#steps.set(DECIDED, replicas).take(what);
   }
 
   #write(): void {
@@ -165,7 +165,7 @@ class PlainModel {
     for (const node of NODES) {
       const own = fields[EPOCH + node];
       // What was sent in an epoch may arrive at any later time: the receiver goes by what the request says.
-      const isTaken = !isFenced || (own >= begun && own <= epoch && this.#owners(own).includes(node));
+      const isTaken = !isFenced || (own >= begun && own <= epoch && this.#replicas(own).includes(node));
       const counts = !isFenced || own === epoch;
       const isHeld = fields[STORED + node] === 1;
       if (!isTaken || (isHeld && (!counts || fields[COUNTED + node] === 1))) continue;
@@ -188,7 +188,7 @@ class PlainModel {
       return;
     }
     const epoch = fields[EPOCH + reader];
-    for (const node of this.#owners(epoch)) {
+    for (const node of this.#replicas(epoch)) {
       // Who has the write makes the read return it: nothing can be broken any more.
       if (fields[STORED + node] === 1 || fields[ANSWERED_OLD + node] === 1) continue;
       if (this.#rules.isFenced && fields[EPOCH + node] !== epoch) continue;
@@ -196,13 +196,13 @@ class PlainModel {
     }
   }
 
-  /** A new owner that is not complete coordinates nothing. */
+  /** A new replica that is not complete coordinates nothing. */
   #mayCoordinate(node: number): boolean {
     const epoch = this.#steps.fields[EPOCH + node];
-    return epoch === 2 ? this.#owners(2).includes(node) : OLD.includes(node);
+    return epoch === 2 ? this.#replicas(2).includes(node) : OLD.includes(node);
   }
 
-  #owners(epoch: number): readonly number[] {
+  #replicas(epoch: number): readonly number[] {
     if (epoch === 1) return NODES;
     return epoch === 2 && this.#steps.fields[DECIDED] === 1 ? NEW : OLD;
   }

@@ -2,7 +2,7 @@ import type { Model, OnStep } from './explore.js';
 import { Steps } from './steps.js';
 
 /**
- * When a replica may forget a tombstone (docs/design/copies.md#purging-deletions). R0 R1 R2 own a partition with two
+ * When a replica may forget a tombstone (docs/design/replication.md#purging-deletions). R0 R1 R2 own a partition with two
  * keys. Of one all hold v@30, until its deletion d@44 is stored somewhere. Of the other nobody holds anything, until R2
  * stamps r, @40 or
  * @50, and it is acknowledged once two hold it. Everything a replica holds may reach any other at any time, or a comparison
@@ -17,7 +17,7 @@ export interface PurgeRules {
   readonly isAfterHeld: boolean;
   /** Only comparisons of durable records count. */
   readonly isDurable: boolean;
-  /** A current owner that finds itself below another's floor keeps its copy. */
+  /** A current replica that finds itself below another's floor keeps its copy. */
   readonly isCopyKept: boolean;
   /** A coordinator stamps above all that it holds. */
   readonly isStampAboveHeld: boolean;
@@ -32,9 +32,9 @@ export const PURGE_RULES: PurgeRules = {
   isStampAboveHeld: true,
 };
 
-const OWNERS: readonly number[] = [0, 1, 2];
+const REPLICAS: readonly number[] = [0, 1, 2];
 const EARLY = 0;
-const FLOOR_COUNTER = 44;
+const WATERMARK_COUNTER = 44;
 const COUNTERS: readonly number[] = [40, 50];
 
 /** Of the deleted key. */
@@ -42,13 +42,13 @@ const HOLDS_VALUE = 0;
 const HOLDS_TOMBSTONE = 1;
 const PURGED = 2;
 
-/** Per owner, each. */
+/** Per replica, each. */
 const DELETED = 0;
 const SYNCED = 3;
 const HELD = 6;
 /** Its clock has reached the counter of the deletion: it has held it once. */
 const CLOCK = 9;
-/** By pairs: owner × 3 + other. */
+/** By pairs: replica × 3 + other. */
 const EQUAL = 12;
 const BEGUN = 21;
 const ACKNOWLEDGED = 22;
@@ -83,10 +83,10 @@ class PurgeModel {
   broken(state: number): string | undefined {
     this.#steps.at(state);
     const { fields } = this.#steps;
-    for (const left of OWNERS) {
-      for (const right of OWNERS) {
+    for (const left of REPLICAS) {
+      for (const right of REPLICAS) {
         if (left >= right) continue;
-        const isPurged = OWNERS.some((owner) => fields[DELETED + owner] === PURGED);
+        const isPurged = REPLICAS.some((replica) => fields[DELETED + replica] === PURGED);
         const showsValue = fields[DELETED + left] === HOLDS_VALUE && fields[DELETED + right] === HOLDS_VALUE;
         if (isPurged && showsValue) return `R${left} and R${right} show the value whose deletion was purged`;
         if (fields[ACKNOWLEDGED] === 1 && !this.#showsWrite(left, right)) {
@@ -109,9 +109,9 @@ class PurgeModel {
   #showsWrite(left: number, right: number): boolean {
     const { fields } = this.#steps;
     const pair = [left, right];
-    if (!pair.some((owner) => fields[HELD + owner] === 1)) return false;
-    const isAbove = COUNTERS[fields[COUNTER]] > FLOOR_COUNTER;
-    return isAbove || !pair.some((owner) => fields[HELD + owner] === 0 && fields[DELETED + owner] === PURGED);
+    if (!pair.some((replica) => fields[HELD + replica] === 1)) return false;
+    const isAbove = COUNTERS[fields[COUNTER]] > WATERMARK_COUNTER;
+    return isAbove || !pair.some((replica) => fields[HELD + replica] === 0 && fields[DELETED + replica] === PURGED);
   }
 
   #write(): void {
@@ -126,29 +126,29 @@ class PurgeModel {
         .take('R2 stores the write @%', COUNTERS[fields[COUNTER]]);
       return;
     }
-    for (const owner of OWNERS) {
-      if (fields[HELD + owner] === 1 || !OWNERS.some((other) => fields[HELD + other] === 1)) continue;
-      const isRefused = fields[DELETED + owner] === PURGED && fields[COUNTER] === EARLY;
-      if (!isRefused) steps.set(HELD + owner, 1).take('R% stores the write', owner);
+    for (const replica of REPLICAS) {
+      if (fields[HELD + replica] === 1 || !REPLICAS.some((other) => fields[HELD + other] === 1)) continue;
+      const isRefused = fields[DELETED + replica] === PURGED && fields[COUNTER] === EARLY;
+      if (!isRefused) steps.set(HELD + replica, 1).take('R% stores the write', replica);
     }
-    const holders = OWNERS.filter((owner) => fields[HELD + owner] === 1).length;
+    const holders = REPLICAS.filter((replica) => fields[HELD + replica] === 1).length;
     if (fields[ACKNOWLEDGED] === 0 && holders >= 2) steps.set(ACKNOWLEDGED, 1).take('the write is acknowledged');
   }
 
   #delete(): void {
     const steps = this.#steps;
     const { fields } = steps;
-    const isHeld = OWNERS.some((owner) => fields[DELETED + owner] === HOLDS_TOMBSTONE);
-    for (const owner of OWNERS) {
-      if (fields[DELETED + owner] === HOLDS_VALUE && (isHeld || fields[DELETE_BEGUN] === 0)) {
+    const isHeld = REPLICAS.some((replica) => fields[DELETED + replica] === HOLDS_TOMBSTONE);
+    for (const replica of REPLICAS) {
+      if (fields[DELETED + replica] === HOLDS_VALUE && (isHeld || fields[DELETE_BEGUN] === 0)) {
         steps
           .set(DELETE_BEGUN, 1)
-          .set(DELETED + owner, HOLDS_TOMBSTONE)
-          .set(CLOCK + owner, 1)
-          .take('R% stores the deletion', owner);
+          .set(DELETED + replica, HOLDS_TOMBSTONE)
+          .set(CLOCK + replica, 1)
+          .take('R% stores the deletion', replica);
       }
-      if (fields[DELETED + owner] === HOLDS_TOMBSTONE && fields[SYNCED + owner] === 0) {
-        steps.set(SYNCED + owner, 1).take('R% syncs it', owner);
+      if (fields[DELETED + replica] === HOLDS_TOMBSTONE && fields[SYNCED + replica] === 0) {
+        steps.set(SYNCED + replica, 1).take('R% syncs it', replica);
       }
     }
   }
@@ -157,12 +157,12 @@ class PurgeModel {
     const steps = this.#steps;
     const { fields } = steps;
     const { isAfterHeld, isDurable } = this.#rules;
-    for (const owner of OWNERS) {
-      if (isAfterHeld && fields[DELETED + owner] !== HOLDS_TOMBSTONE) continue;
-      for (const other of OWNERS) {
-        if (other === owner || fields[EQUAL + owner * 3 + other] === 1 || !this.#areEqual(owner, other)) continue;
-        if (isDurable && !(this.#isSynced(owner) && this.#isSynced(other))) continue;
-        steps.set(EQUAL + owner * 3 + other, 1).take('R% compares equal with R%', owner, other);
+    for (const replica of REPLICAS) {
+      if (isAfterHeld && fields[DELETED + replica] !== HOLDS_TOMBSTONE) continue;
+      for (const other of REPLICAS) {
+        if (other === replica || fields[EQUAL + replica * 3 + other] === 1 || !this.#areEqual(replica, other)) continue;
+        if (isDurable && !(this.#isSynced(replica) && this.#isSynced(other))) continue;
+        steps.set(EQUAL + replica * 3 + other, 1).take('R% compares equal with R%', replica, other);
       }
     }
   }
@@ -170,37 +170,37 @@ class PurgeModel {
   /** Tombstones below the higher floor are left out. */
   #areEqual(left: number, right: number): boolean {
     const { fields } = this.#steps;
-    const hasValue = (owner: number): boolean => fields[DELETED + owner] === HOLDS_VALUE;
+    const hasValue = (replica: number): boolean => fields[DELETED + replica] === HOLDS_VALUE;
     return fields[HELD + left] === fields[HELD + right] && hasValue(left) === hasValue(right);
   }
 
-  #isSynced(owner: number): boolean {
-    return this.#steps.fields[DELETED + owner] !== HOLDS_TOMBSTONE || this.#steps.fields[SYNCED + owner] === 1;
+  #isSynced(replica: number): boolean {
+    return this.#steps.fields[DELETED + replica] !== HOLDS_TOMBSTONE || this.#steps.fields[SYNCED + replica] === 1;
   }
 
   #purge(): void {
     const steps = this.#steps;
     const { fields } = steps;
     const { evidence, compared, isCopyKept } = this.#rules;
-    const isPurged = OWNERS.some((owner) => fields[DELETED + owner] === PURGED);
-    for (const owner of OWNERS) {
-      const evidenced = OWNERS.filter((other) => fields[EQUAL + owner * 3 + other] === 1).length;
-      if (fields[DELETED + owner] === HOLDS_TOMBSTONE && this.#isSynced(owner)) {
-        if (evidenced >= compared) this.#forget(owner).take('R% purges the deletion', owner);
-        else if (evidence === 'adopted' && isPurged) this.#forget(owner).take('R% takes over a floor', owner);
+    const isPurged = REPLICAS.some((replica) => fields[DELETED + replica] === PURGED);
+    for (const replica of REPLICAS) {
+      const evidenced = REPLICAS.filter((other) => fields[EQUAL + replica * 3 + other] === 1).length;
+      if (fields[DELETED + replica] === HOLDS_TOMBSTONE && this.#isSynced(replica)) {
+        if (evidenced >= compared) this.#forget(replica).take('R% purges the deletion', replica);
+        else if (evidence === 'adopted' && isPurged) this.#forget(replica).take('R% takes over a floor', replica);
       }
-      if (!isCopyKept && isPurged && fields[DELETED + owner] === HOLDS_TOMBSTONE) {
-        this.#forget(owner)
-          .set(HELD + owner, 0)
-          .take('R% drops its copy', owner);
+      if (!isCopyKept && isPurged && fields[DELETED + replica] === HOLDS_TOMBSTONE) {
+        this.#forget(replica)
+          .set(HELD + replica, 0)
+          .take('R% drops its copy', replica);
       }
     }
   }
 
   /** What it knows of others serves no further purpose. */
-  #forget(owner: number): Steps {
-    const steps = this.#steps.set(DELETED + owner, PURGED).set(SYNCED + owner, 0);
-    for (const other of OWNERS) steps.set(EQUAL + owner * 3 + other, 0);
+  #forget(replica: number): Steps {
+    const steps = this.#steps.set(DELETED + replica, PURGED).set(SYNCED + replica, 0);
+    for (const other of REPLICAS) steps.set(EQUAL + replica * 3 + other, 0);
     return steps;
   }
 
@@ -208,11 +208,11 @@ class PurgeModel {
   #crash(): void {
     const steps = this.#steps;
     const { fields } = steps;
-    for (const owner of OWNERS) {
-      if (fields[DELETED + owner] !== HOLDS_TOMBSTONE || fields[SYNCED + owner] === 1) continue;
-      steps.set(DELETED + owner, HOLDS_VALUE);
-      for (const other of OWNERS) steps.set(EQUAL + owner * 3 + other, 0);
-      steps.take('R% crashes before its sync', owner);
+    for (const replica of REPLICAS) {
+      if (fields[DELETED + replica] !== HOLDS_TOMBSTONE || fields[SYNCED + replica] === 1) continue;
+      steps.set(DELETED + replica, HOLDS_VALUE);
+      for (const other of REPLICAS) steps.set(EQUAL + replica * 3 + other, 0);
+      steps.take('R% crashes before its sync', replica);
     }
   }
 }

@@ -10,7 +10,7 @@ import { Steps } from './steps.js';
  * sent a value it needs another ballot for that, and so is another proposer.
  */
 export interface RoundsRules {
-  /** State that is streamed to a new owner is kept although it promised a higher ballot. */
+  /** State that is streamed to a new replica is kept although it promised a higher ballot. */
   readonly isStreamedKept: boolean;
   /** It counts as a vote in a fast read. */
   readonly isStreamedVote: boolean;

@@ -2,7 +2,7 @@ import type { Model } from './explore.js';
 import { Steps } from './steps.js';
 
 /**
- * Who decides epochs (docs/design/owners.md#epochs): R0 R1 R2 are the members of epoch 0; epoch 1 is pending and brings
+ * Who decides epochs (docs/design/membership.md#epochs): R0 R1 R2 are the members of epoch 0; epoch 1 is pending and brings
  * four joiners, each of which may die for good at any time, as may one of the members. Epoch 2 is the abort, or the
  * commit once the joiners are complete, decided by a majority of the voters.
  */

@@ -96,7 +96,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     name: 'client-dial-time-stands-still',
     why: 'A client gives each handshake the same time, and begins anew behind all others when that is over.',
     workload: 'reconnects',
-    file: `${CLIENT}/connection/patience.js`,
+    file: `${CLIENT}/connection/handshake-timeouts.js`,
     find: 'Math.min(MOST_MS, 2 * this.with(address))',
     replace: 'FIRST_MS',
   },

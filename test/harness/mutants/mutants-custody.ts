@@ -38,7 +38,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'backup-without-a-majority',
-    why: 'A backup is taken although only one owner of some keys could be read.',
+    why: 'A backup is taken although only one replica of some keys could be read.',
     workload: 'backup',
     file: 'dist/src/cli/backup/take-backup.js',
     find: 'if (!short) return;',

@@ -6,11 +6,11 @@ const LEAVING = `${TRANSFERS}/give-away.js`;
 const PEER_REQUESTS = 'dist/src/server/peer-requests.js';
 const PURGER = 'dist/src/replicas/purge/purger.js';
 
-/** Planted in what moves partitions: quorums of two sets of owners, transfers, handing over, purging meanwhile. */
+/** Planted in what moves partitions: quorums of two sets of replicas, transfers, handing over, purging meanwhile. */
 export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'stream-from-one-owner',
-    why: 'A next owner is complete with the state of one of the owners.',
+    why: 'A next replica is complete with the state of one of the replicas.',
     workload: 'moves',
     file: PLAN,
     find: 'needed: Math.ceil(now.length / 2),',
@@ -18,7 +18,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'source-of-an-earlier-epoch',
-    why: 'An owner that has not logged the pending epoch is a source: what it has, and acknowledges later, counts as taken.',
+    why: 'A replica that has not logged the pending epoch is a source: what it has, and acknowledges later, counts as taken.',
     workload: 'moves',
     file: PEER_REQUESTS,
     find: 'if (replica() === undefined || asked !== epoch())',
@@ -43,34 +43,35 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'floor-of-an-incomplete-owner',
-    why: 'A next owner takes over the floor of an owner before it holds what that one holds.',
+    why: 'A next replica takes over the floor of a replica before it holds what that one holds.',
     workload: 'moves',
     file: `${TRANSFERS}/partition-fill.js`,
-    find: 'this.#sourceFloor = theirs.floor;',
-    replace: 'this.#sourceFloor = theirs.floor; audit.adoptFloor(this.plan.partition, theirs.floor);',
+    find: 'this.#sourceWatermark = theirs.floor;',
+    replace:
+      'this.#sourceWatermark = theirs.floor; partitionVersions.adoptWatermark(this.plan.partition, theirs.floor);',
   },
   {
     name: 'floor-survives-a-drop',
     why: 'A node that drops a partition keeps its floor, and answers with it when it is to own the partition again.',
     workload: 'moves',
     file: 'dist/src/storage/store.js',
-    find: 'directory.floors.forget(partition);',
+    find: 'directory.watermarks.forget(partition);',
     replace: '',
   },
   {
     name: 'old-data-is-kept',
-    why: 'A former owner says that it is rid of what it still holds, and keeps it.',
+    why: 'A former replica says that it is rid of what it still holds, and keeps it.',
     workload: 'moves',
     file: LEAVING,
-    find: 'return audit.keysOf(partition) === 0 &&',
-    replace: 'return true || audit.keysOf(partition) === 0 &&',
+    find: 'return (partitionVersions.keysOf(partition) === 0 &&',
+    replace: 'return (true || partitionVersions.keysOf(partition) === 0 &&',
   },
   {
     name: 'dropped-before-it-is-handed-over',
-    why: 'A former owner drops a partition although owners lack some of what it holds.',
+    why: 'A former replica drops a partition although replicas lack some of what it holds.',
     workload: 'moves',
     file: `${TRANSFERS}/handover.js`,
-    find: 'return this.#owners.length === 0;',
+    find: 'return this.#replicas.length === 0;',
     replace: 'return true;',
   },
   {
@@ -91,7 +92,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'leftovers-are-kept',
-    why: 'What a change that was aborted left behind is taken for what a next owner holds.',
+    why: 'What a change that was aborted left behind is taken for what a next replica holds.',
     workload: 'moves',
     file: PLAN,
     find: 'if (!joins || !isFilled) leftovers.push(partition);',
@@ -115,7 +116,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purge-while-a-partition-moves',
-    why: 'Deletions are purged without evidence about the owners of a change that is pending.',
+    why: 'Deletions are purged without evidence about the replicas of a change that is pending.',
     workload: 'moves',
     file: PURGER,
     find: '&& sets.ofPartition(partition).next === 0;',
@@ -131,15 +132,15 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'old-log-for-a-new-owner',
-    why: 'A new owner is sent what was coordinated before it was one, deleted and purged or not.',
+    why: 'A new replica is sent what was coordinated before it was one, deleted and purged or not.',
     workload: 'moves',
     file: 'dist/src/replicas/stream-positions.js',
-    find: 'Math.max(this.#ownedSince.of(owner, partition), ',
+    find: 'Math.max(this.#ownedSince.of(replica, partition),',
     replace: 'Math.max(0, ',
   },
   {
     name: 'new-owner-not-owed-what-is-under-way',
-    why: 'A write that is under way when its partition gets a new owner counts as held by that one, and is not sent to it.',
+    why: 'A write that is under way when its partition gets a new replica counts as held by that one, and is not sent to it.',
     workload: 'moves',
     file: 'dist/src/replicas/owned-since.js',
     find: 'Math.min(lsn, (oldest.get(partition) ?? Number.POSITIVE_INFINITY) - 1)',
@@ -155,19 +156,19 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'quorum-of-the-owners-only',
-    why: 'While a change is pending a majority of the owners now is enough.',
+    why: 'While a change is pending a majority of the replicas now is enough.',
     workload: 'moves',
     file: 'dist/src/cluster/epochs/quorum.js',
-    find: 'return { owners: set.majority, next: set.nextMajority };',
-    replace: 'return { owners: set.majority, next: 0 };',
+    find: 'return { replicas: set.majority, next: set.nextMajority };',
+    replace: 'return { replicas: set.majority, next: 0 };',
   },
   {
     name: 'quorum-of-the-next-owners-only',
-    why: 'While a change is pending a majority of the next owners is enough.',
+    why: 'While a change is pending a majority of the next replicas is enough.',
     workload: 'moves',
     file: 'dist/src/cluster/epochs/quorum.js',
-    find: 'return { owners: set.majority, next: set.nextMajority };',
-    replace: 'return { owners: set.next === 0 ? set.majority : 0, next: set.nextMajority };',
+    find: 'return { replicas: set.majority, next: set.nextMajority };',
+    replace: 'return { replicas: set.next === 0 ? set.majority : 0, next: set.nextMajority };',
   },
   {
     name: 'stream-of-another-epoch',

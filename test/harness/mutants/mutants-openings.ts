@@ -17,7 +17,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'opening-over-a-newer-version',
-    why: 'An owner takes an opening although it holds a version that is newer than the base.',
+    why: 'A replica takes an opening although it holds a version that is newer than the base.',
     workload: 'short-lived',
     file: RULES,
     find: 'return comparePlain(state, base) <= 0;',
@@ -25,7 +25,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'opening-over-a-promise',
-    why: 'An owner takes an opening although the key is serial there.',
+    why: 'A replica takes an opening although the key is serial there.',
     workload: 'short-lived',
     file: RULES,
     find: 'if (state.promised.counter !== 0) return false;',
@@ -36,7 +36,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'An opening counts as decided once a majority has it.',
     workload: 'short-lived',
     file: STREAMED,
-    find: 'if (!round.isOpening || holders === set.owners)',
+    find: 'if (!round.isOpening || holders === set.currentMask)',
     replace: 'if (true)',
   },
   {
@@ -73,7 +73,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refusal-counts-as-a-vote',
-    why: 'An owner that acknowledges the LSN of a proposal counts, although it has refused the record.',
+    why: 'A replica that acknowledges the LSN of a proposal counts, although it has refused the record.',
     workload: 'short-lived',
     file: STREAMED,
     find: 'const holders = reached & ~round.refused;',
@@ -124,7 +124,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'A scan takes the opening of a new key for a value below the purge watermark.',
     workload: 'redis',
     file: 'dist/src/keys/merge-pages.js',
-    find: 'isOpening === true ? !isNewer(floor, stamp) :',
+    find: 'isOpening === true ? !isNewer(watermark, stamp) :',
     replace: 'false ? 0 :',
   },
   {

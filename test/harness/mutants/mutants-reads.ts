@@ -1,6 +1,6 @@
 import type { Mutant } from './mutants.js';
 
-const QUESTIONS = 'dist/src/replicas/questions.js';
+const QUESTIONS = 'dist/src/replicas/quorum-requests.js';
 const READS = 'dist/src/replicas/quorum-reads.js';
 
 /** Planted in the way of a read. */
@@ -24,15 +24,15 @@ export const READ_MUTANTS: readonly Mutant[] = [
     why: 'A replica that could not store the repair counts as a holder.',
     workload: 'full',
     file: QUESTIONS,
-    find: 'if ((frameFlags(view, start) & Flag.error) === 0) return question;',
-    replace: 'if ((frameFlags(view, start) & Flag.error) === 0 || question.writesBack) return question;',
+    find: 'if ((frameFlags(view, start) & Flag.error) === 0) return request;',
+    replace: 'if ((frameFlags(view, start) & Flag.error) === 0 || request.writesBack) return request;',
   },
   {
     name: 'late-answer-to-another-read',
     why: 'An answer to an earlier read counts for the present one.',
     file: QUESTIONS,
-    find: 'return question?.id === id ? question : undefined;',
-    replace: 'return question;',
+    find: 'return request?.id === id ? request : undefined;',
+    replace: 'return request;',
   },
   {
     name: 'answer-of-an-older-epoch',
@@ -85,7 +85,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     why: 'A write begins while an earlier read of its connection is not answered yet.',
     workload: 'pipelines',
     file: 'dist/src/server/key-router.js',
-    find: 'isWrite && (reads.isUnderWay(session, hash) ||',
+    find: 'isWrite && (reads.isInFlight(session, hash) ||',
     replace: 'isWrite && (',
   },
   {
@@ -93,7 +93,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     why: 'A plain read does not wait for the round that an earlier operation of its connection goes through.',
     workload: 'pipelines',
     file: 'dist/src/server/key-router.js',
-    find: 'if (!(isHere && isSerial) && coordinator.isUnderWay(session, hash, isWrite, true)) return false;',
+    find: 'if (!(isHere && isSerial) && coordinator.isInFlight(session, hash, isWrite, true)) return false;',
     replace: '',
   },
 ];

@@ -7,7 +7,7 @@ const APPLY = 'dist/src/serial/apply.js';
 export const REDIS_MUTANTS: readonly Mutant[] = [
   {
     name: 'promises-stay-behind',
-    why: 'A partition moves without the promises of its owners.',
+    why: 'A partition moves without the promises of its replicas.',
     workload: 'redis-moves',
     file: 'dist/src/storage/index/serial-intake.js',
     find: 'const held = this.#own(namespace, hash, key);',
@@ -24,7 +24,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read-passes-a-plain-write',
-    why: 'A quorum read begins while an earlier write of its connection is on its way to the other owners.',
+    why: 'A quorum read begins while an earlier write of its connection is on its way to the other replicas.',
     workload: 'redis-moves',
     file: ROUTER,
     find: '(isHere && !isSerial && isWrite) ||',
@@ -48,7 +48,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'retry-comes-after-a-later-write',
-    why: 'A write that is sent again to another owner is applied after a later one of its connection.',
+    why: 'A write that is sent again to another replica is applied after a later one of its connection.',
     workload: 'redis',
     file: APPLY,
     find: 'sequence !== 0 && remembered.hasLater(operation)',

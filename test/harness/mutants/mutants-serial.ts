@@ -14,8 +14,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'An acceptor answers a promise before it is on its disk.',
     workload: 'serial',
     file: ACCEPTOR,
-    find: 'this.#whenSynced(() => answer(floor.serial === undefined ? told : { ...told, floor }));',
-    replace: 'answer(floor.serial === undefined ? told : { ...told, floor });',
+    find: 'this.#whenSynced(() => answer(watermark.serial === undefined ? told : { ...told, floor: watermark }));',
+    replace: 'answer(watermark.serial === undefined ? told : { ...told, watermark });',
   },
   {
     name: 'acceptance-not-synced',
@@ -79,7 +79,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A copy of another acceptor is taken although a higher ballot was promised.',
     workload: 'serial',
     file: RULES,
-    find: '|| refuses(state, copy.accepted, floor))',
+    find: '|| refuses(state, copy.accepted, watermark))',
     replace: ')',
   },
   {
@@ -143,8 +143,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A change that was made before is answered with what the key holds now, as if that had been there before.',
     workload: 'serial',
     file: APPLY,
-    find: 'change.tells === Tells.after && counter === head.stampCounter && node === head.stampNode',
-    replace: 'change.tells === Tells.after || change.tells === Tells.before',
+    find: 'change.returns === Returns.after && counter === head.stampCounter && node === head.stampNode',
+    replace: 'change.returns === Returns.after || change.returns === Returns.before',
   },
   {
     name: 'restart-count-missing-from-ballots',
@@ -164,7 +164,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'streamed-state-is-a-vote',
-    why: 'A joining owner counts what was streamed to it as accepted by itself, and below its promise.',
+    why: 'A joining replica counts what was streamed to it as accepted by itself, and below its promise.',
     workload: 'serial-moves',
     file: RULES,
     find: 'isVote: false, promised: isHigher',
@@ -172,7 +172,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'streamed-state-below-a-promise-dropped',
-    why: 'A joining owner that has promised drops what is streamed to it and lies below.',
+    why: 'A joining replica that has promised drops what is streamed to it and lies below.',
     workload: 'serial-moves',
     file: RULES,
     find: 'const isHigher = compareBallots(copy.promised, state.promised) > 0;',
@@ -189,7 +189,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lagging-owner-not-settled',
-    why: 'An owner whose promise keeps out what the others have accepted stays behind until somebody writes the key.',
+    why: 'A replica whose promise keeps out what the others have accepted stays behind until somebody writes the key.',
     workload: 'serial-detours',
     file: 'dist/src/serial/settler.js',
     find: 'of store.lagging.all()',

@@ -21,11 +21,11 @@ const LATE_WATCHERS_SHARE: Edit = {
 export const WATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-tells-what-one-owner-has',
-    why: 'A watcher is told the version of one owner, which a quorum read may not return.',
+    why: 'A watcher is told the version of one replica, which a quorum read may not return.',
     workload: 'watch',
     file: 'dist/src/server/operations-for-watches.js',
-    find: 'request.consistency = Consistency.quorum;',
-    replace: 'request.consistency = Consistency.one;',
+    find: 'client.get(key, Consistency.quorum,',
+    replace: 'client.get(key, Consistency.one,',
   },
   {
     name: 'watch-fed-by-coordinators',
@@ -139,10 +139,10 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-no-gap-when-owners-change',
-    why: 'A token counts whoever owns the keys. What the logs of new owners name is never heard.',
+    why: 'A token counts whoever owns the keys. What the logs of new replicas name is never heard.',
     workload: 'watch-moves',
     file: 'dist/src/watch/watch-tokens.js',
-    find: 'view.setUint16(clusterId.length + 2 * at, owner, true);',
+    find: 'view.setUint16(clusterId.length + 2 * at, replica, true);',
     replace: ';',
   },
 ];

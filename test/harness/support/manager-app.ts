@@ -1,16 +1,16 @@
 import { setMaxListeners } from 'node:events';
 import type { Client } from '@memdb/client';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
-import type { ApiContext } from '@memdb/clustermanager/parts/api/context.js';
-import { type DataContext, dataContextOf } from '@memdb/clustermanager/parts/api/data/data-context.js';
-import { IdempotentAnswers } from '@memdb/clustermanager/parts/api/idempotency.js';
-import { AuditLog } from '@memdb/clustermanager/parts/audit-log.js';
 import { sourcesOf, Tokens } from '@memdb/clustermanager/parts/auth/tokens.js';
 import type { NodeView } from '@memdb/clustermanager/parts/cluster/node-view.js';
 import { Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
-import { EventLog } from '@memdb/clustermanager/parts/live/event-log.js';
+import type { ManagerContext } from '@memdb/clustermanager/parts/context.js';
+import { type DataContext, dataContextOf } from '@memdb/clustermanager/parts/data/data-context.js';
+import { AuditLog } from '@memdb/clustermanager/parts/events/audit-log.js';
+import { EventLog } from '@memdb/clustermanager/parts/events/event-log.js';
 import type { LogFields, ManagerOptions } from '@memdb/clustermanager/parts/options.js';
 import { StaticFiles } from '@memdb/clustermanager/parts/platform/static-files.js';
+import { IdempotentAnswers } from '@memdb/clustermanager/parts/requests/idempotency.js';
 import { HttpCommands } from '../../../src/daemon/http-commands.js';
 import type { Scripts } from '../../../src/redis/commands/scripts.js';
 
@@ -47,7 +47,7 @@ export interface ManagerAppOptions {
 
 export interface ManagerApp {
   /** What its routes work with. */
-  readonly context: ApiContext;
+  readonly context: ManagerContext;
   /** What data is served with, over HTTP and over gRPC. */
   readonly data: DataContext;
   /** The manager begins to stop. */
@@ -125,7 +125,7 @@ export function managerApp(
     tokens: new Tokens(sourcesOf(options)),
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => clock.nowMs),
-  } as unknown as ApiContext;
+  } as unknown as ManagerContext;
   const data = dataContextOf(context);
   const app = createApp(context, data, new StaticFiles('/nonexistent'));
   const send = async (request: Request, environment?: object): Promise<Response> =>

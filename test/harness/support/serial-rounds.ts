@@ -1,5 +1,5 @@
 import { Namespace, type OperationId, SERIAL_OPERATIONS_MIN, type SerialState } from '@memdb/protocol';
-import { Condition, Effect, Expiry, Tells } from '../../../src/model/change.js';
+import { Condition, Effect, Expiry, Returns } from '../../../src/model/change.js';
 import { FORMAT_SERIAL_STREAMS } from '../../../src/model/cluster-format.js';
 import { LamportClock } from '../../../src/model/lamport-clock.js';
 import { Memory } from '../../../src/serial/memory.js';
@@ -20,7 +20,7 @@ export function writeOf(value: Uint8Array | undefined, id?: OperationId, expecte
   const operation = operationOf('change', id);
   const { change } = operation;
   const effect = value === undefined ? Effect.remove : Effect.put;
-  change.reset(expected === undefined ? Condition.none : Condition.value, effect, Expiry.never, Tells.nothing);
+  change.reset(expected === undefined ? Condition.none : Condition.value, effect, Expiry.never, Returns.nothing);
   if (value !== undefined) change.value.pointToAll(value);
   if (expected !== undefined) change.compared.pointToAll(expected);
   return operation;

@@ -6,7 +6,7 @@ import {
   SerialContent,
   type SerialState,
 } from '@memdb/protocol';
-import { type Floor, NO_FLOOR } from '../../../src/storage/index/floors.js';
+import { NO_WATERMARK, type Watermark } from '../../../src/storage/index/watermarks.js';
 
 /** What a store should hold of one name: the state of a key or register, or the sum of an entry. */
 export interface Held {
@@ -15,9 +15,9 @@ export interface Held {
   readonly state: SerialState | undefined;
 }
 
-interface KeptFloor {
+interface KeptWatermark {
   readonly lsn: number;
-  readonly floor: Floor;
+  readonly watermark: Watermark;
 }
 
 const NOTHING: Held = { lsn: 0, state: undefined };
@@ -29,11 +29,11 @@ const NOTHING: Held = { lsn: 0, state: undefined };
 export class StorageMixModel {
   readonly #partitions: number;
   readonly #names: Map<string, { readonly partition: number; history: Held[] }> = new Map();
-  readonly #floors: KeptFloor[][];
+  readonly #watermarks: KeptWatermark[][];
 
   constructor(partitions: number) {
     this.#partitions = partitions;
-    this.#floors = Array.from({ length: partitions }, () => []);
+    this.#watermarks = Array.from({ length: partitions }, () => []);
   }
 
   know(name: string, hash: number): void {
@@ -54,8 +54,8 @@ export class StorageMixModel {
     return this.#names.get(name)?.history.at(-1) ?? NOTHING;
   }
 
-  floor(partition: number): Floor {
-    return this.#floors[partition].at(-1)?.floor ?? NO_FLOOR;
+  watermark(partition: number): Watermark {
+    return this.#watermarks[partition].at(-1)?.watermark ?? NO_WATERMARK;
   }
 
   set(name: string, held: Held): void {
@@ -67,8 +67,8 @@ export class StorageMixModel {
     const { state } = this.held(name);
     const { counter, node } = version.stamp;
     if (state === undefined) {
-      const floor = this.floor(this.partitionOf(name));
-      return compareStamps(counter, node, floor.counter, floor.node) > 0;
+      const watermark = this.watermark(this.partitionOf(name));
+      return compareStamps(counter, node, watermark.counter, watermark.node) > 0;
     }
     if (state.promised.counter !== 0) return false;
     const order = compareStamps(counter, node, state.stamp.counter, state.stamp.node);
@@ -77,22 +77,27 @@ export class StorageMixModel {
   }
 
   /** The partition was purged up to an LSN; returns how many versions that erases. */
-  purge(partition: number, floor: Floor, purgedLsn: number, lsn: number): number {
+  purge(partition: number, watermark: Watermark, purgedLsn: number, lsn: number): number {
     let erased = 0;
     for (const name of this.in(partition)) {
       const held = this.held(name);
-      if (!name.startsWith('k') || held.state === undefined || held.lsn > purgedLsn || !isPurgedBy(floor, held.state))
+      if (
+        !name.startsWith('k') ||
+        held.state === undefined ||
+        held.lsn > purgedLsn ||
+        !isPurgedBy(watermark, held.state)
+      )
         continue;
       this.set(name, { lsn, state: undefined });
       erased++;
     }
-    this.#floors[partition].push({ lsn, floor });
+    this.#watermarks[partition].push({ lsn, watermark });
     return erased;
   }
 
   drop(partition: number, lsn: number): void {
     for (const name of this.in(partition)) this.set(name, { lsn, state: undefined });
-    this.#floors[partition].push({ lsn, floor: NO_FLOOR });
+    this.#watermarks[partition].push({ lsn, watermark: NO_WATERMARK });
   }
 
   in(partition: number): string[] {
@@ -102,20 +107,20 @@ export class StorageMixModel {
   /** A crash: what came after this LSN is gone. */
   cut(lastLsn: number): void {
     for (const entry of this.#names.values()) entry.history = entry.history.filter(({ lsn }) => lsn <= lastLsn);
-    for (const [partition, floors] of this.#floors.entries()) {
-      this.#floors[partition] = floors.filter(({ lsn }) => lsn <= lastLsn);
+    for (const [partition, watermarks] of this.#watermarks.entries()) {
+      this.#watermarks[partition] = watermarks.filter(({ lsn }) => lsn <= lastLsn);
     }
   }
 }
 
 /** Whether a floor lets go of a plain version, or of a serial state that remembers no operation. */
-export function isPurgedBy(floor: Floor, state: SerialState): boolean {
+export function isPurgedBy(watermark: Watermark, state: SerialState): boolean {
   const { stamp, promised, content, expiresAtMs } = state;
   const isBelow =
     promised.counter === 0
-      ? compareStamps(stamp.counter, stamp.node, floor.counter, floor.node) <= 0
-      : Math.max(promised.counter, stamp.counter) < (floor.serial?.counter ?? 0);
-  return isBelow && (content !== SerialContent.value || (expiresAtMs !== 0 && expiresAtMs <= floor.cutoffMs));
+      ? compareStamps(stamp.counter, stamp.node, watermark.counter, watermark.node) <= 0
+      : Math.max(promised.counter, stamp.counter) < (watermark.serial?.counter ?? 0);
+  return isBelow && (content !== SerialContent.value || (expiresAtMs !== 0 && expiresAtMs <= watermark.cutoffMs));
 }
 
 export function plainState(

@@ -12,7 +12,7 @@ import { contentHash } from '../../../src/model/content-hash.js';
 import { ENTRY_ID_BYTES, RecordKind, recordBytes } from '../../../src/model/record.js';
 import type { Disk } from '../../../src/ports/disk.js';
 import { DiskError } from '../../../src/ports/disk.js';
-import { NO_FLOOR } from '../../../src/storage/index/floors.js';
+import { NO_WATERMARK } from '../../../src/storage/index/watermarks.js';
 import type { LogSnapshot } from '../../../src/storage/log/log-snapshot.js';
 import { MANIFEST_PATH } from '../../../src/storage/log/manifest.js';
 import { StorageError } from '../../../src/storage/log/storage-error.js';
@@ -140,7 +140,7 @@ export class StorageMix {
   #hasRoom(bytes: number, kind: number): boolean {
     const { world } = this;
     for (let tries = 0; tries < 5; tries++) {
-      const room = world.store.room(bytes, kind);
+      const room = world.store.admission(bytes, kind);
       if (room === 'ok') return true;
       this.done.set(room, (this.done.get(room) ?? 0) + 1);
       if (room !== 'busy' || world.fatal !== undefined) return false;
@@ -151,7 +151,7 @@ export class StorageMix {
   }
 
   #tick(): number {
-    this.#clock = Math.max(this.#clock, this.world.store.highestCounter()) + 1;
+    this.#clock = Math.max(this.#clock, this.world.store.highestLamportCounter()) + 1;
     return this.#clock;
   }
 
@@ -345,17 +345,17 @@ export class StorageMix {
     const { name, state } = random.pick(this.#states);
     if (this.#dropping.has(model.partitionOf(name))) return;
     const isRegister = name.startsWith('r');
-    const floor = isRegister ? NO_FLOOR : model.floor(model.partitionOf(name));
+    const watermark = isRegister ? NO_WATERMARK : model.watermark(model.partitionOf(name));
     const own = model.held(name).state ?? FRESH_SERIAL_STATE;
     // A transfer brings nothing that a purge has passed.
-    const isJoining = random.chance(0.3) && state.accepted.counter >= (floor.serial?.counter ?? 0);
+    const isJoining = random.chance(0.3) && state.accepted.counter >= (watermark.serial?.counter ?? 0);
     const key = bytesOf(name);
     const { store } = world;
     if (!this.#hasRoom(store.serial.bytesOf(key.length, state) + 16, RecordKind.tombstone)) return;
     world.takeState(name, state, isJoining ? 'transfer' : 'copy', isRegister ? Namespace.counter : Namespace.key);
     const next = isJoining
       ? takeTransferred(own, state, isNewer(state, own))
-      : relay(own, state, floor.serial?.counter);
+      : relay(own, state, watermark.serial?.counter);
     if (next !== undefined) model.set(name, { lsn: store.lastLsn, state: next });
     this.#note('take-state', `${name} b${state.accepted.counter}`);
     this.#check(name, 'taken');
@@ -446,11 +446,11 @@ export class StorageMix {
     const erased = world.purge({ partition, counter: this.#tick(), keptLsn, cutoffMs: this.#nowMs });
     if (store.lastLsn === lastLsn) return;
     this.#purgedLsns[partition] = keptLsn;
-    const floor = store.audit.floorOf(partition);
-    const expected = model.purge(partition, floor, keptLsn, store.lastLsn);
+    const watermark = store.partitionVersions.watermarkOf(partition);
+    const expected = model.purge(partition, watermark, keptLsn, store.lastLsn);
     this.#note(
       'purge',
-      `${partition} up to ${keptLsn}: ${erased}, floor ${floor.counter}/${floor.node} x${floor.cutoffMs}`,
+      `${partition} up to ${keptLsn}: ${erased}, floor ${watermark.counter}/${watermark.node} x${watermark.cutoffMs}`,
     );
     if (expected !== erased) throw new Error(`a purge erased ${erased}, expected ${expected}`);
   }
@@ -468,16 +468,16 @@ export class StorageMix {
     if (random.chance(0.3)) this.#restart('power');
   }
 
-  /** All that another owner holds was taken: so is its floor. */
+  /** All that another replica holds was taken: so is its floor. */
   #adopt(): void {
     const { world, model, random } = this;
     const partition = random.below(this.partitions);
     const { store } = world;
-    if (this.#dropping.has(partition) || model.floor(partition).counter !== 0) return;
-    const floor = { counter: Math.max(1, this.#tick() - random.below(30)), node: 2, cutoffMs: this.#nowMs };
-    if (!store.audit.adoptFloor(partition, floor)) return;
-    model.purge(partition, floor, 0, store.lastLsn);
-    this.#note('adopt', `${partition} ${floor.counter}`);
+    if (this.#dropping.has(partition) || model.watermark(partition).counter !== 0) return;
+    const watermark = { counter: Math.max(1, this.#tick() - random.below(30)), node: 2, cutoffMs: this.#nowMs };
+    if (!store.partitionVersions.adoptWatermark(partition, watermark)) return;
+    model.purge(partition, watermark, 0, store.lastLsn);
+    this.#note('adopt', `${partition} ${watermark.counter}`);
   }
 
   #snapshot(): void {
@@ -638,10 +638,10 @@ export class StorageMix {
     for (const name of this.model.names()) this.#check(name, when);
     this.#checkCursor(when);
     for (let partition = 0; partition < this.partitions; partition++) {
-      const floor = this.world.store.audit.floorOf(partition);
-      const expected = this.model.floor(partition);
-      if (JSON.stringify(floor) !== JSON.stringify(expected)) {
-        throw new Error(`${when}: floor ${JSON.stringify(floor)}, expected ${JSON.stringify(expected)}`);
+      const watermark = this.world.store.partitionVersions.watermarkOf(partition);
+      const expected = this.model.watermark(partition);
+      if (JSON.stringify(watermark) !== JSON.stringify(expected)) {
+        throw new Error(`${when}: floor ${JSON.stringify(watermark)}, expected ${JSON.stringify(expected)}`);
       }
     }
   }
@@ -659,7 +659,7 @@ export class StorageMix {
     }
     const actual = this.#read(name);
     if (textOf(actual) === textOf(state)) return;
-    if (state === undefined && isPurgedBy(model.floor(partition), actual)) {
+    if (state === undefined && isPurgedBy(model.watermark(partition), actual)) {
       // A second copy of what was purged: as good as absent.
       this.done.set('late-copy', (this.done.get('late-copy') ?? 0) + 1);
       model.set(name, { lsn: this.#lsnOf(name), state: actual });

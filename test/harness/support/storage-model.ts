@@ -66,9 +66,9 @@ export class StorageModel {
   }
 }
 
-/** Purges the tombstone of a key, as the audit does once every owner has it durably. */
+/** Purges the tombstone of a key, as the audit does once every replica has it durably. */
 export function purge(world: StorageWorld, key: string): boolean {
   if (!world.find(key) || !world.store.found.durable) return false;
   const bytes = bytesOf(key);
-  return world.store.audit.erase(world.hashOf(key), viewOf(bytes), 0, bytes.length);
+  return world.store.partitionVersions.erase(world.hashOf(key), viewOf(bytes), 0, bytes.length);
 }

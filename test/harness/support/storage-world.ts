@@ -141,8 +141,8 @@ export class StorageWorld {
 
   /** Lets time pass until there is room for a record. */
   untilRoom(bytes: number = 64, kind: number = RecordKind.value): void {
-    const ok = this.world.runUntil(() => this.store.room(bytes, kind) === 'ok', this.world.nowMs + SETTLE_MS);
-    if (!ok) throw new Error(`no room: ${this.store.room(bytes, kind)}`);
+    const ok = this.world.runUntil(() => this.store.admission(bytes, kind) === 'ok', this.world.nowMs + SETTLE_MS);
+    if (!ok) throw new Error(`no room: ${this.store.admission(bytes, kind)}`);
   }
 
   /** Ends the turn and lets time pass until all is durable. */
@@ -179,15 +179,21 @@ export class StorageWorld {
     return counter;
   }
 
-  /** Purges a partition as its only owner would, and returns how many records that erases. */
-  purge({ partition = 0, counter = this.store.highestCounter() + 1, ...given }: PurgeSettings = {}): number {
-    const { audit, lastLsn } = this.store;
+  /** Purges a partition as its only replica would, and returns how many records that erases. */
+  purge({ partition = 0, counter = this.store.highestLamportCounter() + 1, ...given }: PurgeSettings = {}): number {
+    const { partitionVersions, lastLsn } = this.store;
     const { cutoffMs = 0, keptLsn = lastLsn } = given;
     const bounds = { cutoffMs, wallMs: cutoffMs, keptLsn, forgets: 0, pendingLsn: Number.POSITIVE_INFINITY, ...given };
-    const floor = audit.floorOf(partition);
-    const round = new PurgeRound(partition, counter, floor);
-    const reply = { ...audit.survey(round.request, bounds), floor, starts: 1, lsn: keptLsn, cutoffMs };
-    return round.take([reply]) === 'agreed' ? (audit.purge(partition, round.agreed, keptLsn) ?? 0) : 0;
+    const watermark = partitionVersions.watermarkOf(partition);
+    const round = new PurgeRound(partition, counter, watermark);
+    const reply = {
+      ...partitionVersions.survey(round.request, bounds),
+      watermark: watermark,
+      starts: 1,
+      lsn: keptLsn,
+      cutoffMs,
+    };
+    return round.take([reply]) === 'agreed' ? (partitionVersions.purge(partition, round.agreed, keptLsn) ?? 0) : 0;
   }
 
   /** A peer sends its state of a key or register. False if the store refuses it as a proposal. */

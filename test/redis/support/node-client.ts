@@ -7,10 +7,10 @@ import { FileDisk } from '../../../src/platform/disk/file-disk.js';
 import { TcpTransport } from '../../../src/platform/network/tcp-transport.js';
 import { formatAddress } from '../../../src/ports/address.js';
 import { redisPassword } from '../../../src/redis/endpoint/password.js';
-import { freePorts } from '../../system/e2e/free-ports.js';
-import type { Teardown } from '../../system/e2e/teardown.js';
 import { RealNode } from '../../harness/support/real-node.js';
 import { TEST_KEYS } from '../../harness/support/test-keys.js';
+import { freePorts } from '../../system/e2e/free-ports.js';
+import type { Teardown } from '../../system/e2e/teardown.js';
 import { RawRedis } from './raw-redis.js';
 
 export const PASSWORD: string = redisPassword(TEST_KEYS.client.secret);

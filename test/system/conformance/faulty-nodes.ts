@@ -125,7 +125,7 @@ export class FaultyNodes {
     return `${name}:${Object.entries(Opcode).find(([, number]) => number === request.opcode)?.[0]}`;
   }
 
-  /** The partition whose owners a client is to ask. */
+  /** The partition whose replicas a client is to ask. */
   #partition({ opcode, body }: FakeRequest): number {
     const { hashSeed, partitions } = this.#cluster;
     const key = new TextEncoder().encode(this.#case.key);

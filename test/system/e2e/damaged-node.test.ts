@@ -2,8 +2,8 @@ import { appendFileSync, readdirSync, readFileSync, renameSync, writeFileSync } 
 import { join } from 'node:path';
 import { connect } from '@memdb/client';
 import test from 'ava';
-import { damageError } from '../../../src/daemon/start-error.js';
 import { loadConfig } from '../../../src/config/load-config.js';
+import { damageError } from '../../../src/daemon/start-error.js';
 import { StorageError } from '../../../src/storage/log/storage-error.js';
 import { runMemDb } from './memdb-process.js';
 import { makeKey, prepare, start } from './single-node.js';

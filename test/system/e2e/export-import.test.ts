@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { connect } from '@memdb/client';
-import { DEADLINE_MS_MAX } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
@@ -22,7 +22,7 @@ const name = bytes.filter(({ length }) => length > 0);
 const expiry = fc.oneof(
   fc.constant([]),
   fc.constantFrom(['EXAT', '4102444800'], ['EX', '2147483647'], ['PXAT', '9223372036854775807'], ['EX', '86400']),
-  fc.integer({ min: 4102444800000, max: DEADLINE_MS_MAX }).map((ms) => ['PXAT', `${ms}`]),
+  fc.integer({ min: 4102444800000, max: EXPIRES_AT_MS_MAX }).map((ms) => ['PXAT', `${ms}`]),
 );
 const key = fc.record({ name, value: bytes, expiry, database: fc.constantFrom(0, 0, 1, 15), isSerial: fc.boolean() });
 const amount = fc.oneof(fc.constantFrom(2n ** 63n - 1n, -(2n ** 63n), 1n), fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n));

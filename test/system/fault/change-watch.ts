@@ -12,13 +12,13 @@ interface Status {
 }
 
 /** One change of who owns what, from the moment at which it is pending, looked at through an administrator's client. */
-export class ChangeWatch {
+export class ReconfigurationWatch {
   readonly #admin: Client;
   /** The epoch in which it was seen first. */
   readonly #epoch: number;
   /** By node and restart: bytes of records that it took for this change. */
   readonly #taken: Map<string, number> = new Map();
-  /** Bytes that the partitions hold which get new owners. They grow under load. */
+  /** Bytes that the partitions hold which get new replicas. They grow under load. */
   #necessary = 0;
 
   private constructor(admin: Client, epoch: number) {
@@ -27,11 +27,11 @@ export class ChangeWatch {
   }
 
   /** Resolves as soon as a change is pending. */
-  static async begun(admin: Client): Promise<ChangeWatch> {
+  static async begun(admin: Client): Promise<ReconfigurationWatch> {
     const deadline = Date.now() + deadlineMs;
     while (Date.now() < deadline) {
       const topology = await admin.admin.topology().catch(() => undefined);
-      if (topology?.pending !== undefined) return new ChangeWatch(admin, topology.epoch);
+      if (topology?.pending !== undefined) return new ReconfigurationWatch(admin, topology.epoch);
       await pause(5);
     }
     throw new Error('no change began');

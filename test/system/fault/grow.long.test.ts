@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import test from 'ava';
 import { seededRandom } from '../../harness/support/seed.js';
-import { ChangeWatch } from './change-watch.js';
+import { ReconfigurationWatch } from './change-watch.js';
 import { hold } from './events.js';
 import { cyclesOf } from './fault-cycles.js';
 import { Ledger } from './ledger.js';
@@ -10,7 +10,7 @@ import { agreement, readBack } from './read-back.js';
 import { RealCluster } from './real-cluster.js';
 
 const random = seededRandom('grow');
-const FOUNDERS = 3;
+const INITIAL_MEMBERS = 3;
 /** There from the beginning, so that a change has something to move. */
 const KEYS = 4000;
 const VALUE_BYTES = 1000;
@@ -30,8 +30,8 @@ async function fill(client: Client, ledger: Ledger): Promise<void> {
 }
 
 test('a cluster grows and shrinks under load, a node killed during each change, and loses nothing', async (t) => {
-  const most = FOUNDERS + cyclesOf(1);
-  const cluster = await RealCluster.start(t, { nodes: most, founders: FOUNDERS });
+  const most = INITIAL_MEMBERS + cyclesOf(1);
+  const cluster = await RealCluster.start(t, { nodes: most, initialMembers: INITIAL_MEMBERS });
   const client = await cluster.connect();
   const admin = await cluster.connect({ role: 'admin', timeoutMs: 5000 });
   await admin.admin.change({ kind: 'set', name: 'transfer.rate', value: TRANSFER_RATE });
@@ -44,7 +44,7 @@ test('a cluster grows and shrinks under load, a node killed during each change, 
   /** A change that is under way: one of its nodes dies, whichever, and comes back. */
   const change = async (what: string, running: number, members: number): Promise<void> => {
     const begunMs = Date.now();
-    const watch = await ChangeWatch.begun(admin);
+    const watch = await ReconfigurationWatch.begun(admin);
     const struck = random.below(running);
     const victim = cluster.node(struck);
     const p99 = await load.p99While(async () => {
@@ -57,17 +57,17 @@ test('a cluster grows and shrinks under load, a node killed during each change, 
     await load.more('acknowledged', 200);
   };
 
-  for (let members = FOUNDERS; members < most; members++) {
+  for (let members = INITIAL_MEMBERS; members < most; members++) {
     cluster.node(members).launch();
     await change(`${members + 1} joins`, members + 1, members + 1);
   }
-  for (let members = most; members > FOUNDERS; members--) {
+  for (let members = most; members > INITIAL_MEMBERS; members--) {
     await admin.admin.change({ kind: 'leave', node: members });
     await change(`${members} leaves`, members, members - 1);
     t.is((await cluster.node(members - 1).program.ended).code, 0);
   }
   await load.stop();
-  t.log(`${FOUNDERS} → ${most} → ${FOUNDERS} nodes: ${ledger.summary()}`);
+  t.log(`${INITIAL_MEMBERS} → ${most} → ${INITIAL_MEMBERS} nodes: ${ledger.summary()}`);
   for (const figure of figures) t.log(figure);
   t.deepEqual(load.broken, []);
   t.deepEqual(await readBack(client, ledger), []);

@@ -40,7 +40,7 @@ async function readOne(client: Client, ledger: Ledger, key: string): Promise<str
   }
 }
 
-/** Waits until the owners of each key agree on it. Returns a key on which they did not within its own deadline. */
+/** Waits until the replicas of each key agree on it. Returns a key on which they did not within its own deadline. */
 export async function agreement(client: Client, keys: readonly string[]): Promise<string | undefined> {
   let next = 0;
   let disagreed: string | undefined;

@@ -21,7 +21,7 @@ export interface NodePlace {
 export interface RealClusterOptions {
   readonly nodes: number;
   /** Those that form the cluster, and are started at first. Default: all. */
-  readonly founders?: number;
+  readonly initialMembers?: number;
   readonly place?: (index: number) => NodePlace;
   /** More lines for `[storage]`. Segments are small, so that load changes them often. */
   readonly storage?: string;
@@ -94,7 +94,7 @@ export class RealCluster {
     const addresses = places.map((place, index) => `${place.host ?? '127.0.0.1'}:${port + index}`);
     const keysFile = join(directory, 'keys.toml');
     const secret = { client: newSecret(), node: newSecret(), admin: newSecret() };
-    const founders = options.founders ?? options.nodes;
+    const initialMembers = options.initialMembers ?? options.nodes;
     const table = (role: 'client' | 'node' | 'admin'): string =>
       `[[key]]\nid = "${role}s"\nrole = "${role}"\nsecret = "${secret[role]}"\n`;
     writeFileSync(keysFile, table('client') + table('node') + table('admin'), { mode: 0o600 });
@@ -107,12 +107,12 @@ export class RealCluster {
         `[node]\ndata_dir = "${place.dataDir ?? join(home, 'data')}"\nlisten = "${addresses[index]}"\n` +
           `http = "off"\nhost = "node${index + 1}"\n[redis]\nlisten = "${redisAddress(addresses[index])}"\n` +
           `[cluster]\nseeds = [${addresses.map((address) => `"${address}"`).join(', ')}]\n` +
-          `founders = ${founders}\nreplication_factor = ${Math.min(3, options.nodes)}\n` +
+          `founders = ${initialMembers}\nreplication_factor = ${Math.min(3, options.nodes)}\n` +
           `[auth]\nkeys_file = "${keysFile}"\n[storage]\nsegment_size = "1MiB"\n${options.storage ?? ''}[limits]\nmax_value = "64KiB"\n`,
       );
       return new RealServer(t, configFile, place);
     });
-    await Promise.all(nodes.slice(0, founders).map((node) => node.start()));
+    await Promise.all(nodes.slice(0, initialMembers).map((node) => node.start()));
     return new RealCluster(t, nodes, addresses, secret);
   }
 

@@ -5,12 +5,12 @@ import { tlsWantedFrame } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { TlsCredentials } from '../../../src/platform/network/tls-credentials.js';
 import { TlsTransport } from '../../../src/platform/network/tls-transport.js';
+import { startServers, urlOf } from '../../harness/support/fake-servers.js';
+import { type CertificateOptions, TlsAuthority } from '../../harness/support/tls-authority.js';
 import { runCases } from '../conformance/run-cases.js';
 import { startDev } from '../e2e/dev-process.js';
 import { blocksOf } from '../e2e/manual-page.js';
 import { isAlive, repository, temporaryDirectory } from '../e2e/memdb-process.js';
-import { startServers, urlOf } from '../../harness/support/fake-servers.js';
-import { type CertificateOptions, TlsAuthority } from '../../harness/support/tls-authority.js';
 import { startJavaCaller } from './java-caller.js';
 import { type Built, build, compile, junit, run, SHORT_RUN, whatIsMissing } from './jdk.js';
 

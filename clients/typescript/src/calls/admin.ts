@@ -16,7 +16,7 @@ import type { Calls } from './calls.js';
 
 /** A request to add, remove or reweigh a node, to change a setting, or to pause, resume or abort a running change. */
 export type ClusterChange = WireRequest;
-/** Everything that the nodes of a cluster agree on: members, owners, settings and the pending change. */
+/** Everything that the nodes of a cluster agree on: members, replicas, settings and the pending change. */
 export type ClusterTopology = WireTopology;
 
 /** One of the two versions of a conflict. */

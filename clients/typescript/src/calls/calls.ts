@@ -45,7 +45,7 @@ export class Calls {
   readonly #serials: SerialContext;
   #isClosed = false;
   /** Unfinished serial operations. They are counted here because the dispatcher has none of them between attempts. */
-  #serialsUnderWay = 0;
+  #serialsInFlight = 0;
   #whenSerialsEnd: () => void = noop;
   /** One controller for each long poll in flight, so that `close` can end them. */
   readonly #held: Set<AbortController> = new Set();
@@ -69,7 +69,7 @@ export class Calls {
     this.#isClosed = true;
     for (const stopper of this.#held) stopper.abort();
     this.#whenSerialsEnd = (): void => this.#dispatcher.operations.whenIdle(callback);
-    if (this.#serialsUnderWay === 0) this.#whenSerialsEnd();
+    if (this.#serialsInFlight === 0) this.#whenSerialsEnd();
   }
 
   /** A plain operation on one key. */
@@ -171,13 +171,13 @@ export class Calls {
     if (this.#isClosed) throw closedError();
     const timeoutMs = this.#timeoutOf(options);
     if (options?.consistency !== undefined) levelOf(options.consistency);
-    this.#serialsUnderWay++;
+    this.#serialsInFlight++;
     try {
       return await new Promise((resolve, reject) => {
         new SerialCall(this.#serials, { ask, read, timeoutMs, signal: options?.signal, resolve, reject }).start();
       });
     } finally {
-      if (--this.#serialsUnderWay === 0) this.#whenSerialsEnd();
+      if (--this.#serialsInFlight === 0) this.#whenSerialsEnd();
     }
   }
 

@@ -10,29 +10,29 @@ import {
 import type { KeyPlace } from '../dispatch/routes.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 
-/** One owner's consensus state for a serial key (PROTOCOL.md, "Serial state"). */
+/** One replica's consensus state for a serial key (PROTOCOL.md, "Serial state"). */
 export interface OwnerConsensus {
-  /** The highest ballot that the owner promised. It refuses lower ones. */
+  /** The highest ballot that the replica promised. It refuses lower ones. */
   readonly promised: Ballot;
-  /** The ballot in which the owner accepted its value; undefined if it accepted none. */
+  /** The ballot in which the replica accepted its value; undefined if it accepted none. */
   readonly accepted: Ballot | undefined;
-  /** False if the owner got the value by transfer while joining. Such a value does not count towards a majority. */
+  /** False if the replica got the value by transfer while joining. Such a value does not count towards a majority. */
   readonly isVote: boolean;
 }
 
-/** What one owner of a key holds. */
+/** What one replica of a key holds. */
 export interface OwnerVersion {
   readonly node: number;
-  /** The owner's position in the preference list, starting at 1. */
+  /** The replica's position in the preference list, starting at 1. */
   readonly place: number;
-  /** How the owner's version compares with those of the other owners. */
+  /** How the replica's version compares with those of the other replicas. */
   readonly holds: 'newest' | 'older' | 'nothing' | 'no-answer';
-  /** Undefined if the owner did not answer. */
+  /** Undefined if the replica did not answer. */
   readonly stamp: WireStamp | undefined;
-  /** Undefined if the owner holds no value. */
+  /** Undefined if the replica holds no value. */
   readonly bytes: Uint8Array | undefined;
   readonly error: MemDbError | undefined;
-  /** Undefined for a plain key, and if the owner did not answer. */
+  /** Undefined for a plain key, and if the replica did not answer. */
   readonly consensus: OwnerConsensus | undefined;
 }
 
@@ -46,9 +46,9 @@ export interface KeyExplanation {
   readonly stamp: WireStamp;
   /** When the value expires; undefined if it never does. */
   readonly expiresAt?: Date;
-  /** Whether every owner that answered holds the newest version. */
+  /** Whether every replica that answered holds the newest version. */
   readonly agreed: boolean;
-  /** Whether this is a serial key, which it is as soon as one owner has promised a ballot for it. */
+  /** Whether this is a serial key, which it is as soon as one replica has promised a ballot for it. */
   readonly isSerial: boolean;
   readonly owners: readonly OwnerVersion[];
   /** The explanation in a sentence or two, for people. */
@@ -56,8 +56,8 @@ export interface KeyExplanation {
 }
 
 /**
- * Reads the key with `ask(replies)` from all owners, or from a majority if not all answer, or else from one. Then asks
- * each owner for its acceptor state with `inspect(node)`, which decides the value of a serial key.
+ * Reads the key with `ask(replies)` from all replicas, or from a majority if not all answer, or else from one. Then asks
+ * each replica for its acceptor state with `inspect(node)`, which decides the value of a serial key.
  */
 export async function explain(
   place: KeyPlace,
@@ -74,7 +74,7 @@ export async function explain(
   return { ...where, bytes, stamp, ...expiry, agreed, isSerial: false, owners: versions, why: whyOf(result, versions) };
 }
 
-/** An owner that did not answer the read is not asked again. */
+/** A replica that did not answer the read is not asked again. */
 async function stateOf(
   node: number,
   { responses }: QuorumGetResult,
@@ -123,7 +123,7 @@ function versionOf(node: number, place: number, result: QuorumGetResult): OwnerV
   return { node, place, holds, stamp, bytes: response?.bytes, error: undefined, consensus: undefined };
 }
 
-/** An owner that lacks a key answers with its purge watermark, which no node has stamped. */
+/** A replica that lacks a key answers with its purge watermark, which no node has stamped. */
 function isWatermark({ node }: WireStamp): boolean {
   return node === 0;
 }
@@ -151,12 +151,12 @@ function whyOf({ stamp, bytes }: QuorumGetResult, versions: readonly OwnerVersio
 
 type SerialExplanation = Pick<KeyExplanation, 'bytes' | 'stamp' | 'expiresAt' | 'agreed' | 'owners' | 'why'>;
 
-/** Whether an owner answered, and has promised a ballot for the key. */
+/** Whether a replica answered, and has promised a ballot for the key. */
 function isSerialState(state: SerialState | MemDbError): state is SerialState {
   return !(state instanceof MemDbError) && state.promised.counter !== 0;
 }
 
-/** Explains a serial key by what its owners promised and accepted. `read` is the result of the plain read. */
+/** Explains a serial key by what its replicas promised and accepted. `read` is the result of the plain read. */
 function explainSerial(
   owners: readonly number[],
   states: readonly (SerialState | MemDbError)[],
@@ -174,7 +174,7 @@ function explainSerial(
   return { bytes, stamp, ...expiry, agreed, owners: versions, why: serialWhy(top, votes, isDecided, versions) };
 }
 
-/** The owners that lack the newest version. If the key never had one, holding nothing is up to date. */
+/** The replicas that lack the newest version. If the key never had one, holding nothing is up to date. */
 function behindOf(top: SerialState, versions: readonly OwnerVersion[]): OwnerVersion[] {
   const hasVersion = top.content !== SerialContent.never;
   return versions.filter(({ holds }) => holds === 'older' || (holds === 'nothing' && hasVersion));

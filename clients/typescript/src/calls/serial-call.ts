@@ -41,7 +41,7 @@ interface Attempt {
 /**
  * Sends attempts of one serial operation until one is answered. Nodes recognize them by their id, so the operation
  * takes effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once). A lost attempt is replaced. A slow
- * one is hedged: it stays open while another goes to the next owner.
+ * one is hedged: it stays open while another goes to the next replica.
  *
  * Invariant: **once an attempt was repeated, the first attempt counts only if it was applied**. Nodes do not remember
  * that a first attempt failed, so a later one could take effect after the caller was told that it had not.
@@ -130,7 +130,7 @@ export class SerialCall<Result> {
   }
 
   /**
-   * Hedges only while all attempts await an answer, and another owner can be asked. An attempt that waits in the
+   * Hedges only while all attempts await an answer, and another replica can be asked. An attempt that waits in the
    * client or is being refused has had no effect, and a hedge would make its outcome `unknown`.
    */
   readonly #hedge = (): void => {

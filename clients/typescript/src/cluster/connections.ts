@@ -14,7 +14,7 @@ import { SeedSearch, type SeedSearchEvents } from './seed-search.js';
 import { describeTopology, type TopologyDescription } from './topology.js';
 import { TopologyRequest } from './topology-request.js';
 
-/** After the first node answers, `connect` waits this long for the others, so that requests go straight to owners. */
+/** After the first node answers, `connect` waits this long for the others, so that requests go straight to replicas. */
 const SETTLE_MS = 300;
 /** A failed dial triggers a topology request, since the node may have moved. This is the pause between two such. */
 const REFRESH_PAUSE_MS = 1000;
@@ -68,7 +68,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   readonly #dialers: Map<NodeEntry, readonly Dialer[]> = new Map();
   #topology: TopologyDescription | undefined = undefined;
   /** Connections to seeds that no dialer owns yet, because the topology has not identified their nodes. */
-  readonly #guests: Set<Link> = new Set();
+  readonly #seedLinks: Set<Link> = new Set();
   /** The number of the node that last answered at a seed. */
   readonly #nodeAt: Map<string, number> = new Map();
   /** `settling`: the topology is known, and `#settleTimer` limits the wait for the other nodes. */
@@ -149,7 +149,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (this.#isClosed) return;
     if (this.up > 0) this.#events.emit('error', takenOverError(address, successorError(address)));
     const dialers = [...this.#dialers.values()].flat();
-    if (this.#guests.size > 0 || !dialers.every(({ isRefused }) => isRefused)) return;
+    if (this.#seedLinks.size > 0 || !dialers.every(({ isRefused }) => isRefused)) return;
     const { credentials, session, links } = this.#context;
     this.#seeds.stop();
     for (const dialer of dialers) dialer.stop();
@@ -176,7 +176,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#request.stop();
     this.#settleTimer.stop();
     for (const dialers of this.#dialers.values()) for (const dialer of dialers) dialer.stop();
-    for (const link of this.#guests) link.drain();
+    for (const link of this.#seedLinks) link.drain();
   }
 
   isWanted(seed: Address): boolean {
@@ -191,7 +191,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   onFound(link: Link): void {
     link.owner = this;
-    this.#guests.add(link);
+    this.#seedLinks.add(link);
     if (link.peer?.nodeNumber) this.#nodeAt.set(formatSeed(link.address), link.peer.nodeNumber);
     if (this.#isClosed) link.drain();
     else {
@@ -213,7 +213,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   onDraining(): void {}
 
   onClosed(link: Link): void {
-    this.#guests.delete(link);
+    this.#seedLinks.delete(link);
     this.#searchIfWanted();
   }
 
@@ -269,7 +269,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   #learn(topology: WireTopology): void {
     const known = this.#dispatcher.routes;
     if (known !== undefined && topology.epoch < known.epoch) {
-      this.#seatGuests();
+      this.#reuseSeedLinks();
       return;
     }
     if (known === undefined && this.#topology !== undefined) {
@@ -297,7 +297,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     }
     const fresh = [...this.#nodes.values()].filter((node) => !this.#dialers.has(node));
     for (const node of fresh) this.#dialers.set(node, this.#newDialers(node));
-    this.#seatGuests();
+    this.#reuseSeedLinks();
     for (const node of [...fresh, ...moved]) for (const dialer of this.#dialersOf(node)) dialer.dial();
     // Another node may have taken the address of one that is gone.
     if (isNew) for (const [seed, number] of this.#nodeAt) if (!this.#nodes.has(number)) this.#nodeAt.delete(seed);
@@ -323,8 +323,8 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   }
 
   /** Gives guests to the dialers of their nodes, and closes those that no dialer needs. */
-  #seatGuests(): void {
-    for (const link of [...this.#guests]) if (!this.#adopt(link)) link.drain();
+  #reuseSeedLinks(): void {
+    for (const link of [...this.#seedLinks]) if (!this.#adopt(link)) link.drain();
   }
 
   /** Gives a guest to an unconnected dialer of its node. Returns false if there is none. */
@@ -332,7 +332,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     const node = this.#nodes.get(link.peer?.nodeNumber ?? 0);
     const dialer = node && this.#dialersOf(node).find(({ isUp }) => !isUp);
     if (dialer === undefined || !link.isReady) return false;
-    this.#guests.delete(link);
+    this.#seedLinks.delete(link);
     dialer.adopt(link);
     return true;
   }
@@ -348,7 +348,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   #searchIfWanted(): void {
     if (this.#isClosed || !this.#contacts.some((seed) => this.isWanted(seed))) this.#seeds.stop();
-    else if (this.#guests.size === 0) this.#seeds.start();
+    else if (this.#seedLinks.size === 0) this.#seeds.start();
   }
 
   /** The client is open once a node is connected, and each other node is connected or has failed once. */

@@ -27,7 +27,7 @@ export class TopologyRequest {
   lastError: MemDbError | undefined = undefined;
   readonly #dispatcher: Dispatcher;
   readonly #onTopology: (topology: WireTopology, link: Link) => void;
-  #isUnderWay = false;
+  #isInFlight = false;
   #isStopped = false;
   readonly #pause: Alarm;
   /** The connection to ask after the pause. */
@@ -42,11 +42,11 @@ export class TopologyRequest {
   /** Asks at once, or after the request that is under way and a short pause. */
   send(link: Link): void {
     if (this.#isStopped || !link.isReady) return;
-    if (this.#isUnderWay || this.#pause.isRunning) {
+    if (this.#isInFlight || this.#pause.isRunning) {
       this.#wanted = link;
       return;
     }
-    this.#isUnderWay = true;
+    this.#isInFlight = true;
     this.#dispatcher.ask(
       link,
       REQUEST,
@@ -69,7 +69,7 @@ export class TopologyRequest {
   }
 
   #end(link: Link, error: MemDbError | undefined): void {
-    this.#isUnderWay = false;
+    this.#isInFlight = false;
     this.lastError = error;
     if (this.#isStopped) return;
     this.#pause.start(PAUSE_MS, () => {

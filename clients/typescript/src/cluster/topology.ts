@@ -10,15 +10,15 @@ export interface NodeDescription {
   readonly host: string;
 }
 
-/** The nodes of the cluster and the owners of each partition, as the client last learned them. */
+/** The nodes of the cluster and the replicas of each partition, as the client last learned them. */
 export interface TopologyDescription {
   readonly epoch: number;
   readonly clusterId: string;
   readonly partitions: number;
-  /** The number of owners of each partition. */
+  /** The number of replicas of each partition. */
   readonly replicas: number;
   readonly nodes: readonly NodeDescription[];
-  /** For each partition, the numbers of its owners in the order in which they are asked. */
+  /** For each partition, the numbers of its replicas in the order in which they are asked. */
   readonly owners: readonly (readonly number[])[];
 }
 

@@ -2,7 +2,7 @@ import {
   areNamesakes,
   ClientHandshake,
   type ClientHandshakeResult,
-  carriesDeadline,
+  carriesExpiry,
   decodeErrorBody,
   Feature,
   Flag,
@@ -24,7 +24,7 @@ import {
   ProtocolError,
   RequestOption,
   type Role,
-  replaceDeadlineByTtl,
+  replaceExpiryByTtl,
   VALUE_BYTES_HARD_MAX,
   writeFrame,
   writeGetManyRequest,
@@ -46,7 +46,7 @@ import type { KeyScratch } from '../request/key-scratch.js';
 import { type Carrier, Form, type Operation, OperationList } from '../request/operation.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 import { Alarm } from './alarm.js';
-import type { Patience } from './patience.js';
+import type { HandshakeTimeouts } from './handshake-timeouts.js';
 import { ABANDONED_MAX, PendingReplies } from './pending-replies.js';
 import { SendWindow } from './send-window.js';
 import type { Session } from './session.js';
@@ -94,7 +94,7 @@ export interface LinkContext {
   readonly session: Session;
   readonly scratch: KeyScratch;
   readonly dispatcher: OperationHandler;
-  readonly patience: Patience;
+  readonly handshakeTimeouts: HandshakeTimeouts;
   /** Every connection that is not closed. */
   readonly links: Set<Link>;
   /** The last connection closed. */
@@ -255,9 +255,9 @@ export class Link implements ConnectionHandler, Carrier {
   #fitDeadline(operation: Operation, start: number): void {
     const { view } = this.#out;
     const body = start + FRAME_HEADER_BYTES;
-    if (this.hasFeature(Feature.expiresAt) || !carriesDeadline(operation.opcode, view, body)) return;
+    if (this.hasFeature(Feature.expiresAt) || !carriesExpiry(operation.opcode, view, body)) return;
     // Counted from 1970, it is more than the node accepts.
-    replaceDeadlineByTtl(operation.opcode, view, body, this.#context.ports.clock.wallMs?.() ?? 0);
+    replaceExpiryByTtl(operation.opcode, view, body, this.#context.ports.clock.wallMs?.() ?? 0);
   }
 
   /** The `RequestOption` bits of a single-key request. Older nodes do not know option `deadline`. Hot. */
@@ -303,7 +303,7 @@ export class Link implements ConnectionHandler, Carrier {
     this.#endWhenIdle();
   }
 
-  /** Closes at once. Its operations are handed back now; the owner is told when the transport has closed. */
+  /** Closes at once. Its operations are handed back now; the replica is told when the transport has closed. */
   destroy(error: MemDbError): void {
     if (this.#state === 'closed') return;
     this.#failure ??= error;
@@ -315,7 +315,7 @@ export class Link implements ConnectionHandler, Carrier {
   onReached(): void {
     if (this.#state !== 'dialling' || this.#isReached) return;
     this.#isReached = true;
-    this.#giveUpAfter(this.#context.patience.with(this.address));
+    this.#giveUpAfter(this.#context.handshakeTimeouts.with(this.address));
   }
 
   onOpen(): void {
@@ -410,7 +410,7 @@ export class Link implements ConnectionHandler, Carrier {
         this.readyAtMs = this.#context.ports.clock.monotonicMs();
         this.#reader.setMaxFrameBytes(maxReplyFrameBytes(VALUE_BYTES_HARD_MAX));
         this.#dialTimer.stop();
-        this.#context.patience.reset(this.address);
+        this.#context.handshakeTimeouts.reset(this.address);
         this.owner.onReady(this);
     }
   }
@@ -456,7 +456,7 @@ export class Link implements ConnectionHandler, Carrier {
 
   #giveUpAfter(ms: number): void {
     this.#dialTimer.start(ms, () => {
-      if (this.#isReached) this.#context.patience.grow(this.address);
+      if (this.#isReached) this.#context.handshakeTimeouts.grow(this.address);
       this.destroy(new MemDbError('unavailable', `${formatSeed(this.address)} did not answer within ${ms} ms.`));
     });
   }

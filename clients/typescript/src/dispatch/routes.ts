@@ -31,12 +31,12 @@ export class NodeEntry {
   }
 }
 
-/** The partition and owners of a key. */
+/** The partition and replicas of a key. */
 export interface KeyPlace {
   readonly hash: number;
   readonly partition: number;
   readonly epoch: number;
-  /** Numbers of the owners, in the order in which they are asked. */
+  /** Numbers of the replicas, in the order in which they are asked. */
   readonly owners: readonly number[];
 }
 
@@ -48,7 +48,7 @@ export class Routes {
   readonly epoch: number;
   readonly hashSeed: number;
   readonly nodes: readonly NodeEntry[];
-  /** The number of owners of each partition. */
+  /** The number of replicas of each partition. */
   readonly replicas: number;
   readonly #partitions: number;
   readonly #owners: Uint16Array;
@@ -85,8 +85,8 @@ export class Routes {
   }
 
   /**
-   * A connection to the first responsive owner of `hash`, starting at index `skip` of the preference list. It falls
-   * back to a silent owner, and then to any node, which forwards the request.
+   * A connection to the first responsive replica of `hash`, starting at index `skip` of the preference list. It falls
+   * back to a silent replica, and then to any node, which forwards the request.
    */
   pick(hash: number, skip: number): Link | undefined {
     return this.#pickOwner(partitionOfHash(hash, this.#partitions), hash, skip);

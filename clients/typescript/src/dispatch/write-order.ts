@@ -11,7 +11,7 @@ const LOG_LENGTH = 65536;
  * called, because it would overwrite that one. Hot: `bench -- client` watches it.
  */
 export class WriteOrder {
-  readonly #underWay: Uint32Array = new Uint32Array(BUCKETS);
+  readonly #inFlight: Uint32Array = new Uint32Array(BUCKETS);
   readonly #links: (Link | undefined)[] = new Array(BUCKETS).fill(undefined);
   readonly #last: Uint32Array = new Uint32Array(BUCKETS);
   /** Hash of each of the latest writes, by sequence number. */
@@ -47,7 +47,7 @@ export class WriteOrder {
   /** The connection that carries earlier writes to this key, or undefined when none is under way. */
   linkInUse(hash: number): Link | undefined {
     const bucket = hash & (BUCKETS - 1);
-    return this.#underWay[bucket] === 0 ? undefined : this.#links[bucket];
+    return this.#inFlight[bucket] === 0 ? undefined : this.#links[bucket];
   }
 
   /** The same for a read, which leaves those writes behind if it is repeated or their node is silent. */
@@ -59,13 +59,13 @@ export class WriteOrder {
   /** The write was bound to `link`. */
   bind(hash: number, link: Link): void {
     const bucket = hash & (BUCKETS - 1);
-    (this.#underWay[bucket] as number)++;
+    (this.#inFlight[bucket] as number)++;
     this.#links[bucket] = link;
   }
 
   /** A write that was bound was answered, given up, or left its connection. */
   unbind(hash: number): void {
     const bucket = hash & (BUCKETS - 1);
-    if (--(this.#underWay[bucket] as number) === 0) this.#links[bucket] = undefined;
+    if (--(this.#inFlight[bucket] as number) === 0) this.#links[bucket] = undefined;
   }
 }

@@ -20,9 +20,9 @@ export type Target =
   | { readonly kind: 'any' }
   /** One node, by its number in the topology. */
   | { readonly kind: 'node'; readonly node: number }
-  /** The owners of a partition. */
+  /** The replicas of a partition. */
   | { readonly kind: 'partition'; readonly partition: number }
-  /** The owners of a key or counter. The first `skip` of them were already asked. */
+  /** The replicas of a key or counter. The first `skip` of them were already asked. */
   | { readonly kind: 'owners'; readonly name: SerialName; readonly skip: number };
 
 /** Reads the body `bytes[start, end)` of a reply. Throws ProtocolError. */
@@ -55,7 +55,7 @@ export function nodeRequest<Result>(
 }
 
 /**
- * Asks an owner of `place.partition` for one page of keys or counters; an owner can read one replica locally. Throws
+ * Asks a replica of `place.partition` for one page of keys or counters; a replica can read one replica locally. Throws
  * MemDbError for a cursor that is out of range, since a node would close the connection on it.
  */
 export function scanRequest(opcode: Opcode, place: ScanPlace, prefix: Uint8Array): PreparedRequest<ScanReply> {

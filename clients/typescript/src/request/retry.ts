@@ -12,7 +12,7 @@ export function mayRepeat(operation: Operation, error: MemDbError): boolean {
   return operation.form !== Form.own && error.retryable && (error.outcome === 'not-applied' || !operation.acts);
 }
 
-/** The delay before retrying after `error`, or undefined for no retry. `replicas` is the number of owners of a key. */
+/** The delay before retrying after `error`, or undefined for no retry. `replicas` is the number of replicas of a key. */
 export function retryDelayMs(
   operation: Operation,
   error: MemDbError,

@@ -1,12 +1,12 @@
-import { answerAdd } from '../../data/add.js';
+import { addToValue } from '../../data/add.js';
+import type { DataContext } from '../../data/data-context.js';
 import { ADD_TIMEOUT_MS } from '../../limits.js';
+import { idempotencyHeader, keyParameter, keyQuery } from '../../requests/schemas.js';
 import { answerOnce } from '../action.js';
 import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { failures, rawResponse, route } from '../route-parts.js';
-import { idempotencyHeader, keyParameter, keyQuery } from '../../requests/schemas.js';
 import { limitJson } from './bodies.js';
-import { type DataContext } from '../../data/data-context.js';
 import { amountSchema } from './data-schemas.js';
 
 const add = {
@@ -30,7 +30,7 @@ export function registerAdd(api: Api, context: DataContext): void {
     const isExact = request.req.header('Idempotency-Key') !== undefined;
     const options = isExact ? { timeoutMs: ADD_TIMEOUT_MS } : {};
     return (await answerOnce(request, context.idempotent, () =>
-      answerAdd(context, key, BigInt(amount), options),
+      addToValue(context, key, BigInt(amount), options),
     )) as never;
   });
 }

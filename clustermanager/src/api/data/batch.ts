@@ -1,14 +1,14 @@
 import { isUtf8 } from 'node:buffer';
 import type { z } from '@hono/zod-openapi';
 import type { ReadOptions } from '@memdb/client';
-import type { Api } from '../environment.js';
+import { type DataContext, openData } from '../../data/data-context.js';
 import { lifetimeOf } from '../../requests/expiry.js';
 import { dataProblemOf } from '../../requests/problem.js';
+import type { Api } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { type DataContext, openData } from '../../data/data-context.js';
 import { askedExpiry, type BatchOperation, batchResultsSchema, batchSchema } from './data-schemas.js';
-import { ReplyRoom } from './reply-budget.js';
+import { ReplyBudget } from './reply-budget.js';
 import { deleteKey, noSuchKey } from './values.js';
 import { etagOf } from './versions.js';
 
@@ -26,9 +26,9 @@ const batch = {
 export function registerBatch(api: Api, context: DataContext): void {
   api.openapi(route({ ...batch, middleware: limitJson(context) }), async (request) => {
     const { operations, consistency = 'quorum' } = request.req.valid('json');
-    const room = new ReplyRoom(context.room, request.env?.outgoing);
+    const budget = new ReplyBudget(context.budget, request.env?.outgoing);
     const resultOf = (operation: BatchOperation, key: Uint8Array): Promise<BatchResult> =>
-      run(operation, key, { consistency }, context, room).catch((error: unknown) => {
+      run(operation, key, { consistency }, context, budget).catch((error: unknown) => {
         const { status, code, outcome, detail } = dataProblemOf(error).problem;
         return { status, code, outcome, detail };
       });
@@ -44,7 +44,7 @@ export function registerBatch(api: Api, context: DataContext): void {
         return result;
       }),
     );
-    return room.answer({ results }) as never;
+    return budget.answer({ results }) as never;
   });
 }
 
@@ -53,13 +53,13 @@ async function run(
   key: Uint8Array,
   options: ReadOptions,
   context: DataContext,
-  room: ReplyRoom,
+  budget: ReplyBudget,
 ): Promise<BatchResult> {
   switch (operation.do) {
     case 'get': {
       const { bytes, stamp } = await (await openData(context)).getVersion(key, options);
       if (bytes === undefined) throw noSuchKey();
-      room.admitRead(bytes.length);
+      budget.admitRead(bytes.length);
       return { status: 200, ...inJson(bytes), etag: etagOf(stamp) };
     }
     case 'set': {

@@ -1,15 +1,14 @@
-import { checkLength } from '../../data/admission.js';
 import type { MiddlewareHandler } from 'hono';
+import { checkLength } from '../../data/admission.js';
+import type { DataContext } from '../../data/data-context.js';
 import { BODY_BYTES_MAX, LONG_BYTES_MIN } from '../../limits.js';
-import type { ApiEnvironment } from '../environment.js';
 import { JSON_FORMS, type JsonForm, readJson } from '../../requests/json-text.js';
 import { badRequest } from '../../requests/problem.js';
-import type { DataContext } from '../../data/data-context.js';
-import type { DataRequest } from '../environment.js';
+import type { ApiEnvironment, DataRequest } from '../environment.js';
 
 /** Limits the body of routes that take a raw value. */
-export function limitValue({ room, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
-  return bounded(room, options.valueBytesMax);
+export function limitValue({ budget, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
+  return bounded(budget, options.valueBytesMax);
 }
 
 /**
@@ -17,10 +16,10 @@ export function limitValue({ room, options }: DataContext): MiddlewareHandler<Ap
  * its Content-Type, since people forget that header and curl sends another by default.
  */
 export function limitJson(
-  { room, options }: DataContext,
+  { budget, options }: DataContext,
   form: JsonForm = JSON_FORMS.fields,
 ): MiddlewareHandler<ApiEnvironment> {
-  const limit = bounded(room, 2 * options.valueBytesMax + BODY_BYTES_MAX);
+  const limit = bounded(budget, 2 * options.valueBytesMax + BODY_BYTES_MAX);
   return (request, next) =>
     limit(request, async () => {
       const { headers } = request.req.raw;
@@ -44,20 +43,20 @@ function hasBody(headers: Headers): boolean {
   return headers.has('Transfer-Encoding') || (headers.get('Content-Length') ?? '0') !== '0';
 }
 
-function bounded(room: DataContext['room'], bytesMax: number): MiddlewareHandler<ApiEnvironment> {
+function bounded(budget: DataContext['budget'], bytesMax: number): MiddlewareHandler<ApiEnvironment> {
   return (request, next) => {
     const { headers } = request.req.raw;
     if (!hasBody(headers)) return next();
     const length = headers.get('Content-Length');
-    if (length === null) return gather(request, room, bytesMax).then(next);
+    if (length === null) return gather(request, budget, bytesMax).then(next);
     checkLength(Number(length), bytesMax);
-    room.take(request.env?.outgoing, Number(length));
+    budget.take(request.env?.outgoing, Number(length));
     return next();
   };
 }
 
 /** Buffers a body that has no Content-Length, reserving room as it grows, and puts it back into the request. */
-async function gather({ req, env }: DataRequest, room: DataContext['room'], bytesMax: number): Promise<void> {
+async function gather({ req, env }: DataRequest, budget: DataContext['budget'], bytesMax: number): Promise<void> {
   const { url, method, headers, body } = req.raw;
   const reader = body?.getReader();
   let buffer = Buffer.alloc(0);
@@ -71,7 +70,7 @@ async function gather({ req, env }: DataRequest, room: DataContext['room'], byte
     if (needed > buffer.length) {
       const size = Math.min(bytesMax, Math.max(needed, 2 * buffer.length));
       if (size >= LONG_BYTES_MIN) {
-        room.hold(env?.outgoing, size - heldBytes);
+        budget.hold(env?.outgoing, size - heldBytes);
         heldBytes = size;
       }
       buffer = Buffer.concat([buffer], size);

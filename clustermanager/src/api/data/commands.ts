@@ -2,16 +2,15 @@ import { z } from '@hono/zod-openapi';
 import { type Client, MemDbError } from '@memdb/client';
 import { inexactNumber, jsonParts, storedText } from '@memdb/protocol';
 import { describeCluster } from '../../cluster/describe.js';
+import { type DataContext, openData } from '../../data/data-context.js';
 import { BATCH_OPERATIONS_MAX, WORD_BYTES, WORDS_FREE } from '../../limits.js';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords } from '../../options.js';
-import type { Api } from '../environment.js';
 import { checkedText, JSON_FORMS } from '../../requests/json-text.js';
 import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
+import type { Api, DataRequest } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { type DataContext, openData } from '../../data/data-context.js';
-import { type DataRequest } from '../environment.js';
-import { ReplyRoom } from './reply-budget.js';
+import { ReplyBudget } from './reply-budget.js';
 
 const commandSchema = z
   .array(z.unknown())
@@ -63,10 +62,10 @@ export function registerCommands(api: Api, context: DataContext): void {
     return last.runner;
   };
   /** The room of a request, which has reserved what its many keys take while they are in flight. */
-  const roomFor = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyRoom => {
+  const roomFor = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyBudget => {
     const words = asked.reduce((sum, { length }) => sum + length, 0);
-    context.room.take(request.env?.outgoing, (words - WORDS_FREE) * WORD_BYTES);
-    return new ReplyRoom(context.room, request.env?.outgoing);
+    context.budget.take(request.env?.outgoing, (words - WORDS_FREE) * WORD_BYTES);
+    return new ReplyBudget(context.budget, request.env?.outgoing);
   };
   const logOf = (request: DataRequest): CallerLog => {
     const { name, address } = request.get('actor');
@@ -74,21 +73,21 @@ export function registerCommands(api: Api, context: DataContext): void {
   };
 
   api.openapi(route({ ...one, middleware: limitJson(context, JSON_FORMS.command) }), async (request) => {
-    const room = roomFor(request, [request.req.valid('json')]);
-    const [reply = null] = await (await commands()).run([wordsOf(await request.req.text())], room, logOf(request));
+    const budget = roomFor(request, [request.req.valid('json')]);
+    const [reply = null] = await (await commands()).run([wordsOf(await request.req.text())], budget, logOf(request));
     if (reply instanceof Error) return refuse(request, reply) as never;
-    return room.answer({ result: inJson(reply, isEncoded(request)) }) as never;
+    return budget.answer({ result: inJson(reply, isEncoded(request)) }) as never;
   });
 
   const pipeline = { path: '/pipeline', operationId: 'runCommands', summary: 'Runs many commands of Redis' } as const;
   api.openapi(route({ ...many, ...pipeline, middleware: limit }), async (request) => {
-    const room = roomFor(request, request.req.valid('json'));
+    const budget = roomFor(request, request.req.valid('json'));
     // Clients put unrelated calls into one pipeline, so a command that cannot be sent fails alone.
     const asked = jsonParts(await request.req.text()).map(({ source }) => wordsOrRefusal(source));
     const sound = asked.filter((words): words is CommandWords => !(words instanceof Error));
-    const answered = (await (await commands()).run(sound, room, logOf(request))).values();
+    const answered = (await (await commands()).run(sound, budget, logOf(request))).values();
     const replies = asked.map((words) => (words instanceof Error ? words : (answered.next().value ?? null)));
-    return room.answer(resultsOf(replies, isEncoded(request))) as never;
+    return budget.answer(resultsOf(replies, isEncoded(request))) as never;
   });
 
   const transaction = {
@@ -97,11 +96,11 @@ export function registerCommands(api: Api, context: DataContext): void {
     summary: 'Runs commands of Redis in one step, on one key; commands that only write may have several',
   } as const;
   api.openapi(route({ ...many, ...transaction, middleware: limit }), async (request) => {
-    const room = roomFor(request, request.req.valid('json'));
+    const budget = roomFor(request, request.req.valid('json'));
     const asked = jsonParts(await request.req.text()).map(({ source }) => wordsOf(source));
-    const replies = await (await commands()).transact(asked, room, logOf(request));
+    const replies = await (await commands()).transact(asked, budget, logOf(request));
     if (replies instanceof Error) return refuse(request, replies) as never;
-    return room.answer(resultsOf(replies, isEncoded(request))) as never;
+    return budget.answer(resultsOf(replies, isEncoded(request))) as never;
   });
 }
 

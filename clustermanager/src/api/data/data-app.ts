@@ -1,5 +1,6 @@
 import { universalServerRequestFromFetch, universalServerResponseToFetch } from '@connectrpc/connect/protocol';
 import type { MiddlewareHandler } from 'hono';
+import type { DataContext } from '../../data/data-context.js';
 import { createCalls } from '../../grpc/calls.js';
 import type { Api, ApiEnvironment } from '../environment.js';
 import { authenticate, checkFaithful } from '../guards.js';
@@ -7,7 +8,6 @@ import { newApi } from '../route-parts.js';
 import { registerAdd } from './add.js';
 import { registerBatch } from './batch.js';
 import { registerCommands } from './commands.js';
-import type { DataContext } from '../../data/data-context.js';
 import { registerKeyList } from './key-list.js';
 import { registerKv } from './kv.js';
 import { registerPlain } from './plain.js';

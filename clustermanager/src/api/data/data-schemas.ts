@@ -1,9 +1,9 @@
 import { z } from '@hono/zod-openapi';
-import { parseDeadlineMs, parseDurationMs } from '@memdb/protocol';
+import { parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
+import { exact } from '../../requests/exact-schema.js';
 import type { AskedExpiry } from '../../requests/expiry.js';
 import { badRequest } from '../../requests/problem.js';
-import { exact } from '../../requests/exact-schema.js';
 import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../../requests/schemas.js';
 
 /** The schemas of the data routes. */
@@ -32,7 +32,7 @@ export function askedExpiry({
 }): AskedExpiry {
   if (expiresAt === undefined) return { ttlMs: ttl === undefined ? undefined : parseDurationMs(ttl) };
   if (ttl !== undefined) throw badRequest('Give ttl or expiresAt, not both.');
-  const ms = parseDeadlineMs(expiresAt);
+  const ms = parseExpiresAtMs(expiresAt);
   if (typeof ms === 'string') throw badRequest(`expiresAt ${ms}.`);
   return { expiresAt: new Date(ms) };
 }

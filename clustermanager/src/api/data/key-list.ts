@@ -1,8 +1,8 @@
-import { listKeys } from '../../data/list-keys.js';
 import { isUtf8 } from 'node:buffer';
+import type { DataContext } from '../../data/data-context.js';
+import { listKeys } from '../../data/list-keys.js';
 import type { Api } from '../environment.js';
 import { responses, route } from '../route-parts.js';
-import { type DataContext } from '../../data/data-context.js';
 import { listQuery, listSchema } from './data-schemas.js';
 import { PRIVATE } from './values.js';
 

@@ -1,11 +1,11 @@
 import { jsonParts, storedText } from '@memdb/protocol';
-import type { Api } from '../environment.js';
+import { type DataContext, openData } from '../../data/data-context.js';
 import { lifetimeOf } from '../../requests/expiry.js';
 import { JSON_FORMS } from '../../requests/json-text.js';
 import { ApiError, badRequest } from '../../requests/problem.js';
+import type { Api } from '../environment.js';
 import { emptyResponse, failures, jsonBody, noQuery, rawResponse, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { type DataContext, openData } from '../../data/data-context.js';
 import { askedExpiry, createSchema, namedKeySchema, pairSchema } from './data-schemas.js';
 import { answerValue, deleteKey, done } from './values.js';
 

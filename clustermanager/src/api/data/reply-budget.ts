@@ -1,23 +1,23 @@
 import { MemDbError } from '@memdb/client';
+import type { MemoryBudget } from '../../data/memory-budget.js';
 import { LONG_BYTES_MIN, REPLIES_BYTES_MAX } from '../../limits.js';
 import type { ReplyBound } from '../../options.js';
 import type { Exchange } from '../../platform/exchange.js';
-import type { Room } from '../../data/memory-budget.js';
 import { PRIVATE } from './values.js';
 
 const TOO_LONG = `The replies to this request have ${REPLIES_BYTES_MAX / 2 ** 20} MiB already`;
 
 /** Reserves memory for the replies of a batch as they arrive. Lack of it fails single operations, never the batch. */
-export class ReplyRoom implements ReplyBound {
-  readonly #room: Room;
+export class ReplyBudget implements ReplyBound {
+  readonly #budget: MemoryBudget;
   readonly #exchange: Exchange | undefined;
   #bytes = 0;
   #heldBytes = 0;
 
   /** Throws ApiError `overloaded` while replies to earlier writes have overdrawn the room. */
-  constructor(room: Room, exchange: Exchange | undefined) {
-    room.makeWay(exchange, 0);
-    this.#room = room;
+  constructor(budget: MemoryBudget, exchange: Exchange | undefined) {
+    budget.makeWay(exchange, 0);
+    this.#budget = budget;
     this.#exchange = exchange;
   }
 
@@ -27,7 +27,7 @@ export class ReplyRoom implements ReplyBound {
       throw new MemDbError('batch-too-large', `${TOO_LONG}; ask for less at once.`);
     }
     try {
-      if (this.#bytes + bytes >= LONG_BYTES_MIN) this.#room.makeWay(this.#exchange, bytes);
+      if (this.#bytes + bytes >= LONG_BYTES_MIN) this.#budget.makeWay(this.#exchange, bytes);
     } catch (error) {
       throw new MemDbError('overloaded', (error as Error).message);
     }
@@ -53,7 +53,7 @@ export class ReplyRoom implements ReplyBound {
   #count(bytes: number): void {
     this.#bytes += bytes;
     if (this.#bytes < LONG_BYTES_MIN) return;
-    this.#room.owe(this.#exchange, this.#bytes - this.#heldBytes);
+    this.#budget.owe(this.#exchange, this.#bytes - this.#heldBytes);
     this.#heldBytes = this.#bytes;
   }
 }

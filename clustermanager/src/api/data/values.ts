@@ -1,7 +1,7 @@
 import type { ReadOptions, Version } from '@memdb/client';
-import { ApiError } from '../../requests/problem.js';
 import { type DataContext, openData } from '../../data/data-context.js';
-import { type DataRequest } from '../environment.js';
+import { ApiError } from '../../requests/problem.js';
+import type { DataRequest } from '../environment.js';
 import { conditionFailed, etagOf, hasVersion } from './versions.js';
 
 /** Headers for all data: no cache may store it, and no browser may guess its type. */
@@ -22,7 +22,7 @@ export async function answerValue(
   if (expiresAt !== undefined) headers.Expires = expiresAt.toUTCString();
   if (hasVersion(request.req.header('If-None-Match'), etagOf(stamp)))
     return new Response(null, { status: 304, headers });
-  context.room.take(request.env?.outgoing, bytes.length);
+  context.budget.take(request.env?.outgoing, bytes.length);
   headers['Content-Type'] = 'application/octet-stream';
   headers['Content-Length'] = `${bytes.length}`;
   return new Response(bytes as Uint8Array<ArrayBuffer>, { headers });

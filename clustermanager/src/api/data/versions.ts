@@ -1,6 +1,6 @@
-import { checkedStamp } from '../../requests/stamp.js';
 import type { Change, Stamp } from '@memdb/client';
 import { ApiError, badRequest } from '../../requests/problem.js';
+import { checkedStamp } from '../../requests/stamp.js';
 
 /** The ETag of a version is its stamp, which is unique for the key. */
 export function etagOf({ counter, node }: Stamp): string {

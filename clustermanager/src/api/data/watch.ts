@@ -1,20 +1,19 @@
 import { z } from '@hono/zod-openapi';
 import { jsonOfEvent, type WatchEvent } from '@memdb/client';
 import { bearerToken } from '../../auth/tokens.js';
+import { principalOf } from '../../data/admission.js';
+import { type DataContext, openData } from '../../data/data-context.js';
+import { feedOf } from '../../data/watch-feed.js';
 import { WATCH_BEGIN_MS } from '../../limits.js';
 import { waitFor } from '../../platform/world.js';
-import type { Api } from '../environment.js';
-import { checkFaithful } from '../guards.js';
-import { principalOf } from '../../data/admission.js';
-import { keyOf } from '../key-parameter.js';
-import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
-import { checked, failures, route } from '../route-parts.js';
 import { exact } from '../../requests/exact-schema.js';
+import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
 import { keyQuery } from '../../requests/schemas.js';
-import { type DataContext, openData } from '../../data/data-context.js';
-import { type DataRequest } from '../environment.js';
+import type { Api, DataRequest } from '../environment.js';
+import { checkFaithful } from '../guards.js';
+import { keyOf } from '../key-parameter.js';
+import { checked, failures, route } from '../route-parts.js';
 import { PRIVATE } from './values.js';
-import { feedOf } from '../../data/watch-feed.js';
 
 const query = exact({
   prefix: z.string().max(16_384).optional().describe('only keys that begin so'),

@@ -2,11 +2,8 @@ import type { z } from '@hono/zod-openapi';
 import type { Client, ClusterChange } from '@memdb/client';
 import { listConflicts } from '../../cluster/conflicts.js';
 import type { NodeView } from '../../cluster/node-view.js';
-import { type Action, runAction } from '../action.js';
-import type { ApiContext } from '../../context.js';
-import type { Api } from '../environment.js';
+import type { ManagerContext } from '../../context.js';
 import { ApiError, badRequest } from '../../requests/problem.js';
-import { noBody, noQuery, responses, route } from '../route-parts.js';
 import {
   askedSchema,
   conflictsSchema,
@@ -15,6 +12,9 @@ import {
   previewQuery,
   previewSchema,
 } from '../../requests/schemas.js';
+import { type Action, runAction } from '../action.js';
+import type { Api } from '../environment.js';
+import { noBody, noQuery, responses, route } from '../route-parts.js';
 import { nodeNamed } from './nodes.js';
 
 type NodeAction = 'leave' | 'remove' | 'replace';
@@ -26,7 +26,7 @@ const summaries: Readonly<Record<NodeAction, string>> = {
 };
 
 /** Routes that ask for a change of ownership. The nodes decide on it, and later epochs show the result. */
-export function registerChanges(api: Api, context: ApiContext): void {
+export function registerChanges(api: Api, context: ManagerContext): void {
   for (const kind of ['leave', 'remove', 'replace'] as const)
     registerNodeChange(api, context, 'post', `/${kind}`, kind);
   registerNodeChange(api, context, 'delete', '', 'leave');
@@ -50,7 +50,7 @@ export function registerChanges(api: Api, context: ApiContext): void {
 
 function registerNodeChange(
   api: Api,
-  context: ApiContext,
+  context: ManagerContext,
   method: 'post' | 'delete',
   suffix: string,
   kind: NodeAction,
@@ -70,7 +70,7 @@ function registerNodeChange(
   });
 }
 
-function changeOfNode(context: ApiContext, kind: NodeAction, { number: node, address, state }: NodeView): Action {
+function changeOfNode(context: ManagerContext, kind: NodeAction, { number: node, address, state }: NodeView): Action {
   const act = (): Promise<object> => {
     if (kind !== 'leave' || state !== 'dead') return ask(context, { kind, node });
     const advice = 'Start it again, or remove it.';
@@ -79,7 +79,7 @@ function changeOfNode(context: ApiContext, kind: NodeAction, { number: node, add
   return { name: kind, node, act };
 }
 
-function registerPreview(api: Api, context: ApiContext): void {
+function registerPreview(api: Api, context: ManagerContext): void {
   const previewRoute = route({
     method: 'get',
     path: '/topology/preview',
@@ -95,7 +95,7 @@ function registerPreview(api: Api, context: ApiContext): void {
   });
 }
 
-function registerConflictList(api: Api, { link, watcher }: ApiContext): void {
+function registerConflictList(api: Api, { link, watcher }: ManagerContext): void {
   const conflictsRoute = route({
     method: 'get',
     path: '/conflicts',
@@ -106,7 +106,7 @@ function registerConflictList(api: Api, { link, watcher }: ApiContext): void {
   api.openapi(conflictsRoute, async (request) => request.json(await listConflicts(link.open, watcher.nodes), 200));
 }
 
-async function ask({ link, watcher }: ApiContext, change: ClusterChange): Promise<object> {
+async function ask({ link, watcher }: ManagerContext, change: ClusterChange): Promise<object> {
   if (change.kind === 'abort' && watcher.topology?.pending === undefined) await abortWaiting(link.open, watcher.nodes);
   else await link.open.admin.change(change);
   return { asked: change.kind, epoch: watcher.topology?.epoch ?? 0 };
@@ -123,7 +123,7 @@ async function abortWaiting(client: Client, nodes: readonly NodeView[]): Promise
   if (refusal !== undefined && answers.every(({ status }) => status === 'rejected')) throw refusal.reason;
 }
 
-function changeOf(query: z.infer<typeof previewQuery>, context: ApiContext): ClusterChange {
+function changeOf(query: z.infer<typeof previewQuery>, context: ManagerContext): ClusterChange {
   const node = (): number => {
     if (query.node === undefined) throw badRequest(`kind=${query.kind} needs node=`);
     return nodeNamed(context, query.node).number;

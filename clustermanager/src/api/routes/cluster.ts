@@ -1,10 +1,10 @@
 import { describeCluster, describeRing } from '../../cluster/describe.js';
+import type { ManagerContext } from '../../context.js';
 import { POLL_MS } from '../../limits.js';
-import type { ApiContext } from '../../context.js';
-import type { Api } from '../environment.js';
 import { ApiError } from '../../requests/problem.js';
-import { responses, route } from '../route-parts.js';
 import { clusterSchema, eventsSchema, ringSchema, summarySchema } from '../../requests/schemas.js';
+import type { Api } from '../environment.js';
+import { responses, route } from '../route-parts.js';
 
 const cluster = route({
   method: 'get',
@@ -38,7 +38,7 @@ const events = route({
   responses: responses(eventsSchema, 'the last events, oldest first'),
 });
 
-export function registerCluster(api: Api, { options, world, link, watcher, events: log }: ApiContext): void {
+export function registerCluster(api: Api, { options, world, link, watcher, events: log }: ManagerContext): void {
   api.openapi(cluster, (context) => {
     const facts = { name: options.clusterName, lastError: link.lastError, nowMs: world.wallMs() };
     return context.json(describeCluster(watcher, facts), 200);

@@ -1,7 +1,4 @@
-import { auditKey, runAction } from '../action.js';
-import { type ApiContext, dataLink } from '../../context.js';
-import type { Api } from '../environment.js';
-import { jsonBody, noQuery, responses, route } from '../route-parts.js';
+import { dataLink, type ManagerContext } from '../../context.js';
 import {
   addedSchema,
   amountSchema,
@@ -10,6 +7,9 @@ import {
   counterSchema,
   idempotencyHeader,
 } from '../../requests/schemas.js';
+import { auditKey, runAction } from '../action.js';
+import type { Api } from '../environment.js';
+import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 
 const get = route({
   method: 'get',
@@ -30,7 +30,7 @@ const add = route({
 });
 
 /** Counters have their own namespace: a key of the same name is unrelated. */
-export function registerCounters(api: Api, context: ApiContext): void {
+export function registerCounters(api: Api, context: ManagerContext): void {
   api.openapi(get, async (request) => {
     const { name } = request.req.valid('param');
     const { consistency = 'quorum' } = request.req.valid('query');

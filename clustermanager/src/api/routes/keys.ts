@@ -2,14 +2,10 @@ import type { z } from '@hono/zod-openapi';
 import type { Lifetime } from '@memdb/protocol';
 import { explainKey } from '../../cluster/explain.js';
 import { showKey, showValue } from '../../cluster/shown-value.js';
+import { dataLink, type ManagerContext } from '../../context.js';
 import { VALUE_BYTES_MAX } from '../../limits.js';
-import { auditKey, runAction } from '../action.js';
-import { type ApiContext, dataLink } from '../../context.js';
-import type { Api } from '../environment.js';
 import { lifetimeOf } from '../../requests/expiry.js';
-import { keyOf } from '../key-parameter.js';
 import { ApiError } from '../../requests/problem.js';
-import { jsonBody, noBody, responses, route } from '../route-parts.js';
 import {
   casSchema,
   comparisonSchema,
@@ -21,6 +17,10 @@ import {
   putSchema,
   storedSchema,
 } from '../../requests/schemas.js';
+import { auditKey, runAction } from '../action.js';
+import type { Api } from '../environment.js';
+import { keyOf } from '../key-parameter.js';
+import { jsonBody, noBody, responses, route } from '../route-parts.js';
 
 const request = { params: keyParameter, query: keyQuery };
 
@@ -61,7 +61,7 @@ const compare = route({
   responses: responses(comparisonSchema, 'whether it was applied, and what the key held otherwise'),
 });
 
-export function registerKeys(api: Api, context: ApiContext): void {
+export function registerKeys(api: Api, context: ManagerContext): void {
   const { link, watcher } = context;
   api.openapi(explain, async (request) => {
     const key = keyOf(request.req.valid('param'), request.req.valid('query'));
@@ -101,7 +101,7 @@ export function registerKeys(api: Api, context: ApiContext): void {
 
 /** The lifetime for a write: the given one, or with `keepExpiry` the deadline of the current value. */
 async function timeOf(
-  context: ApiContext,
+  context: ManagerContext,
   key: Uint8Array,
   { ttlMs, keepExpiry }: GivenExpiry,
 ): Promise<Lifetime | undefined> {

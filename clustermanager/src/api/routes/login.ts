@@ -1,5 +1,6 @@
 import { matchKey } from '../../auth/match-key.js';
 import { RateLimit } from '../../auth/rate-limit.js';
+import type { ManagerContext } from '../../context.js';
 import {
   LOGIN_ADDRESSES_MAX,
   LOGIN_FAILURES_ALL_MAX,
@@ -7,11 +8,10 @@ import {
   LOGIN_REFILL_ALL_MS,
   LOGIN_REFILL_MS,
 } from '../../limits.js';
-import type { ApiContext } from '../../context.js';
-import type { Api } from '../environment.js';
 import { ApiError } from '../../requests/problem.js';
-import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { loginSchema, tokenSchema } from '../../requests/schemas.js';
+import type { Api } from '../environment.js';
+import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 
 const login = route({
   method: 'post',
@@ -25,7 +25,7 @@ const login = route({
 });
 
 /** Both rate limits count failures only. The shared one refills within a second, so it delays other users briefly. */
-export function registerLogin(api: Api, { options, world, tokens, audit }: ApiContext): void {
+export function registerLogin(api: Api, { options, world, tokens, audit }: ManagerContext): void {
   const { sessionMs, telemetry } = options;
   const limits = { refillMs: LOGIN_REFILL_MS, burst: LOGIN_FAILURES_MAX, sourcesMax: LOGIN_ADDRESSES_MAX };
   const perAddress = new RateLimit(limits);

@@ -2,11 +2,8 @@ import { describeNodes } from '../../cluster/describe.js';
 import { isServing } from '../../cluster/health.js';
 import { killNode } from '../../cluster/kill-node.js';
 import type { NodeView } from '../../cluster/node-view.js';
-import { runAction } from '../action.js';
-import type { ApiContext } from '../../context.js';
-import type { Api } from '../environment.js';
+import type { ManagerContext } from '../../context.js';
 import { ApiError } from '../../requests/problem.js';
-import { noBody, noQuery, responses, route } from '../route-parts.js';
 import {
   idempotencyHeader,
   killedSchema,
@@ -15,6 +12,9 @@ import {
   nodeSchema,
   nodesSchema,
 } from '../../requests/schemas.js';
+import { runAction } from '../action.js';
+import type { Api } from '../environment.js';
+import { noBody, noQuery, responses, route } from '../route-parts.js';
 
 const list = route({
   method: 'get',
@@ -44,14 +44,14 @@ const kill = route({
 });
 
 /** The node of that number or UUID; throws `no-such-node`. */
-export function nodeNamed({ watcher }: ApiContext, id: string): NodeView {
+export function nodeNamed({ watcher }: ManagerContext, id: string): NodeView {
   const node = watcher.node(id);
   if (node !== undefined) return node;
   const known = watcher.nodes.map(({ number }) => number).join(', ');
   throw new ApiError(404, 'no-such-node', `There is no node "${id}"; the cluster has ${known || 'not answered yet'}.`);
 }
 
-export function registerNodes(api: Api, context: ApiContext): void {
+export function registerNodes(api: Api, context: ManagerContext): void {
   const { watcher, world, link } = context;
   api.openapi(list, (request) => request.json({ nodes: describeNodes(watcher, world.wallMs()) }, 200));
   api.openapi(one, (request) => {

@@ -1,8 +1,8 @@
+import type { ManagerContext } from '../../context.js';
+import { idempotencyHeader, resolveSchema, settlementSchema } from '../../requests/schemas.js';
 import { runAction } from '../action.js';
-import type { ApiContext } from '../../context.js';
 import type { Api } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
-import { idempotencyHeader, resolveSchema, settlementSchema } from '../../requests/schemas.js';
 
 const resolve = route({
   method: 'post',
@@ -15,7 +15,7 @@ const resolve = route({
 });
 
 /** Resolves serial operations whose answer was lost. */
-export function registerOperations(api: Api, context: ApiContext): void {
+export function registerOperations(api: Api, context: ManagerContext): void {
   api.openapi(resolve, async (request) => {
     const { operationId } = request.req.valid('json');
     const act = async (): Promise<object> => {

@@ -40,7 +40,7 @@ import type { Address, Connection, Transport } from '../../../../src/ports/trans
 import { TEST_KEYS } from '../../support/test-keys.js';
 import { writeFrame, writeGetManyRequest, writeKeyRequest, writeSetRequest } from '../../support/wire.js';
 
-/** Makes a `quorumGet` wait for all owners. */
+/** Makes a `quorumGet` wait for all replicas. */
 export const REPLIES_ALL = 255;
 
 /** The decoded reply to one request. */

@@ -62,7 +62,7 @@ export interface CounterLoadOptions {
 
 /**
  * Clients that use counters, at nodes of their choice and through the library, and the checks on them. Every quorum
- * read lies between the sum of the adds that must count and of those that may. In the end all owners hold the same
+ * read lies between the sum of the adds that must count and of those that may. In the end all replicas hold the same
  * entries: all acknowledged adds, some of unknown outcome, and no others. Serial adds, which have one sign per counter,
  * are in one order, and each returns the sum so far. Scans of counters are complete.
  */
@@ -235,7 +235,7 @@ export class CounterLoad {
     return connection !== undefined && connection.pending < PENDING_MAX ? connection : undefined;
   }
 
-  /** The register and the entries of a counter at each owner, as text. Undefined for an owner that is down. */
+  /** The register and the entries of a counter at each replica, as text. Undefined for a replica that is down. */
   #held(name: string): (readonly string[] | undefined)[] {
     // Uses the newest epoch, because a removed node stays in the epoch of its removal.
     const { topology } = this.#cluster;
@@ -245,9 +245,9 @@ export class CounterLoad {
     const hash = counterHash(bytes, view, 0, bytes.length, topology.hashSeed);
     const row = rowOf(topology.owners, topology.replicas, partitionOfHash(hash, topology.partitions));
     return [...row].map((member) => {
-      const owner = this.#cluster.nameOf(member);
-      if (owner === undefined || !this.#world.isRunning(owner)) return undefined;
-      const entries = this.#cluster.node(owner).store?.entries;
+      const replica = this.#cluster.nameOf(member);
+      if (replica === undefined || !this.#world.isRunning(replica)) return undefined;
+      const entries = this.#cluster.node(replica).store?.entries;
       if (entries === undefined) return undefined;
       const list = new CounterEntryList();
       entries.collect(hash, view, 0, bytes.length, list);
@@ -256,7 +256,7 @@ export class CounterLoad {
     });
   }
 
-  /** Whether all owners of all counters hold the same entries. */
+  /** Whether all replicas of all counters hold the same entries. */
   get isConverged(): boolean {
     return this.#ledgers.every(({ name }) => {
       const [first, ...others] = this.#held(name);
@@ -276,7 +276,7 @@ export class CounterLoad {
     return this.#ledgers.map(({ name }) => name);
   }
 
-  /** The counter's value at its first owner, in decimal; undefined if it is out of range. */
+  /** The counter's value at its first replica, in decimal; undefined if it is out of range. */
   valueOf(name: string): string | undefined {
     const [held] = this.#held(name);
     const value = held && sumOf(held);
@@ -352,7 +352,7 @@ function sizeOf(value: bigint): bigint {
   return value < 0n ? -value : value;
 }
 
-/** The sum of the register and the entries of one owner. */
+/** The sum of the register and the entries of one replica. */
 function sumOf(held: readonly string[]): bigint {
   let value = BigInt(held[0].slice('register '.length));
   for (const entry of held) {

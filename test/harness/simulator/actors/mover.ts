@@ -1,23 +1,23 @@
 import type { WireTopology } from '@memdb/protocol';
+import type { Epochs } from '../../../../src/cluster/epochs/epochs.js';
 import {
-  abortChange,
-  beginChange,
-  type ChangeRequest,
-  commitChange,
-  pauseChange,
+  abortReconfiguration,
+  beginReconfiguration,
+  commitReconfiguration,
+  pauseReconfiguration,
+  type ReconfigurationRequest,
   refusalOf,
   retire,
   withoutReleased,
   withSetting,
-} from '../../../../src/cluster/changes/epoch-change.js';
-import type { Epochs } from '../../../../src/cluster/epochs/epochs.js';
+} from '../../../../src/cluster/reconfiguration/epoch-transitions.js';
 import type { Journal } from '../checks/journal.js';
-import { SimChange } from '../world/sim-change.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
+import { SimReconfiguration } from '../world/sim-reconfiguration.js';
 import type { SimWorld } from '../world/sim-world.js';
 
-/** With fewer members, all partitions would have the same owners. */
+/** With fewer members, all partitions would have the same replicas. */
 const MEMBERS_MIN = 3;
 /** A proposal that is not decided within this time is followed by another one. */
 const AGAIN_MS = 400;
@@ -105,7 +105,7 @@ export class Mover {
     const proposer = this.#proposer();
     if (proposer === undefined) return;
     const { current } = proposer.epochs;
-    if (current.pending?.isPaused === true) this.#propose(proposer, pauseChange(current, false));
+    if (current.pending?.isPaused === true) this.#propose(proposer, pauseReconfiguration(current, false));
     else this.#goOn(proposer);
   }
 
@@ -118,7 +118,7 @@ export class Mover {
       if (current.pending === undefined && this.#world.nowMs >= this.#nextMs) this.#begin(proposer);
       else if (current.pending !== undefined && random.chance(0.01)) this.#abort(proposer);
       else if (current.pending !== undefined && random.chance(current.pending.isPaused ? 0.1 : 0.01)) {
-        this.#propose(proposer, pauseChange(current, !current.pending.isPaused));
+        this.#propose(proposer, pauseReconfiguration(current, !current.pending.isPaused));
       } else this.#goOn(proposer);
     }
     this.#restartRemoved();
@@ -139,7 +139,7 @@ export class Mover {
 
   #begin(proposer: Proposer): void {
     const { current } = proposer.epochs;
-    const requests: ChangeRequest[] = [];
+    const requests: ReconfigurationRequest[] = [];
     const doomed: string[] = [];
     for (let count = this.#random.pick([1, 1, 2, 3]); count > 0; count--) {
       const going = requests.filter(({ kind }) => kind === 'leave' || kind === 'remove').length;
@@ -154,7 +154,7 @@ export class Mover {
     }
     try {
       const base = withoutReleased(current, (entry) => transfers?.isReleased(entry) === true);
-      this.#propose(proposer, beginChange(base, requests));
+      this.#propose(proposer, beginReconfiguration(base, requests));
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       this.#journal.note(undefined, () => `refused: ${error.message}`);
@@ -162,7 +162,7 @@ export class Mover {
   }
 
   /** Draws the requests for one change; none if it is not possible now. Adds the node to remove to `doomed`. */
-  #draw(topology: WireTopology, doomed: string[], going: number): ChangeRequest[] {
+  #draw(topology: WireTopology, doomed: string[], going: number): ReconfigurationRequest[] {
     const random = this.#random;
     const members = topology.nodes.filter(({ standing }) => standing === 'member');
     const node = random.pick(members).number;
@@ -171,13 +171,13 @@ export class Mover {
     const mayGo = servers === undefined ? members.length - going > MEMBERS_MIN : node > servers;
     // With a single server no other copy exists, so none of its processes may die.
     const mayDie = servers === undefined || (mayGo && servers > 1);
-    const wishes: ChangeRequest[][] = [
+    const wishes: ReconfigurationRequest[][] = [
       [{ kind: 'weigh', node, weight: random.pick([0.5, 1, 2, 4]) }],
       [{ kind: 'move', node, zone: random.pick(['', 'a', 'b']), host: random.pick(['x', 'y', 'z', 'w']) }],
-      // `COPIES` has no 1, because removing the only owner would lose acknowledged writes.
+      // `COPIES` has no 1, because removing the only replica would lose acknowledged writes.
       [{ kind: 'replicate', replicationFactor: random.pick(this.#options.copies ?? COPIES) }],
     ];
-    const join = spare.length === 0 ? undefined : new SimChange(this.#cluster).joinOf(random.pick(spare));
+    const join = spare.length === 0 ? undefined : new SimReconfiguration(this.#cluster).joinOf(random.pick(spare));
     if (join !== undefined) wishes.push([join], [join], [join]);
     if (mayGo) wishes.push([{ kind: 'leave', node }], [{ kind: 'leave', node }]);
     if (mayGo && mayDie) wishes.push([{ kind: 'remove', node }]);
@@ -205,7 +205,7 @@ export class Mover {
     const random = this.#random;
     if (pending !== undefined) {
       if (this.#isComplete(current)) {
-        this.#propose(proposer, commitChange(current));
+        this.#propose(proposer, commitReconfiguration(current));
         if (random.chance(0.2)) this.#killFormer(current);
         this.#rest();
       }
@@ -221,11 +221,11 @@ export class Mover {
     if (numbers.length > 0) this.#propose(proposer, retire(current, numbers));
   }
 
-  /** Every next owner is in this epoch and holds what it is to own. */
+  /** Every next replica is in this epoch and holds what it is to own. */
   #isComplete({ pending, epoch, nodes }: WireTopology): boolean {
-    const owners = new Set(pending?.owners);
+    const replicas = new Set(pending?.owners);
     return nodes.every(({ number, uuid }) => {
-      if (!owners.has(number)) return true;
+      if (!replicas.has(number)) return true;
       const name = this.#nameOf(uuid);
       if (name === undefined || !this.#world.isRunning(name)) return false;
       const { topology, transfers } = this.#cluster.node(name);
@@ -249,7 +249,7 @@ export class Mover {
   /** Kills a node that loses partitions in the change, before it has handed them over. */
   #killFormer({ nodes, owners, pending }: WireTopology): void {
     const count = (table: Uint16Array | undefined, node: number): number =>
-      table?.reduce((sum, owner) => sum + (owner === node ? 1 : 0), 0) ?? 0;
+      table?.reduce((sum, replica) => sum + (replica === node ? 1 : 0), 0) ?? 0;
     const less = nodes.filter(({ number }) => count(pending?.owners, number) < count(owners, number));
     if (less.length === 0) return;
     const { number } = this.#random.pick(less);
@@ -260,7 +260,7 @@ export class Mover {
   }
 
   #abort(proposer: Proposer): void {
-    this.#propose(proposer, abortChange(proposer.epochs.current));
+    this.#propose(proposer, abortReconfiguration(proposer.epochs.current));
     this.#rest();
   }
 

@@ -1,4 +1,4 @@
-import { withSetting } from '../../../../src/cluster/changes/epoch-change.js';
+import { withSetting } from '../../../../src/cluster/reconfiguration/epoch-transitions.js';
 import type { Journal } from '../checks/journal.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 

@@ -23,7 +23,7 @@ const CHECKED_SHARE = 0.1;
  * - The stamps of a key never fall.
  * - Each key that was not named between `gap` and `synced` counts as a quorum read that found nothing.
  * - No token passes a change that the program has not received, or a record that it could not receive.
- * - Once the cluster is quiet, the copy equals the owners' data.
+ * - Once the cluster is quiet, the copy equals the replicas' data.
  */
 export class WatchActor {
   readonly #context: WorkloadContext;
@@ -72,7 +72,7 @@ export class WatchActor {
     void this.#watch?.return();
   }
 
-  /** Describes how the copy differs from what the owners hold. */
+  /** Describes how the copy differs from what the replicas hold. */
   differences(): string[] {
     const { cluster } = this.#context;
     if (this.#token === undefined || this.#listing !== undefined) return [`${this.#name} has not been told synced`];
@@ -163,7 +163,7 @@ export class WatchActor {
     this.#copy.set(key, { value, stamp, expiresAtMs: kind === 'put' ? (event.expiresAt?.getTime() ?? 0) : 0 });
     this.#listing?.named.add(key);
     if (this.#counters !== undefined) return;
-    // A deletion that was purged has the purge watermark of the owner that is asked.
+    // A deletion that was purged has the purge watermark of the replica that is asked.
     const mayFall = options.forgets || (value === undefined && before?.value === undefined);
     if (before !== undefined && orderOf(stamp, before.stamp) < 0 && !mayFall) {
       broken.add(`${this.#name} hears @${stampText(stamp)} after @${stampText(before.stamp)}`, key);

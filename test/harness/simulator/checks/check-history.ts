@@ -12,7 +12,7 @@ import {
   type WriteEvent,
 } from './history.js';
 
-/** Final state of one key, read from all its owners when everything had healed. */
+/** Final state of one key, read from all its replicas when everything had healed. */
 export interface FinalVersion {
   readonly stamp: SeenStamp;
   readonly value: string | undefined;

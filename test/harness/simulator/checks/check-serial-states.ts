@@ -6,17 +6,17 @@ import type { BrokenPromises } from './broken-promise.js';
 import { hashedKey } from './hashed-key.js';
 import { stampText } from './history.js';
 
-interface OwnerState {
+interface ReplicaState {
   readonly node: string;
   readonly state: SerialState;
 }
 
-/** Whether all owners of each key hold the same accepted ballot and content. */
+/** Whether all replicas of each key hold the same accepted ballot and content. */
 export function serialIsConverged(cluster: SimCluster, keys: readonly string[]): boolean {
   return keys.every((key) => areSame(statesOf(cluster, key)));
 }
 
-/** All owners of a serial key have accepted the same state, byte for byte. Their later promises may differ. */
+/** All replicas of a serial key have accepted the same state, byte for byte. Their later promises may differ. */
 export function checkSerialStates(cluster: SimCluster, keys: readonly string[], broken: BrokenPromises): void {
   for (const key of keys) {
     const states = statesOf(cluster, key);
@@ -28,7 +28,7 @@ export function checkSerialStates(cluster: SimCluster, keys: readonly string[], 
   }
 }
 
-function areSame(states: readonly OwnerState[]): boolean {
+function areSame(states: readonly ReplicaState[]): boolean {
   const [first, ...others] = states.map(({ state }) => contentOf(state));
   return first !== undefined && others.every((content) => Buffer.compare(content, first) === 0);
 }
@@ -40,8 +40,8 @@ function contentOf(state: SerialState): Uint8Array {
   return encodeSerialState({ ...state, stamp, promised: accepted, isVote: true });
 }
 
-/** The state at each owner of the newest epoch. */
-function statesOf(cluster: SimCluster, key: string): OwnerState[] {
+/** The state at each replica of the newest epoch. */
+function statesOf(cluster: SimCluster, key: string): ReplicaState[] {
   const { topology } = cluster;
   if (topology === undefined) return [];
   const { bytes, view, hash, partition } = hashedKey(key, topology);
@@ -50,6 +50,11 @@ function statesOf(cluster: SimCluster, key: string): OwnerState[] {
     const { number, store } = cluster.node(node);
     if (store === undefined || !row.includes(number)) return [];
     const state = store.serial.read(Namespace.key, hash, view, 0, bytes.length);
-    return [{ node, state: isStatePurgedBy(store.audit.floorOf(partition), state) ? FRESH_SERIAL_STATE : state }];
+    return [
+      {
+        node,
+        state: isStatePurgedBy(store.partitionVersions.watermarkOf(partition), state) ? FRESH_SERIAL_STATE : state,
+      },
+    ];
   });
 }

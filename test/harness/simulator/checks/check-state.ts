@@ -16,21 +16,21 @@ import type { SimCluster } from '../world/sim-cluster.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { type History, orderOf, stampText, valueText, type WriteEvent } from './history.js';
 import type { OwedWatch } from './owed-watch.js';
-import { type HeldVersion, ownersOf } from './owner-versions.js';
+import { type HeldVersion, replicasOf } from './replica-versions.js';
 
-/** Whether all owners of all keys hold the same by now. */
+/** Whether all replicas of all keys hold the same by now. */
 export function isConverged(cluster: SimCluster, keys: readonly string[]): boolean {
   return keys.every((key) => {
-    const versions = ownersOf(cluster.world, cluster, key);
+    const versions = replicasOf(cluster.world, cluster, key);
     const first = versions[0];
     return versions.every((version) => version !== 'down' && first !== 'down' && isSame(version, first));
   });
 }
 
-/** Every owner of every key holds the same version, byte for byte. */
+/** Every replica of every key holds the same version, byte for byte. */
 export function checkConverged(cluster: SimCluster, keys: readonly string[], broken: BrokenPromises): void {
   for (const key of keys) {
-    const versions = ownersOf(cluster.world, cluster, key);
+    const versions = replicasOf(cluster.world, cluster, key);
     const first = versions[0];
     if (versions.length !== cluster.replicationFactor) broken.add(`it has ${versions.length} owners`, key);
     for (const version of versions) {
@@ -113,7 +113,7 @@ export function checkLogs(
 }
 
 /**
- * A stream's cursor never passes a record that its peer has not acknowledged (docs/design/copies.md#streams): the peer
+ * A stream's cursor never passes a record that its peer has not acknowledged (docs/design/replication.md#streams): the peer
  * holds each record up to the cursor that the node coordinated for it, or a newer version. Skips nodes that are down or
  * have flipped bits, and records that the peer is not owed. `evicts`: a deletion may replace a value under the same
  * stamp.
@@ -131,7 +131,7 @@ export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boole
       const { bytes, view } = cursor.segment;
       const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, replication.hashSeed);
       const partition = partitionOfHash(hash, replication.sets.partitions);
-      // Only current owners count, since those of a pending change get the record later.
+      // Only current replicas count, since those of a pending change get the record later.
       for (const member of replication.sets.preference(partition)) {
         if (member === node.number || cursor.lsn > (replication.streams[member]?.acknowledgedLsn ?? 0)) continue;
         if (cursor.lsn <= replication.owedFrom(member, partition)) continue;
@@ -141,7 +141,7 @@ export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boole
           return other.number === member && other.replication?.sets.epoch === replication.sets.epoch;
         });
         if (peer === undefined || holds(peer, hash, cursor, evicts)) continue;
-        // The record was purged on evidence about the owners of that time. A later owner may never have had it.
+        // The record was purged on evidence about the replicas of that time. A later replica may never have had it.
         if (running.some((other) => isPurged(other, hash, cursor))) continue;
         const key = Buffer.from(bytes.subarray(cursor.keyStart, cursor.keyStart + cursor.keyLength)).toString();
         broken.add(

@@ -63,7 +63,7 @@ export class CounterStore {
     if (list.find(this.self, generation) === -1) list.push(this.self, generation, 0, 0, 0, 0, 0);
     const magnitude = amount < 0n ? -amount : amount;
     const index = list.find(this.self, generation);
-    this.clock = Math.max(this.clock, store.highestCounter()) + 1;
+    this.clock = Math.max(this.clock, store.highestLamportCounter()) + 1;
     const [high, low] = [Number(magnitude >> 32n), Number(magnitude & 0xffffffffn)];
     if (!raise(list, index, this.clock, high, low, amount < 0n)) throw new Error('the sum of an entry overflows');
     store.entries.append(this.hashOf(name), bytes, 0, bytes.length, list, index);

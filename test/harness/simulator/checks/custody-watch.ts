@@ -7,12 +7,12 @@ import type { BrokenPromises } from './broken-promise.js';
 import type { EpochWatch } from './epoch-watch.js';
 import { type HashedKey, hashedKey } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
-import { type HeldVersion, nextOwnersOf, type OwnerVersion, ownersOf, versionAt } from './owner-versions.js';
+import { type HeldVersion, nextReplicasOf, type ReplicaVersion, replicasOf, versionAt } from './replica-versions.js';
 
 /** A version that a client was told of, in an acknowledgement or a read. */
 export interface Promised {
   readonly stamp: SeenStamp;
-  /** The version is a deletion, may expire, or was read as absent. An owner without a value then counts as a holder. */
+  /** The version is a deletion, may expire, or was read as absent. A replica without a value then counts as a holder. */
   readonly isAbsent: boolean;
 }
 
@@ -23,17 +23,17 @@ export interface CustodyOptions {
   readonly forgets: boolean;
 }
 
-/** A pending change of owners, and how far the nodes have entered it. */
+/** A pending change of replicas, and how far the nodes have entered it. */
 interface Change {
   /** The epoch that began it. */
   readonly begun: number;
-  /** By partition: the promised versions at the moment when the owners outside the change stopped being a majority. */
+  /** By partition: the promised versions at the moment when the replicas outside the change stopped being a majority. */
   readonly before: Map<number, ReadonlyMap<string, Promised>>;
-  /** By partition: the time of that moment. From then on every quorum needs both the old and the next owners. */
+  /** By partition: the time of that moment. From then on every quorum needs both the old and the next replicas. */
   readonly rulesSinceMs: Map<number, number>;
 }
 
-/** The versions that a former owner held of a partition at the last look. */
+/** The versions that a former replica held of a partition at the last look. */
 interface Leaving {
   readonly name: string;
   readonly partition: number;
@@ -45,17 +45,17 @@ const LOOK_MS = 5;
 const LOOKS_FEW = 20;
 
 /**
- * Checks which nodes hold which versions while owners change (docs/design/owners.md#epochs):
+ * Checks which nodes hold which versions while replicas change (docs/design/membership.md#epochs):
  *
- * - A version that was acknowledged or read at quorum is durable on a majority of the owners in the newest epoch, from
- *   that moment on. Once quorums need the next owners too, it is also on a majority of those.
- * - A next owner that reports a partition as filled holds all that was acknowledged before the change. It does not
- *   report so while a majority of the owners is outside the change, since that majority still acknowledges without it.
- * - A former owner that reports a partition as released holds none of it, and every owner holds what it held.
- * - A node that is to become an owner for the first time starts empty.
+ * - A version that was acknowledged or read at quorum is durable on a majority of the replicas in the newest epoch, from
+ *   that moment on. Once quorums need the next replicas too, it is also on a majority of those.
+ * - A next replica that reports a partition as filled holds all that was acknowledged before the change. It does not
+ *   report so while a majority of the replicas is outside the change, since that majority still acknowledges without it.
+ * - A former replica that reports a partition as released holds none of it, and every replica holds what it held.
+ * - A node that is to become a replica for the first time starts empty.
  *
- * The newest epoch is the newest decided one, even if no node has entered it: once an abort is decided, the next owners
- * drop their data before they enter its epoch. The acknowledged versions are on the owners that stay.
+ * The newest epoch is the newest decided one, even if no node has entered it: once an abort is decided, the next replicas
+ * drop their data before they enter its epoch. The acknowledged versions are on the replicas that stay.
  *
  * A node that is down, or has flipped bits, is given the benefit of the doubt.
  */
@@ -106,7 +106,7 @@ export class CustodyWatch {
     if (this.#options.forgets) return;
     const { newest } = this.#epochs;
     if (newest === undefined) return;
-    const versions = ownersOf(this.#world, this.#cluster, key, newest);
+    const versions = replicasOf(this.#world, this.#cluster, key, newest);
     const known = this.#promised.get(key);
     if (known === undefined || orderOf(promised.stamp, known.stamp) > 0) {
       const expires = versions.some(
@@ -119,7 +119,7 @@ export class CustodyWatch {
     const rulesSinceMs = this.#change?.rulesSinceMs.get(partition);
     if (rulesSinceMs === undefined || begunMs <= rulesSinceMs) return;
     if (newest.pending?.begun !== this.#change?.begun) return;
-    const next = nextOwnersOf(this.#world, this.#cluster, key, newest);
+    const next = nextReplicasOf(this.#world, this.#cluster, key, newest);
     this.#check(key, promised, next, needsAll, `${what}, by the next owners:`);
   }
 
@@ -167,7 +167,7 @@ export class CustodyWatch {
     const majority = Math.floor(replicas / 2) + 1;
     for (let partition = 0; partition < partitions; partition++) {
       const row = rowOf(owners, replicas, partition);
-      const outside = row.filter((owner) => !this.#epochs.hasEntered(owner, begun)).length;
+      const outside = row.filter((replica) => !this.#epochs.hasEntered(replica, begun)).length;
       if (outside < majority && !rulesSinceMs.has(partition)) rulesSinceMs.set(partition, this.#world.nowMs);
       if (outside >= majority || before.has(partition)) continue;
       const promised = [...this.#promised].filter(([key]) => this.#hashed(key)?.partition === partition);
@@ -178,9 +178,10 @@ export class CustodyWatch {
   /** A node that enters a change must hold no keys of the partitions that are new to it. */
   #checkEmpty(name: string, topology: WireTopology, number: number): void {
     const { store } = this.#cluster.node(name);
-    for (const { partition, isOwner } of fillPlans(topology, number)) {
-      if (isOwner || topology.former.some((entry) => entry.partition === partition && entry.node === number)) continue;
-      const keys = store?.audit.keysOf(partition) ?? 0;
+    for (const { partition, isReplica } of fillPlans(topology, number)) {
+      if (isReplica || topology.former.some((entry) => entry.partition === partition && entry.node === number))
+        continue;
+      const keys = store?.partitionVersions.keysOf(partition) ?? 0;
       if (keys > 0) this.#broken.add(`${name} is to fill partition ${partition}, and holds ${keys} keys of it already`);
     }
   }
@@ -189,12 +190,12 @@ export class CustodyWatch {
     const { newest } = this.#epochs;
     if (newest === undefined) return;
     for (const [key, promised] of this.#promised) {
-      const versions = ownersOf(this.#world, this.#cluster, key, newest);
+      const versions = replicasOf(this.#world, this.#cluster, key, newest);
       this.#check(key, promised, versions, false, `in epoch ${newest.epoch}`);
     }
   }
 
-  /** Checks the partitions that next owners have filled since the last look. */
+  /** Checks the partitions that next replicas have filled since the last look. */
   #lookAtFull(): void {
     const change = this.#change;
     if (change === undefined || this.#epochs.wasAborted(change.begun)) return;
@@ -242,11 +243,11 @@ export class CustodyWatch {
           this.#leaving.delete(place);
           continue;
         }
-        const keys = store.audit.keysOf(partition);
+        const keys = store.partitionVersions.keysOf(partition);
         if (keys > 0 && former.has(partition) && transfers.isReleased({ partition, node: number })) {
           this.#broken.add(`${name} says that it is rid of partition ${partition}, and holds ${keys} keys of it`);
         } else if (keys === 0) this.#checkHandedOver(place, topology);
-        // A node that never was an owner has nothing to hand over.
+        // A node that never was a replica has nothing to hand over.
         else if (compares && former.has(partition)) this.#remember(name, partition, place);
       }
     }
@@ -263,35 +264,35 @@ export class CustodyWatch {
     this.#leaving.set(place, { name, partition, versions });
   }
 
-  /** A former owner has dropped a partition. Every owner must hold its versions, or newer ones. */
+  /** A former replica has dropped a partition. Every replica must hold its versions, or newer ones. */
   #checkHandedOver(place: string, topology: WireTopology): void {
     const leaving = this.#leaving.get(place);
     this.#leaving.delete(place);
     if (leaving === undefined || topology.epoch !== this.#cluster.topology?.epoch) return;
     const { name, partition, versions } = leaving;
     for (const [key, { stamp, expires }] of versions) {
-      const owners = ownersOf(this.#world, this.#cluster, key, topology);
-      const lacking = owners.find((version) => !this.#holds(version, { stamp, isAbsent: expires }));
+      const replicas = replicasOf(this.#world, this.#cluster, key, topology);
+      const lacking = replicas.find((version) => !this.#holds(version, { stamp, isAbsent: expires }));
       if (lacking === undefined) continue;
       const what = `${name} has dropped partition ${partition} with @${stampText(stamp)}, which an owner lacks`;
       this.#broken.add(`${what}: ${textOf(lacking)}`, key);
     }
   }
 
-  #check(key: string, promised: Promised, versions: readonly OwnerVersion[], needsAll: boolean, what: string): void {
+  #check(key: string, promised: Promised, versions: readonly ReplicaVersion[], needsAll: boolean, what: string): void {
     const needed = needsAll ? versions.length : Math.floor(versions.length / 2) + 1;
     const holders = versions.filter((version) => this.#holds(version, promised)).length;
     if (holders >= needed || versions.length === 0) return;
     this.#add(key, `${what} @${stampText(promised.stamp)} stands`, holders, needed, versions);
   }
 
-  #add(key: string, what: string, holders: number, needed: number, versions: readonly OwnerVersion[]): void {
+  #add(key: string, what: string, holders: number, needed: number, versions: readonly ReplicaVersion[]): void {
     const text = versions.map(textOf).join(', ');
     this.#broken.add(`${what} on ${holders} of ${needed} holders: ${text}`, key);
   }
 
   /** Whether a node holds a version durably, or a newer one. */
-  #holds(version: OwnerVersion, { stamp, isAbsent }: Promised): boolean {
+  #holds(version: ReplicaVersion, { stamp, isAbsent }: Promised): boolean {
     if (version === 'down' || this.#world.disk(version.node).isDamaged) return true;
     const order = orderOf(version.stamp, stamp);
     if (order > 0 || (order === 0 && version.durable)) return true;
@@ -314,7 +315,7 @@ function owns({ owners, replicas, pending }: WireTopology, node: number, partiti
   return pending !== undefined && rowOf(pending.owners, pending.replicas, partition).includes(node);
 }
 
-function textOf(version: OwnerVersion): string {
+function textOf(version: ReplicaVersion): string {
   if (version === 'down') return version;
   return `${version.node} @${stampText(version.stamp)}${version.durable ? '' : ' soon'}`;
 }

@@ -5,7 +5,7 @@ import type { BrokenPromises } from './broken-promise.js';
 
 /**
  * Records the decided epochs, and checks that each has one value over all nodes and restarts
- * (docs/design/owners.md#epochs). A node may know of a decided epoch, and act on it, long before it enters it.
+ * (docs/design/membership.md#epochs). A node may know of a decided epoch, and act on it, long before it enters it.
  */
 export class EpochWatch {
   readonly #values: Map<number, Uint8Array> = new Map();
@@ -89,5 +89,5 @@ export class EpochWatch {
 }
 
 function isCommitOf({ owners }: WirePending, { pending, owners: now }: WireTopology): boolean {
-  return pending === undefined && owners.length === now.length && owners.every((owner, at) => owner === now[at]);
+  return pending === undefined && owners.length === now.length && owners.every((replica, at) => replica === now[at]);
 }

@@ -9,7 +9,7 @@ import type { SerialHistory } from './serial-history.js';
 const DEADLINE_MS = 10_000;
 
 /**
- * Reads every key from all its owners, which repairs them, and once more from a majority. `alternating`: keys whose
+ * Reads every key from all its replicas, which repairs them, and once more from a majority. `alternating`: keys whose
  * values expire while clocks were wrong, so that nodes may disagree on whether they are absent.
  */
 export function readAll(

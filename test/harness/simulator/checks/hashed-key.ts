@@ -28,17 +28,17 @@ export function hashedKey(
   return hashed;
 }
 
-/** A key whose owners, by name and in the order of preference, are as `isWanted` asks. */
-export function keyWithOwners(
+/** A key whose replicas, by name and in the order of preference, are as `isWanted` asks. */
+export function keyWithReplicas(
   cluster: SimCluster,
-  isWanted: (owners: readonly (string | undefined)[]) => boolean,
+  isWanted: (replicas: readonly (string | undefined)[]) => boolean,
   prefix = 'key',
 ): HashedKey {
   const { topology } = cluster;
   for (let index = 0; topology !== undefined && index < 1000; index++) {
     const hashed = hashedKey(`${prefix}-${index}`, topology);
-    const owners = [...rowOf(topology.owners, topology.replicas, hashed.partition)];
-    if (isWanted(owners.map((owner) => cluster.nameOf(owner)))) return hashed;
+    const replicas = [...rowOf(topology.owners, topology.replicas, hashed.partition)];
+    if (isWanted(replicas.map((replica) => cluster.nameOf(replica)))) return hashed;
   }
   throw new Error('no key has such owners');
 }

@@ -1,15 +1,15 @@
 import test from 'ava';
-import { BrokenPromises } from './broken-promise.js';
-import { OwedWatch, type Owing } from './owed-watch.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import { SimWorld } from '../world/sim-world.js';
+import { BrokenPromises } from './broken-promise.js';
+import { OwedWatch, type Owing } from './owed-watch.js';
 
 const NODE = 2;
-const OWNER = 5;
+const REPLICA = 5;
 
-/** A node with one partition, which says that its owner is to be sent what stands above `lsn`, and has all up to `cursor`. */
-function owing(lsn: number, owner: number = OWNER, cursor = 0): Owing {
-  const sets = { partitions: 1, ofPartition: () => ({ members: [NODE, owner] }) };
+/** A node with one partition, which says that its replica is to be sent what stands above `lsn`, and has all up to `cursor`. */
+function owing(lsn: number, replica: number = REPLICA, cursor = 0): Owing {
+  const sets = { partitions: 1, ofPartition: () => ({ members: [NODE, replica] }) };
   return { sets, owedFrom: () => lsn, cursorOf: () => cursor };
 }
 
@@ -21,32 +21,32 @@ function watched(): { readonly watch: OwedWatch; readonly broken: BrokenPromises
 
 const never = (): number => 0;
 
-test('what an owner was never owed is remembered when the node names an earlier place, or none', (t) => {
+test('what a replica was never owed is remembered when the node names an earlier place, or none', (t) => {
   const { watch, broken } = watched();
-  t.is(watch.of(NODE, OWNER, 0), 0);
+  t.is(watch.of(NODE, REPLICA, 0), 0);
   watch.note(NODE, owing(632), never);
   for (const forgotten of [107, 0]) {
     watch.note(NODE, owing(forgotten), never);
-    t.is(watch.of(NODE, OWNER, 0), 632);
+    t.is(watch.of(NODE, REPLICA, 0), 632);
   }
-  // It left, and is an owner again.
-  watch.note(NODE, owing(0, OWNER + 1), never);
+  // It left, and is a replica again.
+  watch.note(NODE, owing(0, REPLICA + 1), never);
   watch.note(NODE, owing(900), never);
-  t.is(watch.of(NODE, OWNER, 0), 900);
+  t.is(watch.of(NODE, REPLICA, 0), 900);
   t.deepEqual(broken.texts, []);
 });
 
-test('a node that forgets some of what it owes an owner is found out', (t) => {
+test('a node that forgets some of what it owes a replica is found out', (t) => {
   const { watch, broken } = watched();
   watch.note(NODE, owing(89), never);
   watch.note(NODE, owing(100), never);
   t.deepEqual(broken.texts, ['member 2 owed member 5 what stands above LSN 89 of partition 0, now above 100']);
 });
 
-test('what an owner has acknowledged it is not owed (seed 1800020107 of the load serial-moves)', (t) => {
+test('what a replica has acknowledged it is not owed (seed 1800020107 of the load serial-moves)', (t) => {
   const { watch, broken } = watched();
-  watch.note(NODE, owing(0, OWNER, 13), never);
-  watch.note(NODE, owing(13, OWNER, 13), never);
+  watch.note(NODE, owing(0, REPLICA, 13), never);
+  watch.note(NODE, owing(13, REPLICA, 13), never);
   t.deepEqual(broken.texts, []);
 });
 

@@ -15,18 +15,18 @@ export interface Owing {
 }
 
 interface Debt {
-  /** The owner was never owed the records up to this LSN. */
+  /** The replica was never owed the records up to this LSN. */
   readonly lsn: number;
-  /** The number of the look at the node that last found this owner. */
+  /** The number of the look at the node that last found this replica. */
   readonly look: number;
 }
 
 /**
- * Remembers for each node, owner and partition the LSN above which the node must send the owner the writes it
- * coordinated. The node forgets that LSN once the owner has acknowledged more, but it stays true that the records below
- * were never sent. The owner got them when it filled the partition from a majority, or by replica comparison.
+ * Remembers for each node, replica and partition the LSN above which the node must send the replica the writes it
+ * coordinated. The node forgets that LSN once the replica has acknowledged more, but it stays true that the records below
+ * were never sent. The replica got them when it filled the partition from a majority, or by replica comparison.
  *
- * While the owner stays one, this debt must not shrink, across epochs and restarts. Records that the log marks as
+ * While the replica stays one, this debt must not shrink, across epochs and restarts. Records that the log marks as
  * acknowledged are no debt: a node that forgot the LSN just before a new epoch reports it again if it restarts without
  * that epoch.
  */
@@ -34,10 +34,10 @@ export class OwedWatch {
   readonly #world: SimWorld;
   readonly #cluster: SimCluster;
   readonly #broken: BrokenPromises;
-  /** By node, owner and partition. Node numbers are not used again, nor are LSNs of a node. */
+  /** By node, replica and partition. Node numbers are not used again, nor are LSNs of a node. */
   readonly #debts: Map<string, Debt> = new Map();
   readonly #looks: Map<number, number> = new Map();
-  /** By node, owner and LSN. */
+  /** By node, replica and LSN. */
   readonly #refused: Set<string> = new Set();
 
   constructor(world: SimWorld, cluster: SimCluster, broken: BrokenPromises) {
@@ -46,20 +46,20 @@ export class OwedWatch {
     this.#broken = broken;
   }
 
-  /** Hooks into a process that has become a member, to see which of its writes an owner refuses for a serial key. */
+  /** Hooks into a process that has become a member, to see which of its writes a replica refuses for a serial key. */
   listen({ replication, number }: Node): void {
     if (replication === undefined) return;
     const { writes } = replication;
     const onRefused = writes.onRefused.bind(writes);
-    writes.onRefused = (owner, lsn, held, isSerial) => {
-      if (isSerial) this.#refused.add(`${number} ${owner} ${lsn}`);
-      onRefused(owner, lsn, held, isSerial);
+    writes.onRefused = (replica, lsn, held, isSerial) => {
+      if (isSerial) this.#refused.add(`${number} ${replica} ${lsn}`);
+      onRefused(replica, lsn, held, isSerial);
     };
   }
 
-  /** Such a write does not count as acknowledged, and the owner holds nothing newer once it has purged that key. */
-  isRefused(node: number, owner: number, lsn: number): boolean {
-    return this.#refused.has(`${node} ${owner} ${lsn}`);
+  /** Such a write does not count as acknowledged, and the replica holds nothing newer once it has purged that key. */
+  isRefused(node: number, replica: number, lsn: number): boolean {
+    return this.#refused.has(`${node} ${replica} ${lsn}`);
   }
 
   /** Call when a node logs its epoch. The check is deferred, since replication learns of the epoch afterwards. */
@@ -80,15 +80,15 @@ export class OwedWatch {
     const look = (this.#looks.get(node) ?? 0) + 1;
     this.#looks.set(node, look);
     for (let partition = 0; partition < sets.partitions; partition++) {
-      for (const owner of sets.ofPartition(partition).members) {
-        if (owner === node) continue;
-        const place = placeOf(node, owner, partition);
+      for (const replica of sets.ofPartition(partition).members) {
+        if (replica === node) continue;
+        const place = placeOf(node, replica, partition);
         const before = this.#debts.get(place);
-        const lsn = replication.owedFrom(owner, partition);
-        const isSettled = lsn <= Math.max(droppedLsn(partition), replication.cursorOf(owner));
+        const lsn = replication.owedFrom(replica, partition);
+        const isSettled = lsn <= Math.max(droppedLsn(partition), replication.cursorOf(replica));
         if (before?.look === look - 1 && lsn > before.lsn && !isSettled) {
           this.#broken.add(
-            `member ${node} owed member ${owner} what stands above LSN ${before.lsn} of partition ${partition}, now above ${lsn}`,
+            `member ${node} owed member ${replica} what stands above LSN ${before.lsn} of partition ${partition}, now above ${lsn}`,
           );
         }
         this.#debts.set(place, { lsn: Math.max(lsn, before?.lsn ?? 0), look });
@@ -96,11 +96,11 @@ export class OwedWatch {
     }
   }
 
-  of(node: number, owner: number, partition: number): number {
-    return this.#debts.get(placeOf(node, owner, partition))?.lsn ?? 0;
+  of(node: number, replica: number, partition: number): number {
+    return this.#debts.get(placeOf(node, replica, partition))?.lsn ?? 0;
   }
 }
 
-function placeOf(node: number, owner: number, partition: number): string {
-  return `${node} ${owner} ${partition}`;
+function placeOf(node: number, replica: number, partition: number): string {
+  return `${node} ${replica} ${partition}`;
 }

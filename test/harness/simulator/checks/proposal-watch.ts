@@ -15,7 +15,7 @@ interface Proposed {
 
 /**
  * A proposal may be decided at any later time, even if only one acceptor has it. So in every epoch each majority of the
- * owners must include one that has promised its ballot (docs/design/serial-keys.md#promises-move-with-a-partition).
+ * replicas must include one that has promised its ballot (docs/design/serial-keys.md#promises-move-with-a-partition).
  */
 export class ProposalWatch {
   readonly #world: SimWorld;
@@ -44,16 +44,16 @@ export class ProposalWatch {
     if (topology === undefined || topology.epoch <= this.#checkedEpoch) return;
     this.#checkedEpoch = topology.epoch;
     for (const [name, { namespace, hash, key, ballot }] of this.#proposed) {
-      const owners = [...rowOf(topology.owners, topology.replicas, partitionOfHash(hash, topology.partitions))];
-      const free = owners.filter((owner) => {
-        const node = cluster.nameOf(owner);
+      const replicas = [...rowOf(topology.owners, topology.replicas, partitionOfHash(hash, topology.partitions))];
+      const free = replicas.filter((replica) => {
+        const node = cluster.nameOf(replica);
         if (node === undefined || !this.#world.isRunning(node) || this.#world.disk(node).isDamaged) return false;
         const { store } = cluster.node(node);
         if (store === undefined) return false;
         const state = store.serial.look(namespace, hash, viewOf(key), 0, key.length);
         return compareBallots(promiseOf(store, namespace, hash, state), ballot) < 0;
       });
-      if (2 * free.length <= owners.length) continue;
+      if (2 * free.length <= replicas.length) continue;
       const what = `members ${free.join(', ')}, a majority in epoch ${topology.epoch}`;
       this.#broken.add(`ballot ${stampText(ballot)} was proposed, and ${what}, have not promised it`, name);
     }
@@ -63,6 +63,6 @@ export class ProposalWatch {
 /** The lowest ballot that an acceptor with this state takes. The purge watermark keeps the promises of purged keys. */
 export function promiseOf(store: Store, namespace: number, hash: number, { promised }: SerialState): Ballot {
   return promised.counter === 0
-    ? { ...promised, counter: store.serial.floorOf(namespace, hash).serial?.counter ?? 0 }
+    ? { ...promised, counter: store.serial.watermarkOf(namespace, hash).serial?.counter ?? 0 }
     : promised;
 }

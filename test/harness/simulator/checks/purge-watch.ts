@@ -1,7 +1,7 @@
 import type { AuditVersion } from '@memdb/protocol';
 import { RecordKind } from '../../../../src/model/record.js';
 import type { Node } from '../../../../src/node/node.js';
-import type { Floor } from '../../../../src/storage/index/floors.js';
+import type { Watermark } from '../../../../src/storage/index/watermarks.js';
 import type { Store } from '../../../../src/storage/store.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -12,8 +12,8 @@ import { orderOf, stampText } from './history.js';
 const BUCKETS = 64;
 
 /**
- * Checks each purge as it happens (docs/design/copies.md#purging-deletions). For each erased version, every current
- * and next owner holds it or a newer version, or has purged it too. No former owner that still has the partition holds
+ * Checks each purge as it happens (docs/design/replication.md#purging-deletions). For each erased version, every current
+ * and next replica holds it or a newer version, or has purged it too. No former replica that still has the partition holds
  * an older version. A node that is down, or has flipped bits, is given the benefit of the doubt.
  */
 export class PurgeWatch {
@@ -32,11 +32,11 @@ export class PurgeWatch {
   /** Hooks into a process that has become a member, to see its purges. */
   listen(name: string, { store }: Node): void {
     if (store === undefined) return;
-    const { audit } = store;
-    const purge = audit.purge.bind(audit);
-    audit.purge = (partition, floor, lsn) => {
+    const { partitionVersions } = store;
+    const purge = partitionVersions.purge.bind(partitionVersions);
+    partitionVersions.purge = (partition, watermark, lsn) => {
       const before = this.#world.disk(name).isDamaged ? [] : versionsOf(store, partition);
-      const purged = purge(partition, floor, lsn);
+      const purged = purge(partition, watermark, lsn);
       const left = new Set(before.length === 0 ? [] : versionsOf(store, partition).map(({ hash }) => hash));
       // Version 0 stands for a promise on a key that was never written.
       const erased = before.filter(({ hash, counter }) => counter !== 0 && !left.has(hash));
@@ -49,18 +49,18 @@ export class PurgeWatch {
   #check(name: string, partition: number, erased: readonly AuditVersion[]): void {
     const { topology, replication, number } = this.#cluster.node(name);
     if (erased.length === 0 || topology === undefined || replication === undefined) return;
-    const owners = new Set(replication.sets.ofPartition(partition).members);
+    const replicas = new Set(replication.sets.ofPartition(partition).members);
     const former = topology.former.flatMap((entry) => (entry.partition === partition ? [entry.node] : []));
-    for (const other of new Set([...owners, ...former])) {
+    for (const other of new Set([...replicas, ...former])) {
       const store = other === number ? undefined : this.#storeOf(other, topology.epoch);
       if (store === undefined) continue;
       const versions = new Map(versionsOf(store, partition).map((version) => [version.hash, version]));
       for (const deletion of erased) {
         const problem = problemOf(
           versions.get(deletion.hash),
-          store.audit.floorOf(partition),
+          store.partitionVersions.watermarkOf(partition),
           deletion,
-          owners.has(other),
+          replicas.has(other),
         );
         if (problem === undefined) continue;
         const what = `${name} purges @${stampText(deletion)} in partition ${partition}, epoch ${topology.epoch}`;
@@ -79,24 +79,24 @@ export class PurgeWatch {
   }
 }
 
-function versionsOf({ audit }: Store, partition: number): AuditVersion[] {
+function versionsOf({ partitionVersions }: Store, partition: number): AuditVersion[] {
   const buckets = Array.from({ length: BUCKETS }, (_, bucket) => bucket);
   return buckets
-    .flatMap((bucket) => audit.list(partition, bucket, Number.POSITIVE_INFINITY))
+    .flatMap((bucket) => partitionVersions.list(partition, bucket, Number.POSITIVE_INFINITY))
     .filter(({ kind }) => kind <= RecordKind.serial);
 }
 
 /** Describes what is wrong with a node's version of a key whose deletion another node erases, if anything. */
 function problemOf(
   held: AuditVersion | undefined,
-  floor: Floor,
+  watermark: Watermark,
   deletion: AuditVersion,
-  isOwner: boolean,
+  isReplica: boolean,
 ): string | undefined {
   if (held !== undefined && orderOf(held, deletion) >= 0) return undefined;
   // A plain write may follow a purged state with a stamp below its ballot.
-  const isPurged = deletion.kind === RecordKind.serial && deletion.counter < (floor.serial?.counter ?? 0);
+  const isPurged = deletion.kind === RecordKind.serial && deletion.counter < (watermark.serial?.counter ?? 0);
   if (isPurged && held?.kind !== RecordKind.serial) return undefined;
   if (held !== undefined) return `holds what is older, @${stampText(held)}`;
-  return !isOwner || orderOf(floor, deletion) >= 0 ? undefined : 'knows nothing';
+  return !isReplica || orderOf(watermark, deletion) >= 0 ? undefined : 'knows nothing';
 }

@@ -18,7 +18,7 @@ interface Remembered {
  * Compares a node's store at the end of a process with what the next process recovers:
  *
  * - Every record that the node called durable is there (docs/design/log.md#torn-tail-or-damage).
- * - No purged value comes back (docs/design/copies.md#purged-tombstones-stay-in-the-log).
+ * - No purged value comes back (docs/design/replication.md#purged-tombstones-stay-in-the-log).
  * - The clock is not below any stamp that the node may have issued (docs/design/quorum.md#stamps).
  */
 export class RecoveryWatch {
@@ -68,13 +68,13 @@ export class RecoveryWatch {
         this.#broken.add(`${name} had @${stampText(stamp)} durably and recovered ${found}`, key);
       }
     }
-    for (const [key, floor] of remembered.absent) {
+    for (const [key, watermark] of remembered.absent) {
       const held = versionOf(node, key);
       // The record of a watermark may be lost. An expired value is then back until it is purged again.
-      if (held === undefined || !isHeld(node) || orderOf(held, floor) > 0) continue;
+      if (held === undefined || !isHeld(node) || orderOf(held, watermark) > 0) continue;
       const { kind, expiresAtMs } = node.store?.found ?? {};
       if (kind !== RecordKind.value || expiresAtMs !== 0) continue;
-      this.#broken.add(`${name} had purged up to @${stampText(floor)} and recovered @${stampText(held)}`, key);
+      this.#broken.add(`${name} had purged up to @${stampText(watermark)} and recovered @${stampText(held)}`, key);
     }
     const current = node.lamport?.current ?? 0;
     if (current < remembered.stamped) {

@@ -22,8 +22,8 @@ import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import type { Journal } from './journal.js';
-import { ownersOf } from './owner-versions.js';
 import { ProposalWatch, promiseOf } from './proposal-watch.js';
+import { replicasOf } from './replica-versions.js';
 import { hearStreamed, type Streamed } from './streamed-votes.js';
 import { COUNTER, nameOf, VoteWatch } from './vote-watch.js';
 
@@ -45,10 +45,10 @@ const NO_STAMP: SeenStamp = { counter: 0, node: 0 };
 /**
  * Checks every answer of every acceptor (docs/design/serial-keys.md#rounds). An acceptor reports only synced state, and
  * still has that state after a restart, unless it was purged. A version that a client is told of is on a majority of the
- * owners at that instant.
+ * replicas at that instant.
  */
 export class SerialWatch {
-  /** Openings that their proposers made, and those that all owners accepted in time. */
+  /** Openings that their proposers made, and those that all replicas accepted in time. */
   readonly openings: { made: number; decided: number } = { made: 0, decided: 0 };
   readonly #world: SimWorld;
   readonly #cluster: SimCluster;
@@ -215,23 +215,23 @@ export class SerialWatch {
   }
 
   /**
-   * A client is told of a version, so a majority of the owners must hold it, or a later one, durably. For a key without
+   * A client is told of a version, so a majority of the replicas must hold it, or a later one, durably. For a key without
    * a value (`isAbsent`) the stamp may be a purge watermark.
    */
   onAnswered(key: string, stamp: SeenStamp, isAbsent: boolean): void {
     if (stamp.counter === 0) return;
-    const owners = ownersOf(this.#world, this.#cluster, key);
-    const holders = owners.filter((owner) => {
-      if (owner === 'down' || this.#world.disk(owner.node).isDamaged) return true;
-      const told = this.#told.get(owner.node)?.get(key)?.stamp ?? NO_STAMP;
-      if (isAbsent && owner.text() === undefined) return true;
-      const order = orderOf(owner.stamp, stamp);
+    const replicas = replicasOf(this.#world, this.#cluster, key);
+    const holders = replicas.filter((replica) => {
+      if (replica === 'down' || this.#world.disk(replica.node).isDamaged) return true;
+      const told = this.#told.get(replica.node)?.get(key)?.stamp ?? NO_STAMP;
+      if (isAbsent && replica.text() === undefined) return true;
+      const order = orderOf(replica.stamp, stamp);
       // The deletion of a plain key may be purged, and the stamp is then a watermark.
-      if (owner.absent || order > 0 || (order === 0 && owner.durable) || orderOf(told, stamp) >= 0) return true;
-      return order === 0 && this.#hasDurably(owner.node, key, stamp);
+      if (replica.absent || order > 0 || (order === 0 && replica.durable) || orderOf(told, stamp) >= 0) return true;
+      return order === 0 && this.#hasDurably(replica.node, key, stamp);
     });
-    if (holders.length >= Math.floor(owners.length / 2) + 1) return;
-    const what = `a client is told of @${stampText(stamp)}, which ${holders.length} of ${owners.length} owners hold`;
+    if (holders.length >= Math.floor(replicas.length / 2) + 1) return;
+    const what = `a client is told of @${stampText(stamp)}, which ${holders.length} of ${replicas.length} owners hold`;
     this.#broken.add(`${what} durably`, key);
   }
 
@@ -352,7 +352,7 @@ function isDropped(store: Store, { hash, lsn }: Pick<Told, 'hash' | 'lsn'>): boo
 /** `PurgeWatch` checks what a purge erases. */
 function mayBePurged(store: Store, key: string, hash: number, accepted: Ballot): boolean {
   return (
-    !key.startsWith(COUNTER) && accepted.counter < (store.serial.floorOf(Namespace.key, hash).serial?.counter ?? 0)
+    !key.startsWith(COUNTER) && accepted.counter < (store.serial.watermarkOf(Namespace.key, hash).serial?.counter ?? 0)
   );
 }
 

@@ -88,7 +88,7 @@ export class VoteWatch {
     if (this.#void.has(text)) this.#broken.add(`${text} is decided, and was answered as not applied`, key);
   }
 
-  /** Whether a quorum of one epoch has the proposal on its devices; for an opening, all owners. */
+  /** Whether a quorum of one epoch has the proposal on its devices; for an opening, all replicas. */
   isDecided(key: string, proposal: SerialState): boolean {
     const votes = (this.#votes.get(ballotOf(key, proposal)) ?? []).filter(({ store, lsn }) => lsn <= store.syncedLsn);
     return votes.some(({ epoch, set }) => {

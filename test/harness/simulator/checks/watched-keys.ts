@@ -4,7 +4,7 @@ import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import { type HashedKey, hashedKey } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText, valueText } from './history.js';
-import { ownersOf } from './owner-versions.js';
+import { replicasOf } from './replica-versions.js';
 import { positionsIn, storeOf } from './watched-logs.js';
 
 /** A watcher's copy of one key, built from events. */
@@ -15,12 +15,12 @@ export interface Heard {
   readonly expiresAtMs: number;
 }
 
-/** One owner's version of a key, if its record is at or below the token's position in that owner's log. */
+/** One replica's version of a key, if its record is at or below the token's position in that replica's log. */
 interface Passed {
   readonly hasValue: boolean;
   readonly expires: boolean;
   readonly stamp: SeenStamp;
-  /** Equal for owners that hold the same version, or have accepted it in the same ballot. */
+  /** Equal for replicas that hold the same version, or have accepted it in the same ballot. */
   readonly version: string;
 }
 
@@ -28,12 +28,12 @@ interface Passed {
 const NEAR_MS = 5000;
 
 /**
- * Describes how a watcher's copy of a key differs from what the owners hold; undefined if it does not. The watcher
+ * Describes how a watcher's copy of a key differs from what the replicas hold; undefined if it does not. The watcher
  * needs no event for an expiry, since it knows the deadline.
  */
 export function differenceOf(cluster: SimCluster, key: string, heard: Heard | undefined): string | undefined {
   const nowMs = cluster.world.clock(cluster.names[0]).wallMs();
-  for (const held of ownersOf(cluster.world, cluster, key)) {
+  for (const held of replicasOf(cluster.world, cluster, key)) {
     if (held === 'down') return 'an owner is down';
     const value = held.text();
     const isOver = heard !== undefined && heard.expiresAtMs !== 0 && heard.expiresAtMs < nowMs + NEAR_MS;
@@ -47,19 +47,19 @@ export function differenceOf(cluster: SimCluster, key: string, heard: Heard | un
 }
 
 /**
- * Whether a majority of the owners holds this version of a serial key or a newer one. Owners that are down count. Each
+ * Whether a majority of the replicas holds this version of a serial key or a newer one. Replicas that are down count. Each
  * promise rewrites the version, so the newest record need not be durable; `SerialWatch` checks that an earlier one was.
  */
 export function standsOnMajority(cluster: SimCluster, key: string, stamp: SeenStamp, hasValue: boolean): boolean {
-  const owners = ownersOf(cluster.world, cluster, key);
-  const holders = owners.filter(
+  const replicas = replicasOf(cluster.world, cluster, key);
+  const holders = replicas.filter(
     (held) => held === 'down' || orderOf(held.stamp, stamp) >= 0 || (held.absent && !hasValue),
   );
-  return 2 * holders.length > owners.length;
+  return 2 * holders.length > replicas.length;
 }
 
 /**
- * The keys that a watch from this token would miss: a majority of the owners holds one version at or below the token's
+ * The keys that a watch from this token would miss: a majority of the replicas holds one version at or below the token's
  * positions, and the watcher's copy is older.
  */
 export function missedKeys(
@@ -99,7 +99,9 @@ function passedAt(cluster: SimCluster, member: number, position: number, key: Ha
   const stamp = { counter, node };
   // The stamp is the purge watermark, which is above every version that the key had.
   if (isThere === false) {
-    return store.audit.purgedLsn > position ? undefined : { hasValue: false, expires: false, stamp, version: 'none' };
+    return store.partitionVersions.purgedLsn > position
+      ? undefined
+      : { hasValue: false, expires: false, stamp, version: 'none' };
   }
   if (lsn > position) return undefined;
   const held = { hasValue: kind === RecordKind.value, expires: expiresAtMs !== 0, stamp };

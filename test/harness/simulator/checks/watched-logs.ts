@@ -3,7 +3,7 @@ import type { Store } from '../../../../src/storage/store.js';
 import { UNHEARD, WatchTokens } from '../../../../src/watch/watch-tokens.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 
-/** By member: the token's position in its log, if it has one. Empty if the token is not for the current owners. */
+/** By member: the token's position in its log, if it has one. Empty if the token is not for the current replicas. */
 export function positionsIn({ topology }: SimCluster, prefix: string, token: string): Map<number, number> {
   if (topology === undefined) return new Map();
   const tokens = new WatchTokens(topology);
@@ -45,7 +45,7 @@ export class WatchedLogs {
   /** The positions of a token above which their logs have erased records by now. */
   overtakenOf(token: string): [member: number, position: number][] {
     return [...positionsIn(this.#cluster, this.#prefix, token)].filter(
-      ([member, position]) => position < (storeOf(this.#cluster, member)?.audit.purgedLsn ?? 0),
+      ([member, position]) => position < (storeOf(this.#cluster, member)?.partitionVersions.purgedLsn ?? 0),
     );
   }
 

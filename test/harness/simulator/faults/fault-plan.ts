@@ -80,7 +80,7 @@ const HEALTHY_DISK: Partial<SimDiskBehaviour> = {
   capacityBytes: Number.POSITIVE_INFINITY,
 };
 const LENGTHS_MS = [50, 300, 1000, 2500];
-/** Long enough for replica comparison (`AUDIT_CYCLE_MS`) to overtake delayed messages, too short to end a session. */
+/** Long enough for replica comparison (`ANTI_ENTROPY_CYCLE_MS`) to overtake delayed messages, too short to end a session. */
 const DETOUR_MS_MIN = 1500;
 const DETOUR_MS_MAX = 4000;
 /** Mostly too short for links to be reset, so that what was held back arrives late. */

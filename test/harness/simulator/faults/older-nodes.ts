@@ -40,7 +40,7 @@ export class OlderNodes {
   constructor(
     world: SimWorld,
     names: readonly string[],
-    founders: number,
+    initialMembers: number,
     wanted: boolean | undefined,
     broken: BrokenPromises,
   ) {
@@ -51,7 +51,8 @@ export class OlderNodes {
     if (!this.isMixed) return;
     const older = names.filter(() => this.#random.chance(OLDER_SHARE));
     for (const name of older.length === 0 ? [this.#random.pick(names)] : older) this.features.set(name, FIRST_RELEASE);
-    for (const name of names.slice(0, founders)) if (this.features.has(name)) this.formats.set(name, FORMAT_FIRST);
+    for (const name of names.slice(0, initialMembers))
+      if (this.features.has(name)) this.formats.set(name, FORMAT_FIRST);
   }
 
   /** Gives one older node the newest release from its next start on. Returns its name; undefined if none is left. */

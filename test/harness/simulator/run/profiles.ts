@@ -182,8 +182,8 @@ function shortLived(profile: Profile, random: SimRandom): Profile {
 }
 
 /**
- * Backups while partitions with few owners move. In the silences the owners purge and compact deleted keys, while
- * former owners, which write little, keep the deleted values in their logs. Few clients write and disks are fast,
+ * Backups while partitions with few replicas move. In the silences the replicas purge and compact deleted keys, while
+ * former replicas, which write little, keep the deleted values in their logs. Few clients write and disks are fast,
  * because an older version that arrives late keeps a tombstone in the log.
  */
 const BACKUP_OF_MOVED: Partial<Profile> = {
@@ -515,7 +515,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   }),
   /** Any load, while programs watch, stop, and resume from their tokens. */
   watch: (random) => watched(PROFILES[random.pick(WATCHED)](random), random),
-  /** Cut links and few writes per key. Otherwise the other owners' logs would hide a change that one log omits. */
+  /** Cut links and few writes per key. Otherwise the other replicas' logs would hide a change that one log omits. */
   'watch-cuts': (random) => {
     const always: FaultKind[] = ['cut', 'one-way-cut', 'power-loss', 'slow-disk'];
     const faults = { always, others: random.chance(0.3) };

@@ -1,4 +1,4 @@
-import { withSetting } from '../../../../src/cluster/changes/epoch-change.js';
+import { withSetting } from '../../../../src/cluster/reconfiguration/epoch-transitions.js';
 import { BrokenPromises, errorText } from '../checks/broken-promise.js';
 import { EpochWatch } from '../checks/epoch-watch.js';
 import { SimCluster } from '../world/sim-cluster.js';
@@ -53,7 +53,7 @@ class Contest {
   readonly #random: SimRandom;
   /** The highest epoch that each node was in, over its restarts. */
   readonly #reached: Map<string, number> = new Map();
-  readonly #founders: readonly string[];
+  readonly #initialMembers: readonly string[];
   readonly #joiners: readonly string[];
   #syncMsMax = 0;
 
@@ -62,40 +62,40 @@ class Contest {
     this.#broken = broken;
     this.#random = world.random.fork('contest');
     this.epochs = new EpochWatch(broken);
-    const founders = this.#random.pick([3, 3, 5]);
-    const joiners = this.#random.chance(0.3) ? founders + 1 : 0;
+    const initialMembers = this.#random.pick([3, 3, 5]);
+    const joiners = this.#random.chance(0.3) ? initialMembers + 1 : 0;
     this.#cluster = new SimCluster(world, {
-      nodes: founders + joiners,
-      founders,
+      nodes: initialMembers + joiners,
+      initialMembers,
       partitions: 4,
       onLine: (name, { event }) => {
         // `cluster-ready` shows the epoch that a start has read from disk.
         if (event === 'epoch' || event === 'cluster-ready') this.#onEpoch(name);
       },
     });
-    this.#founders = this.#cluster.names.slice(0, founders);
-    this.#joiners = this.#cluster.names.slice(founders);
+    this.#initialMembers = this.#cluster.names.slice(0, initialMembers);
+    this.#joiners = this.#cluster.names.slice(initialMembers);
   }
 
   execute(): void {
     const world = this.#world;
     const cluster = this.#cluster;
-    cluster.start(this.#founders);
-    cluster.awaitReady(this.#founders);
+    cluster.start(this.#initialMembers);
+    cluster.awaitReady(this.#initialMembers);
     if (this.#joiners.length > 0) this.#abortWithoutJoiners();
     const syncMsMax = this.#random.pick([20, 60, 120]);
     this.#syncMsMax = syncMsMax;
-    for (const name of this.#founders) Object.assign(world.disk(name).behaviour, { syncMsMax });
+    for (const name of this.#initialMembers) Object.assign(world.disk(name).behaviour, { syncMsMax });
     const untilMs = world.nowMs + CONTEST_MS;
     world.repeat(this.#random, this.#random.pick([60, 150, 600]), untilMs, () => this.#propose());
     world.repeat(this.#random, this.#random.pick([80, 200, 500]), untilMs, () => this.#strike());
     world.run(untilMs);
     world.heal();
     world.run(world.nowMs + 1000);
-    for (const name of this.#founders) if (!world.isRunning(name)) cluster.start([name]);
+    for (const name of this.#initialMembers) if (!world.isRunning(name)) cluster.start([name]);
     const agree = (): boolean => {
-      const epochs = new Set(this.#founders.map((name) => cluster.node(name).topology?.epoch));
-      return epochs.size === 1 && this.#founders.every((name) => cluster.node(name).epochs?.proposing === 0);
+      const epochs = new Set(this.#initialMembers.map((name) => cluster.node(name).topology?.epoch));
+      return epochs.size === 1 && this.#initialMembers.every((name) => cluster.node(name).epochs?.proposing === 0);
     };
     if (!world.runUntil(agree, world.nowMs + AGREE_MS)) this.#broken.add('the nodes do not agree on an epoch');
     for (const text of cluster.fatalTexts()) this.#broken.add(text);
@@ -106,7 +106,7 @@ class Contest {
   #abortWithoutJoiners(): void {
     const world = this.#world;
     const cluster = this.#cluster;
-    const first = this.#founders[0];
+    const first = this.#initialMembers[0];
     const pending = (): boolean => cluster.node(first).topology?.pending !== undefined;
     cluster.start(this.#joiners);
     const begins = world.runUntil(pending, world.nowMs + ABORT_MS);
@@ -116,8 +116,8 @@ class Contest {
       return;
     }
     const settled = (): boolean =>
-      this.#founders.every((name) => {
-        cluster.node(name).changes?.ask({ kind: 'abort' }, false);
+      this.#initialMembers.every((name) => {
+        cluster.node(name).reconfigurer?.ask({ kind: 'abort' }, false);
         return cluster.node(name).topology?.pending === undefined;
       });
     if (!world.runUntil(settled, world.nowMs + ABORT_MS))
@@ -126,7 +126,7 @@ class Contest {
 
   /** Several nodes propose at once, each its own value. */
   #propose(): void {
-    for (const name of this.#founders) if (!this.#random.chance(0.4)) this.#proposeAt(name);
+    for (const name of this.#initialMembers) if (!this.#random.chance(0.4)) this.#proposeAt(name);
   }
 
   #proposeAt(name: string): void {
@@ -142,8 +142,8 @@ class Contest {
       this.#ambush();
       return;
     }
-    const victim = this.#random.pick(this.#founders);
-    const other = this.#random.pick(this.#founders.filter((name) => name !== victim));
+    const victim = this.#random.pick(this.#initialMembers);
+    const other = this.#random.pick(this.#initialMembers.filter((name) => name !== victim));
     if (this.#random.chance(0.4)) {
       world.cut(victim, other);
       world.at(world.nowMs + this.#random.between(10, 300), () => world.heal(victim, other));
@@ -163,8 +163,8 @@ class Contest {
   #ambush(): void {
     const world = this.#world;
     const random = this.#random;
-    const proposer = random.pick(this.#founders);
-    const others = this.#founders.filter((name) => name !== proposer);
+    const proposer = random.pick(this.#initialMembers);
+    const others = this.#initialMembers.filter((name) => name !== proposer);
     const first = random.pick(others);
     const [near, far] = others.reduce<[string[], string[]]>(
       ([one, two], name) =>

@@ -3,7 +3,7 @@ import { Namespace } from '@memdb/protocol';
 import { LEVEL } from '../actors/bare-client.js';
 import { errorText } from '../checks/broken-promise.js';
 import { SerialStage } from '../world/serial-stage.js';
-import { SimChange } from '../world/sim-change.js';
+import { SimReconfiguration } from '../world/sim-reconfiguration.js';
 import { SimWorld } from '../world/sim-world.js';
 import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
@@ -34,7 +34,7 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     const stage = new SerialStage(seed);
     const [a, b, c] = stage.replicas;
     stage.swap(a, undefined, 'lock');
-    const change = new SimChange(stage.cluster);
+    const change = new SimReconfiguration(stage.cluster);
     for (const name of stage.replicas) change.transfers(name).onRequest = () => {};
     change.begin(a, [change.joinOf('n4'), change.leaveOf(c)], stage.cluster.names);
     stage.cluster.awaitReady([a, b, c]);
@@ -95,7 +95,7 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     const [a, b, c] = stage.replicas;
     setAndDelete(stage, a);
     // This replica has no room for the purge watermark.
-    stage.store(c).audit.purge = () => undefined;
+    stage.store(c).partitionVersions.purge = () => undefined;
     ok(stage.purgeFor(200), 'the deletion is purged');
     stage.stall(a, c);
     deepStrictEqual(stage.replyTo(stage.set(a, 'plain')).error, undefined);
@@ -142,7 +142,7 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     stage.until('the restarted node reaches its peer', () => stage.isConnected(c, b));
     stage.world.heal();
     stage.wait(MOMENT_MS);
-    deepStrictEqual(stage.store(a).audit.floorOf(0).counter, 0);
+    deepStrictEqual(stage.store(a).partitionVersions.watermarkOf(0).counter, 0);
     stage.cluster.awaitReady(stage.replicas);
     ok(stage.purgeFor(2000), 'the deletion is purged in the end');
   },

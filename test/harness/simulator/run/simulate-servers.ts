@@ -88,7 +88,7 @@ class Run extends IncidentRun<SimWorld> {
   /** Asks a random process of the servers `others` for a change. */
   ask(request: WireRequest, others: readonly number[]): void {
     const name = this.random.pick(this.servers.namesOf(this.random.pick(others)));
-    const isKept = (): boolean => this.cluster.node(name).changes?.ask(request, false) === undefined;
+    const isKept = (): boolean => this.cluster.node(name).reconfigurer?.ask(request, false) === undefined;
     // A removal is accepted only once the node is known to be down.
     if (!this.world.runUntil(isKept, this.world.nowMs + 20_000)) this.fail(`${request.kind} is refused`);
   }
@@ -101,8 +101,8 @@ class Run extends IncidentRun<SimWorld> {
 
   /** For each partition the machines that hold it. */
   holders({ nodes, replicas, owners, partitions }: Pick<WireTopology, 'nodes' | 'replicas' | 'owners' | 'partitions'>) {
-    const machines = [...owners].map((owner) => {
-      return this.#machines.get(nodes.find(({ number }) => number === owner)?.uuid ?? '');
+    const machines = [...owners].map((replica) => {
+      return this.#machines.get(nodes.find(({ number }) => number === replica)?.uuid ?? '');
     });
     return Array.from({ length: partitions }, (_, at) => machines.slice(at * replicas, (at + 1) * replicas).sort());
   }

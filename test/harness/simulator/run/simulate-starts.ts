@@ -1,5 +1,5 @@
 import { MemDbError } from '@memdb/protocol';
-import { withSetting } from '../../../../src/cluster/changes/epoch-change.js';
+import { withSetting } from '../../../../src/cluster/reconfiguration/epoch-transitions.js';
 import { LEVEL } from '../actors/bare-client.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import { SimSession } from '../world/sim-session.js';

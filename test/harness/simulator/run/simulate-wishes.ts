@@ -83,7 +83,7 @@ class Run extends IncidentRun<SimWorld> {
 
   /** Asks a node for a change, as an administrator does. Default: a random running node. */
   ask(request: WireRequest, name: string = this.random.pick(this.alive)): void {
-    const refusal = this.cluster.node(name).changes?.ask(request, false);
+    const refusal = this.cluster.node(name).reconfigurer?.ask(request, false);
     this.note(`${JSON.stringify(request)} is asked of ${name}: ${refusal ?? 'kept'}`);
   }
 

@@ -10,7 +10,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 30371 a node went on filling a partition that it had dropped for the next epoch.
   any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 20603, 20797, 30371, 624370, 4161076, 1278819288],
   counters: [1563891590, 1563891305, 1563891331],
-  // What a node never sent a new owner; what came for a change that was aborted while the next epoch was being synced.
+  // What a node never sent a new replica; what came for a change that was aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],
   'process-moves': [1, 2],
   serial: [735970727, 1279034154, 1279034161, 1279034164, 445024020, 445024118, 421, 1],
@@ -20,7 +20,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'serial-moves': [253085646],
   // Processes were still leaving when their server was configured with them again.
   servers: [1665973765],
-  // An owner refused a plain write for a serial key, and then purged that key.
+  // A replica refused a plain write for a serial key, and then purged that key.
   'short-lived': [2121],
   'short-lived-redis': [1],
   'allkeys-lru': [1],

@@ -14,7 +14,6 @@ import { checkSerialStates, serialIsConverged } from '../checks/check-serial-sta
 import { checkConverged, checkCursors, checkLogs, isConverged } from '../checks/check-state.js';
 import { EpochWatch } from '../checks/epoch-watch.js';
 import { readAll, readSerial } from '../checks/final-read.js';
-import { FloorWatch } from '../checks/floor-watch.js';
 import { Journal } from '../checks/journal.js';
 import { OwedWatch } from '../checks/owed-watch.js';
 import { PurgeWatch } from '../checks/purge-watch.js';
@@ -23,6 +22,7 @@ import { isRedisKey, noteEvictions } from '../checks/redis-history.js';
 import { checkSerial } from '../checks/serial-history.js';
 import { SerialWatch } from '../checks/serial-watch.js';
 import { watchStore } from '../checks/store-watch.js';
+import { WatermarkWatch } from '../checks/watermark-watch.js';
 import { BitRot } from '../faults/bit-rot.js';
 import { FaultPlan } from '../faults/fault-plan.js';
 import { LateEpochs } from '../faults/late-epochs.js';
@@ -175,7 +175,7 @@ class Run {
   readonly #broken: BrokenPromises;
   readonly #keys: readonly string[];
   readonly #loadMs: number;
-  readonly #floors: FloorWatch;
+  readonly #watermarks: WatermarkWatch;
   readonly #purges: PurgeWatch;
   readonly #serialWatch: SerialWatch | undefined;
   readonly #activity: Activity;
@@ -216,7 +216,7 @@ class Run {
     const older = new OlderNodes(world, names, nodes, asksForOlder(profile), broken);
     this.#cluster = new SimCluster(world, {
       nodes: nodes + spares,
-      founders: nodes,
+      initialMembers: nodes,
       replicationFactor,
       durability: this.#lasting ? 'sync' : 'interval',
       segmentBytes,
@@ -315,7 +315,7 @@ class Run {
       watch: this.#serialWatch,
     };
     this.#counters = new CounterLoad(world, this.#cluster, counterOptions, broken, journal);
-    this.#floors = new FloorWatch(world, this.#cluster, this.#keys, this.load.history, broken);
+    this.#watermarks = new WatermarkWatch(world, this.#cluster, this.#keys, this.load.history, broken);
     this.#watchers = Array.from({ length: profile.watch?.programs ?? 0 }, (_, index) => {
       return new WatchActor(this.load.context, `watcher-${index}`, this.#counters);
     });
@@ -346,7 +346,7 @@ class Run {
     this.#mover?.run(endMs);
     if (this.#mover !== undefined) this.#late.run(endMs);
     if (this.#mover !== undefined || this.#epochMs !== 0) this.load.custody.run(endMs + CALM_MS);
-    this.#floors.run(endMs + CALM_MS);
+    this.#watermarks.run(endMs + CALM_MS);
     for (let check = 1; check <= CURSOR_CHECKS; check++) {
       await world.play(endMs - (this.#loadMs * (CURSOR_CHECKS - check)) / CURSOR_CHECKS);
       this.#checkCursors();
@@ -373,7 +373,7 @@ class Run {
     this.#judge();
   }
 
-  /** Once the cluster is quiet, each watcher's copy must equal what the owners hold. */
+  /** Once the cluster is quiet, each watcher's copy must equal what the replicas hold. */
   async #judgeWatchers(): Promise<void> {
     const world = this.#world;
     const differences = (): string[] => this.#watchers.flatMap((watcher) => watcher.differences());
@@ -439,7 +439,7 @@ class Run {
     this.#converge(() => isConverged(cluster, this.#keys) && this.#counters.isConverged);
     checkConverged(cluster, this.#keys, broken);
     this.#counters.judge(this.#mover?.hasRemovedDead !== true);
-    this.#floors.look();
+    this.#watermarks.look();
     const expiring = this.faults.movesClocks ? history.writes.filter(({ ttlMs }) => ttlMs > 0) : [];
     const final = readAll(cluster, this.#keys, new Set(expiring.map(({ key }) => key)), broken);
     readSerial(cluster, this.load.serial, broken);

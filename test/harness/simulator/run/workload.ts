@@ -18,10 +18,10 @@ import {
   type WriteOutcome,
 } from '../checks/history.js';
 import type { Journal } from '../checks/journal.js';
-import { ownersOf } from '../checks/owner-versions.js';
 import { PipelineOrder } from '../checks/pipeline-order.js';
 import { RedisHistory } from '../checks/redis-history.js';
 import { writtenBy } from '../checks/register-model.js';
+import { replicasOf } from '../checks/replica-versions.js';
 import { type SerialEvent, SerialHistory } from '../checks/serial-history.js';
 import type { SerialWatch } from '../checks/serial-watch.js';
 import type { SimCluster } from '../world/sim-cluster.js';
@@ -339,11 +339,11 @@ export class Workload {
     return `${id}:`.padEnd(bytes, 'x');
   }
 
-  /** Finds the stamp of a write that was just acknowledged, at an owner that holds its value. */
+  /** Finds the stamp of a write that was just acknowledged, at a replica that holds its value. */
   #stampOf(write: WriteEvent): SeenStamp | undefined {
     if (write.value === undefined || write.value === '') return undefined;
     const { world, cluster } = this.context;
-    for (const version of ownersOf(world, cluster, write.key)) {
+    for (const version of replicasOf(world, cluster, write.key)) {
       if (version !== 'down' && version.text() === write.value) return version.stamp;
     }
     return undefined;

@@ -1,6 +1,6 @@
 import type { Words } from '../../../redis/support/raw-redis.js';
 import { RedisConnection } from '../actors/redis-connection.js';
-import type { keyWithOwners } from '../checks/hashed-key.js';
+import type { keyWithReplicas } from '../checks/hashed-key.js';
 import { SimCluster, type SimClusterOptions } from './sim-cluster.js';
 import { SimWorld } from './sim-world.js';
 
@@ -42,7 +42,7 @@ export class RedisStage {
     }
   }
 
-  valueAt(node: string, { hash, view, bytes }: ReturnType<typeof keyWithOwners>): string | undefined {
+  valueAt(node: string, { hash, view, bytes }: ReturnType<typeof keyWithReplicas>): string | undefined {
     const state = this.cluster.node(node).store?.serial.read(0, hash, view, 0, bytes.length);
     return state && Buffer.from(state.value).toString();
   }

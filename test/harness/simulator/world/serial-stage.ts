@@ -3,7 +3,7 @@ import type { PurgePace } from '../../../../src/model/limits.js';
 import type { ReplicationComponents } from '../../../../src/server/replication-components.js';
 import type { Store } from '../../../../src/storage/store.js';
 import { type BareReply, LEVEL } from '../actors/bare-client.js';
-import { type HashedKey, keyWithOwners } from '../checks/hashed-key.js';
+import { type HashedKey, keyWithReplicas } from '../checks/hashed-key.js';
 import { SimCluster } from './sim-cluster.js';
 import { SimSession } from './sim-session.js';
 import { type SimCrashOptions, SimWorld } from './sim-world.js';
@@ -39,7 +39,7 @@ export class SerialStage {
 
   constructor(seed: number, { hasAntiEntropy = false, purgeAgeMs = 0 }: StageOptions = {}) {
     const never = Number.POSITIVE_INFINITY;
-    const founders = ['n1', 'n2', 'n3'];
+    const initialMembers = ['n1', 'n2', 'n3'];
     this.#hasAntiEntropy = hasAntiEntropy;
     this.#pace = {
       tickMs: 10,
@@ -50,17 +50,17 @@ export class SerialStage {
       remembersShortMs: 0,
     };
     this.world = new SimWorld(seed);
-    this.cluster = new SimCluster(this.world, { nodes: 4, founders: 3, partitions: 1, purgePace: this.#pace });
-    this.cluster.start(founders);
-    this.cluster.awaitReady(founders);
-    for (const name of founders) this.#quieten(name);
+    this.cluster = new SimCluster(this.world, { nodes: 4, initialMembers: 3, partitions: 1, purgePace: this.#pace });
+    this.cluster.start(initialMembers);
+    this.cluster.awaitReady(initialMembers);
+    for (const name of initialMembers) this.#quieten(name);
     this.cluster.start(['n4']);
-    this.key = keyWithOwners(this.cluster, () => true);
+    this.key = keyWithReplicas(this.cluster, () => true);
     const preference = this.replication('n1').sets.preference(0);
     this.replicas = Array.from(preference, (member) => this.cluster.nameOf(member)) as [string, string, string];
     this.session = new SimSession(this.cluster);
     // The first write of a node extends the lease of its Lamport clock.
-    for (const name of founders) this.session.set(name, 'other', '');
+    for (const name of initialMembers) this.session.set(name, 'other', '');
     this.wait(100);
   }
 
@@ -155,7 +155,7 @@ export class SerialStage {
 
   /** Lets the replicas purge for this long. Returns whether the first one raised its purge watermark. */
   purgeFor(ms: number): boolean {
-    const watermark = (): number => this.store(this.replicas[0]).audit.floorOf(0).counter;
+    const watermark = (): number => this.store(this.replicas[0]).partitionVersions.watermarkOf(0).counter;
     const before = watermark();
     this.#pace.intervalMs = PURGE_INTERVAL_MS;
     this.wait(ms);
@@ -164,12 +164,12 @@ export class SerialStage {
   }
 
   #quieten(name: string): void {
-    const { audit } = this.replication(name);
-    this.cluster.node(name).changes?.stop();
+    const { antiEntropy } = this.replication(name);
+    this.cluster.node(name).reconfigurer?.stop();
     this.store(name).lagging.all = () => [];
     if (this.#hasAntiEntropy) return;
-    audit.stop();
-    audit.onUp = () => {};
+    antiEntropy.stop();
+    antiEntropy.onUp = () => {};
   }
 }
 

@@ -17,7 +17,7 @@ export const SIM_PORT = 10_000;
 export interface SimClusterOptions {
   readonly nodes: number;
   readonly name?: string;
-  readonly founders?: number;
+  readonly initialMembers?: number;
   /** Hosts that nodes dial first; default: all. */
   readonly seeds?: readonly string[];
   readonly replicationFactor?: number;
@@ -111,7 +111,7 @@ export class SimCluster {
     return admitted.length === 0 ? this.names : admitted;
   }
 
-  /** Owners of each partition. */
+  /** Replicas of each partition. */
   get replicationFactor(): number {
     return this.topology?.replicas ?? 0;
   }
@@ -283,13 +283,13 @@ export class SimCluster {
   /** The nodes that `awaitReady` waits for: the founders, or the members once there is an epoch. */
   get #expected(): readonly string[] {
     const { members, names } = this;
-    const founders = names.slice(0, this.#options.founders ?? names.length);
-    return this.topology === undefined ? founders : members;
+    const initialMembers = names.slice(0, this.#options.initialMembers ?? names.length);
+    return this.topology === undefined ? initialMembers : members;
   }
 
   #config(name: string, host: string, advertised: string): NodeConfig {
     const options = this.#options;
-    const founders = options.founders ?? options.nodes;
+    const initialMembers = options.initialMembers ?? options.nodes;
     const known = options.seeds ?? this.names;
     const seeds = this.#wiped.has(name) ? [...known.filter((seed) => seed !== name), name] : known;
     return {
@@ -304,7 +304,7 @@ export class SimCluster {
       cluster: {
         name: options.name ?? 'sim',
         seeds: seeds.map((seed) => ({ host: seed, port: SIM_PORT })),
-        founders,
+        founders: initialMembers,
         replicationFactor: options.replicationFactor ?? 3,
         partitions: options.partitions ?? 16,
         format: options.formats?.get(name) ?? 'auto',

@@ -22,10 +22,10 @@ export class SimServers {
     this.#world = world;
     this.processes = [...processes];
     this.#siblings = processes.map(() => testUuid(++this.#lastSibling));
-    const founders = processes.length;
+    const initialMembers = processes.length;
     this.cluster = new SimCluster(world, {
-      nodes: founders * SIM_PROCESSES_MAX,
-      founders,
+      nodes: initialMembers * SIM_PROCESSES_MAX,
+      initialMembers,
       seeds: processes.map((_, server) => this.nameOf(server, 1)),
       partOf: (name) => this.#partOf(name),
       ...options,

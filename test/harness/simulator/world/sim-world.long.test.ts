@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import test from 'ava';
 import type { Connection } from '../../../../src/ports/transport.js';
-import { SimWorld } from './sim-world.js';
 import { chatter } from './sim-chatter.js';
+import { SimWorld } from './sim-world.js';
 
 test('one seed gives one trace, another seed another', (t) => {
   const first = chatter(7);

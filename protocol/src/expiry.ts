@@ -1,0 +1,95 @@
+import { TTL_MS_MAX } from './limits.js';
+
+/** When a value expires: how people write that time, and how a write carries it. */
+
+/** The latest deadline in Unix milliseconds: the end of ECMAScript's calendar, in the year 275760. */
+export const EXPIRES_AT_MS_MAX = 8.64e15;
+
+/** When a value expires, as options of the client's `set` and `cas`. */
+export type Lifetime = { readonly ttlMs: number } | { readonly expiresAt: Date };
+
+/**
+ * The lifetime of a value that is to live for `ttlMs`. A time to live is measured by the nodes' clocks, but is at most
+ * `TTL_MS_MAX`, so a longer one becomes a deadline. As in Redis commands, a life beyond the calendar ends with it.
+ */
+export function lifetimeFor(ttlMs: number, nowMs: number): Lifetime {
+  if (ttlMs <= TTL_MS_MAX) return { ttlMs };
+  return { expiresAt: new Date(Math.min(EXPIRES_AT_MS_MAX, Math.ceil(nowMs + ttlMs))) };
+}
+
+/**
+ * The lifetime of a value that expires at `deadlineMs`. If that was counted from this process's clock, and not given as
+ * a point in time (`isAbsolute`), it is the time that is left, so that an error of the clock cancels out.
+ */
+export function lifetimeUntil(deadlineMs: number, isAbsolute: boolean, nowMs: number): Lifetime {
+  const ttlMs = Math.max(1, Math.ceil(deadlineMs - nowMs));
+  return isAbsolute || ttlMs > TTL_MS_MAX ? { expiresAt: new Date(Math.ceil(deadlineMs)) } : { ttlMs };
+}
+
+const MONTHS = 'january february march april may june july august september october november december'.split(' ');
+const WEEKDAY = '(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?';
+const CLOCK = String.raw`(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?(?: ?(?<half>[ap])m)?`;
+/** A name or comment may follow an offset, as in Go's "+0100 CET", JavaScript's "(CET)" and Java's "[Europe/Berlin]". */
+const OFFSET = String.raw`(?<sign>[+-])(?<hours>\d\d?)(?::?(?<minutes>\d\d))?(?: [a-z]{3,5}| \(.*\)|\[.*\])?`;
+const ZONE = String.raw`(?: ?(?<zone>(?:z|utc|gmt)(?:\[.*\])?|(?:utc|gmt)?${OFFSET}))?`;
+const NAMED = '(?<month>[a-z]{3,9})';
+
+const FORMS: readonly RegExp[] = [
+  // ISO 8601 and RFC 3339, and what databases make of them
+  String.raw`(?<year>\d{4}|\+\d{6})(?<mark>[-/])(?<month>\d\d?)\k<mark>(?<day>\d\d?)(?:[t ]${CLOCK}${ZONE})?`,
+  String.raw`(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)t(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)?${ZONE}`,
+  // HTTP and mail
+  String.raw`${WEEKDAY}(?<day>\d\d?)[ -]${NAMED}[ -](?<year>\d{4})(?:,? ${CLOCK}${ZONE})?`,
+  // JavaScript, and American English
+  String.raw`${WEEKDAY}${NAMED} (?<day>\d\d?),? (?<year>\d{4})(?:,? ${CLOCK}${ZONE})?`,
+  // date(1)
+  String.raw`${WEEKDAY}${NAMED} (?<day>\d\d?) ${CLOCK}${ZONE} (?<year>\d{4})`,
+].map((form) => new RegExp(`^${form}$`));
+
+/** Longer than any spelling of a time; it bounds the work of the patterns. */
+const TIME_LENGTH_MAX = 128;
+const EXAMPLE = '2027-01-31T12:00:00Z';
+
+/**
+ * Reads a point in time as Unix milliseconds, or returns what is wrong with the text, as the rest of a sentence about
+ * it. The time needs a zone, or it would mean another moment on each machine. A Unix time has 10 digits as seconds and
+ * 13 as milliseconds. A fraction of a millisecond is rounded up, so that no value expires early.
+ */
+export function parseExpiresAtMs(text: string): number | string {
+  const spaced = text.length > TIME_LENGTH_MAX ? '' : text.trim().replaceAll(/\s+/g, ' ').toLowerCase();
+  const unix = /^(\d{10})(?:(\d{3})|\.(\d+))?$/.exec(spaced);
+  if (unix !== null) return Number(unix[1]) * 1000 + millisecondsOf(unix[2] ?? unix[3]);
+  const parts: Parts | undefined = FORMS.map((form) => form.exec(spaced)?.groups).find(Boolean);
+  if (parts === undefined) return `is no time with its zone, such as ${EXAMPLE}`;
+  if (parts.zone === undefined) return `needs a time of day with its zone, such as ${EXAMPLE} or 2027-01-31 13:00+01`;
+  const ms = dayOf(parts) + timeOfDay(parts) - offsetOf(parts);
+  return ms <= EXPIRES_AT_MS_MAX ? ms : 'is not in the calendar';
+}
+
+type Parts = Readonly<Record<string, string | undefined>>;
+
+/** NaN for a day that does not exist. `Date.parse` would turn February 30 into March 2. */
+function dayOf({ year, month = '', day }: Parts): number {
+  const index = /^\d/.test(month) ? Number(month) - 1 : MONTHS.findIndex((name) => name.startsWith(month));
+  const date = new Date(0);
+  date.setUTCFullYear(Number(year), index, Number(day));
+  return date.getUTCMonth() === index && date.getUTCDate() === Number(day) ? date.getTime() : Number.NaN;
+}
+
+/** NaN for a time that no clock shows. 24:00 is the end of the day. */
+function timeOfDay({ hour, minute, second = '0', fraction, half }: Parts): number {
+  if (half !== undefined && !(Number(hour) >= 1 && Number(hour) <= 12)) return Number.NaN;
+  const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (half === 'p' ? 12 : 0);
+  const ms = ((hours * 60 + Number(minute)) * 60 + Number(second)) * 1000 + millisecondsOf(fraction);
+  return Number(minute) < 60 && Number(second) < 60 && ms <= 86_400e3 ? ms : Number.NaN;
+}
+
+function offsetOf({ sign, hours = '0', minutes = '0' }: Parts): number {
+  if (Number(hours) > 23 || Number(minutes) > 59) return Number.NaN;
+  return (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60e3;
+}
+
+/** The digits behind the point of a number of seconds. */
+function millisecondsOf(fraction = ''): number {
+  return Number(fraction.slice(0, 3).padEnd(3, '0')) + (/[1-9]/.test(fraction.slice(3)) ? 1 : 0);
+}

@@ -1,0 +1,86 @@
+import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
+import { MemDbError } from '@memdb/protocol';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { askNodes, type Reports } from '../cluster/nodes.js';
+import { type CliContext, confirm } from '../context/cli-context.js';
+
+/** Time between polls, and their number. A request that one node forwarded to another expires after five seconds. */
+const LOOK_MS = 500;
+const LOOKS_MAX = 20;
+
+/** The requested changes that have not begun, including joins, without duplicates. */
+export function waitingChanges(reports: Reports): ClusterChange[] {
+  const waiting = [...reports.values()].flatMap((report) => report?.waiting ?? []);
+  return [...new Map(waiting.map((change) => [reconfigurationName(change), change])).values()];
+}
+
+/** Asks the user, then makes all nodes drop the changes that wait to begin. Returns their names, or '' for none. */
+export async function forgetWaiting(
+  context: CliContext,
+  client: Client,
+  topology: ClusterTopology,
+  yes: boolean,
+): Promise<string> {
+  let names = '';
+  for (let looks = 0; looks < LOOKS_MAX; looks++) {
+    const reports = await askNodes(client, topology);
+    const waiting = waitingChanges(reports).filter(isOperators);
+    if (waiting.length === 0) return names;
+    if (names === '') {
+      names = waiting.map(reconfigurationName).join(', ');
+      await confirm(`Forget what waits to begin (${names})?`, yes, context);
+    }
+    for (const [node, report] of reports) {
+      if (report?.waiting.some(isOperators) === true) await askNode(client, node, { kind: 'abort' });
+    }
+    await context.io.pause(LOOK_MS);
+  }
+  throw new CliError('change-waits', ExitCode.failed, `${names} still waits: another client keeps requesting it`);
+}
+
+/** Sends `change` to each node that holds a conflicting waiting request, so that the latest request wins. */
+export async function overrule(client: Client, topology: ClusterTopology, change: ClusterChange): Promise<void> {
+  for (const [node, report] of await askNodes(client, topology)) {
+    const isOverruled = report?.waiting.some(
+      (other) => subjectOf(other) === subjectOf(change) && reconfigurationName(other) !== reconfigurationName(change),
+    );
+    if (isOverruled === true) await askNode(client, node, change);
+  }
+}
+
+/** Errors are ignored: a node that refuses the change, or has ended, holds no request to replace. */
+async function askNode(client: Client, node: number, change: ClusterChange): Promise<void> {
+  try {
+    await client.admin.change(change, { node });
+  } catch (error) {
+    if (!(error instanceof MemDbError)) throw error;
+  }
+}
+
+function isOperators({ kind }: ClusterChange): boolean {
+  return kind !== 'join';
+}
+
+function subjectOf(change: ClusterChange): string {
+  return 'node' in change
+    ? `${/^(leave|remove|replace)$/.test(change.kind) ? 'go' : change.kind} ${change.node}`
+    : change.kind;
+}
+
+/** A change of the cluster as it is asked for on the command line: `remove 3`. */
+export function reconfigurationName(
+  change: ClusterChange | NonNullable<ClusterTopology['pending']>['changes'][number],
+): string {
+  switch (change.kind) {
+    case 'join':
+      return `join ${'node' in change ? change.node : change.record.address}`;
+    case 'replicate':
+      return `replicate ${change.replicationFactor}`;
+    case 'weigh':
+      return `weigh ${change.node} ${change.weight}`;
+    case 'set':
+      return `setting ${change.name}`;
+    default:
+      return 'node' in change ? `${change.kind} ${change.node}` : change.kind;
+  }
+}

@@ -1,0 +1,226 @@
+import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
+import { isTakenUp, MemDbError, serversOf, unwrapText } from '@memdb/protocol';
+import type { Command } from 'commander';
+import { hindranceText } from '../../model/away-text.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { roundBytes } from '../../terminal/text-table.js';
+import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
+import { askNodes, awayNodes, type Reports, serverWith, totalTransfer } from '../cluster/nodes.js';
+import { type CliContext, confirm } from '../context/cli-context.js';
+import { overrule, waitingChanges } from './queued-requests.js';
+
+export interface ReconfigurationOptions extends DataOptions {
+  readonly yes?: boolean;
+  readonly wait: boolean;
+}
+
+/** A change of the cluster that the user asks for. */
+export interface AskedReconfiguration {
+  readonly request: ClusterChange;
+  /** Undefined if it needs no confirmation. */
+  readonly question: string | undefined;
+  /** Whether the change is complete. Asked only after it has begun. */
+  readonly isDone: (topology: ClusterTopology) => boolean;
+  /** The error message if the pending change ended before this request could affect it; otherwise undefined. */
+  readonly tooLate?: (topology: ClusterTopology) => string | undefined;
+  /** The address of the node that the change takes out. */
+  readonly leaves?: string;
+  /** The messages for a change that is complete, and for one that has only begun. */
+  readonly done: string;
+  readonly begun: string;
+}
+
+/** Time between polls. Each poll repeats the request until the topology shows the change. */
+const LOOK_MS = 500;
+
+/** Adds the options of all commands that change the cluster. */
+export function addReconfigurationOptions(command: Command): Command {
+  return addDataOptions(command)
+    .option('--yes', 'do not ask')
+    .option('--no-wait', 'do not wait until it is done: only until it has begun');
+}
+
+/** Asks for a change and follows it to its end. */
+export async function runReconfiguration(
+  context: CliContext,
+  options: ReconfigurationOptions,
+  plan: (client: Client, topology: ClusterTopology) => AskedReconfiguration | Promise<AskedReconfiguration>,
+): Promise<void> {
+  await withAdmin(context, options, async (client) => {
+    const topology = await client.admin.topology();
+    const asked = await plan(client, topology);
+    const { question } = asked;
+    if (question !== undefined) await confirm(question, options.yes === true, context);
+    context.mayWrite = true;
+    if (!isAboutPending(asked.request)) await overrule(client, topology, asked.request);
+    const last = await new ReconfigurationFollower(context, client, asked).follow(options.wait);
+    // Only a URL that the user gave needs advice, not the one from the file of a development cluster.
+    const url = options.url ?? context.io.environment.MEMDB_URL ?? '';
+    if (asked.leaves === undefined || url === '' || !asked.isDone(last)) return;
+    const advice = newUrlText(url, last, asked.leaves);
+    if (advice !== undefined) context.report.note(advice);
+  });
+}
+
+/** Requests a change and polls the topology to follow it. */
+class ReconfigurationFollower {
+  readonly #context: CliContext;
+  readonly #client: Client;
+  readonly #asked: AskedReconfiguration;
+  #said = '';
+
+  constructor(context: CliContext, client: Client, asked: AskedReconfiguration) {
+    this.#context = context;
+    this.#client = client;
+    this.#asked = asked;
+  }
+
+  /** Returns the topology in which the change is complete or, without `waits`, in which it has begun. */
+  async follow(waits: boolean): Promise<ClusterTopology> {
+    const { request, isDone, done, begun } = this.#asked;
+    const { report } = this.#context;
+    const taken = await this.#untilTakenUp();
+    const late = this.#asked.tooLate?.(taken);
+    if (late !== undefined) throw new CliError('no-change', ExitCode.failed, late);
+    let topology = taken;
+    while (waits && !isDone(topology)) {
+      // A change that is no longer pending and is not complete was aborted.
+      if (isAborted(taken, topology, request)) {
+        throw new CliError('change-aborted', ExitCode.failed, abortedText(topology, request));
+      }
+      await this.#sayProgress(topology);
+      await this.#context.io.pause(LOOK_MS);
+      topology = await this.#topology(topology);
+    }
+    const isOver = isDone(topology);
+    report.result({ change: request.kind, epoch: topology.epoch, done: isOver }, `${isOver ? done : begun}\n`);
+    return topology;
+  }
+
+  async #untilTakenUp(): Promise<ClusterTopology> {
+    const { request } = this.#asked;
+    let isKept = false;
+    for (;;) {
+      const topology = await this.#client.admin.topology();
+      if (isTakenUp(topology, request)) return topology;
+      try {
+        await this.#client.admin.change(request);
+        isKept = true;
+        this.#context.partlyDone = 'the cluster has accepted the change; `memdb status` shows what became of it';
+      } catch (error) {
+        if (!(error instanceof MemDbError) || !isKept) throw error;
+        // A repeated request is refused if the change has begun meanwhile, or has become impossible.
+        const now = await this.#client.admin.topology();
+        if (isTakenUp(now, request)) return now;
+        if (!error.retryable) throw error;
+      }
+      await this.#sayWhyItWaits(topology);
+      await this.#context.io.pause(LOOK_MS);
+    }
+  }
+
+  /** Prints why the requested change has not begun. */
+  async #sayWhyItWaits(topology: ClusterTopology): Promise<void> {
+    const { request } = this.#asked;
+    if (isAboutPending(request) || request.kind === 'set') return;
+    const { owners, pending } = topology;
+    // A change does not wait for the node that it takes out. An earlier change does, unless the node is removed.
+    const letsGo = request.kind === 'remove' || (pending === undefined && /^(leave|replace)$/.test(request.kind));
+    const reports = await askNodes(this.#client, topology);
+    const going = waitingChanges(reports).flatMap((other) => (other.kind === 'remove' ? [other.node] : []));
+    if (letsGo && 'node' in request) {
+      const server = serverWith(topology, request.node);
+      const isAway = server.every((node) => reports.get(node) === undefined);
+      going.push(...(isAway ? server : [request.node]));
+    }
+    const awaited = (pending?.owners ?? owners).filter((owner) => !going.includes(owner));
+    if (this.#sayAway(topology, reports, awaited)) return;
+    if (pending !== undefined) this.#say('another change is pending; waiting');
+    else if (request.kind === 'replace') this.#say('waiting for a new node: start one with an empty data directory');
+  }
+
+  /** The newer of `last` and the topology that a node reports now. Nodes may be unreachable during a change. */
+  async #topology(last: ClusterTopology): Promise<ClusterTopology> {
+    try {
+      const topology = await this.#client.admin.topology();
+      return topology.epoch > last.epoch ? topology : last;
+    } catch (error) {
+      if (error instanceof MemDbError && error.retryable) return last;
+      throw error;
+    }
+  }
+
+  async #sayProgress(topology: ClusterTopology): Promise<void> {
+    if (topology.pending?.isPaused === true) {
+      this.#say('the change is paused; memdb change resume lets it go on');
+      return;
+    }
+    const reports = await askNodes(this.#client, topology);
+    const leaving = topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number);
+    if (this.#sayAway(topology, reports, topology.pending?.owners ?? leaving)) return;
+    const { filled, partitions, bytesTaken } = totalTransfer(reports);
+    if (topology.pending !== undefined) {
+      this.#say(
+        `${filled} of ${partitions} copies of partitions are where they belong, ${roundBytes(bytesTaken)} moved`,
+      );
+    } else this.#say('the new owners own everything; what is left is handed over');
+  }
+
+  /** Prints which of the awaited nodes are unreachable. Returns false if none is. */
+  #sayAway(topology: ClusterTopology, reports: Reports, awaited: Iterable<number>): boolean {
+    const numbers = new Set(awaited);
+    const away = new Set(awayNodes(topology, reports).map(({ number }) => number));
+    const text = hindranceText({
+      nodes: topology.nodes,
+      isAway: (node) => away.has(node),
+      isAwaited: (node) => numbers.has(node),
+      isPending: topology.pending !== undefined,
+    });
+    if (text !== undefined) this.#say(`the change waits: ${text}`);
+    return text !== undefined;
+  }
+
+  #say(text: string): void {
+    if (text === this.#said) return;
+    this.#said = text;
+    this.#context.report.note(text);
+  }
+}
+
+function isAborted(taken: ClusterTopology, topology: ClusterTopology, request: ClusterChange): boolean {
+  if (taken.pending === undefined) return false;
+  return topology.pending?.begun !== taken.pending.begun && !isTakenUp(topology, request);
+}
+
+/** A removal ends early if it is aborted or if its node comes back. */
+function abortedText({ nodes }: ClusterTopology, request: ClusterChange): string {
+  const stays = /^(remove|replace)$/.test(request.kind) && 'node' in request ? request.node : 0;
+  return nodes.some(({ number }) => number === stays)
+    ? `node ${stays} stays: it is back, or the change was aborted`
+    : 'the change was aborted; everything is as it was';
+}
+
+function isAboutPending({ kind }: ClusterChange): boolean {
+  return kind === 'pause' || kind === 'resume' || kind === 'abort';
+}
+
+/** The suggested URL names at most this many servers. It works while any one of them is up. */
+const NAMED_MAX = 5;
+
+/**
+ * Advice to update URLs and `cluster.seeds` that still name the address of a node that has left. Undefined if another
+ * node has that address now. The secret of the URL is not printed.
+ *
+ * @example newUrlText('memdb://app:0Jm…@h1:1,h2:1/?tls=true', topology, 'h2:1')
+ */
+export function newUrlText(url: string, { nodes }: ClusterTopology, gone: string): string | undefined {
+  const members = nodes.filter(({ standing }) => standing === 'member');
+  const match = /^(memdb:\/\/[^:@]*):[^@]*@[^/?]*(.*)$/is.exec(unwrapText(url));
+  if (members.some(({ address }) => address === gone) || match === null) return undefined;
+  const addresses = serversOf(members)
+    .slice(0, NAMED_MAX)
+    .map(([first]) => first.address)
+    .join(',');
+  const [, key, parameters] = match;
+  return `No node is at ${gone} any more. Where a URL or cluster.seeds names it, write the nodes that there are:\n  ${key}:SECRET@${addresses}${parameters}`;
+}

@@ -1,0 +1,74 @@
+import { BodyReader, BodyWriter, viewOf, type WireNodeRecord } from '@memdb/protocol';
+
+/** A founder's promise to one set of founders under one leader; made once, durably (docs/design/membership.md#founding). */
+export interface Pledge {
+  /** UUID of the first founder, which composes epoch 1. */
+  readonly leader: string;
+  readonly clusterId: Uint8Array;
+  /** Addresses of all founders, in the order of `cluster.seeds`. */
+  readonly initialMembers: readonly string[];
+}
+
+/** A node's description of itself when it pledges or asks to join. */
+export type NodeRecord = WireNodeRecord;
+
+const CLUSTER_ID_BYTES = 16;
+const TEXT_BYTES_MAX = 255;
+/** Most founders of a cluster; further nodes join later. */
+const INITIAL_MEMBERS_MAX = 64;
+
+/** Layout: 16 bytes cluster id, then u16 count of texts and each text as u16 length and UTF-8. */
+export function encodePledge(pledge: Pledge): Uint8Array {
+  return encodeTexts(pledge.clusterId, [pledge.leader, ...pledge.initialMembers]);
+}
+
+/** Reads what `encodePledge` wrote. Throws `ProtocolError` when it is malformed. */
+export function decodePledge(bytes: Uint8Array): Pledge {
+  const { prefix, texts } = decodeTexts('pledge', bytes, CLUSTER_ID_BYTES);
+  const [leader = '', ...initialMembers] = texts;
+  return { leader, clusterId: prefix, initialMembers };
+}
+
+/** Layout: u32 weight in hundredths, then texts as above: uuid, address, http, zone, host. */
+export function encodeInitialMember(initialMember: NodeRecord): Uint8Array {
+  const prefix = new BodyWriter().u32(Math.round(initialMember.weight * 100)).finish();
+  return encodeTexts(prefix, [
+    initialMember.uuid,
+    initialMember.address,
+    initialMember.http,
+    initialMember.zone,
+    initialMember.host,
+  ]);
+}
+
+/** Reads what `encodeInitialMember` wrote. Throws `ProtocolError` when it is malformed. */
+export function decodeInitialMember(bytes: Uint8Array): NodeRecord {
+  const { prefix, texts } = decodeTexts('founder', bytes, 4);
+  const [uuid = '', address = '', http = '', zone = '', host = ''] = texts;
+  return { uuid, address, http, zone, host, weight: new DataView(prefix.buffer).getUint32(0, true) / 100 };
+}
+
+export function samePledge(a: Pledge, b: Pledge): boolean {
+  return (
+    a.leader === b.leader &&
+    Buffer.compare(a.clusterId, b.clusterId) === 0 &&
+    a.initialMembers.length === b.initialMembers.length &&
+    a.initialMembers.every((initialMember, index) => initialMember === b.initialMembers[index])
+  );
+}
+
+function encodeTexts(prefix: Uint8Array, texts: readonly string[]): Uint8Array {
+  const body = new BodyWriter().bytes(prefix).u16(texts.length);
+  for (const text of texts) body.string(text);
+  return body.finish();
+}
+
+function decodeTexts(what: string, bytes: Uint8Array, prefixBytes: number): { prefix: Uint8Array; texts: string[] } {
+  const reader = new BodyReader(what, bytes, viewOf(bytes), 0, bytes.length);
+  const prefix = reader.bytes(prefixBytes, 'fixed part');
+  const count = reader.u16('count');
+  if (count > INITIAL_MEMBERS_MAX + 1) reader.fail(`${count} entries, at most ${INITIAL_MEMBERS_MAX + 1} are accepted`);
+  const texts = Array.from({ length: count }, () => reader.text(reader.u16('length'), TEXT_BYTES_MAX, 'text'));
+  reader.finish();
+  return { prefix, texts };
+}

@@ -1,0 +1,422 @@
+import type { WireTopology } from '@memdb/protocol';
+import {
+  decodeErrorBody,
+  encodeRequest,
+  encodeTopology,
+  Feature,
+  Flag,
+  FRAME_HEADER_BYTES,
+  frameEpoch,
+  frameFlags,
+  frameOpcode,
+  MemDbError,
+  Opcode,
+  processesOf,
+  writeClusterName,
+} from '@memdb/protocol';
+import { formatAddress, parseAddress } from '../../ports/address.js';
+import type { Timer, Timers } from '../../ports/timers.js';
+import type { Address } from '../../ports/transport.js';
+import type { Store } from '../../storage/store.js';
+import { PeerLink, type PeerLinkContext } from '../links/peer-link.js';
+import type { PeerRequest } from '../links/peer-request.js';
+import {
+  decodeInitialMember,
+  decodePledge,
+  encodeInitialMember,
+  encodePledge,
+  type NodeRecord,
+  type Pledge,
+  samePledge,
+} from './bootstrap-messages.js';
+import { EPOCH_META, readEpoch } from './epoch-roles.js';
+import { composeFirstEpoch } from './first-epoch.js';
+import { commonFormat, formatRefusal, withFormat } from './formats.js';
+import type { Placing } from './place-nodes.js';
+
+export interface BootstrapOptions {
+  readonly self: NodeRecord;
+  readonly seeds: readonly Address[];
+  /** How many of the first seeds form epoch 1. */
+  readonly initialMembers: number;
+  /** `cluster.name`. A cluster without disks has it in its id, so that clients can follow its restart. */
+  readonly name: string;
+  readonly placing: Placing;
+  /** The highest format that this node offers. */
+  readonly format: number;
+  readonly store: Store;
+  readonly timers: Timers;
+  readonly link: PeerLinkContext;
+  /** An epoch that names this node is known and durable. Called once. */
+  readonly onBootstrapped: (topology: WireTopology) => void;
+  /** Called if the cluster has removed this node, now or before this start. */
+  readonly onRemoved: (topology: WireTopology) => void;
+  /** Called if the cluster has a higher format than this node offers. The process must end. */
+  readonly onRefused: (error: MemDbError) => void;
+}
+
+type BootstrapState =
+  | { readonly kind: 'idle' }
+  /** The only founder asks the other seeds first, because it may have lost its disk while the cluster lives on. */
+  | { readonly kind: 'inquiring'; readonly unanswered: Set<PeerLink> }
+  /** The first founder collects pledges; `pledged` is keyed by address. `format` is the highest that they all offered. */
+  | { readonly kind: 'leading'; readonly pledge: Pledge; readonly pledged: Map<string, NodeRecord>; format: number }
+  /** Epoch 1 is composed and not yet durable. This state keeps it from being composed twice. */
+  | { readonly kind: 'composed' }
+  /** Another founder, or a node that is waiting to hear of a cluster. */
+  | { readonly kind: 'following' }
+  /** Asking to join. `shown` is the newest epoch seen; `hindrance` is the last reason given for waiting, or empty. */
+  | { readonly kind: 'joining'; readonly shown: WireTopology; readonly hindrance: string }
+  | { readonly kind: 'founded' };
+
+const PLEDGE_META = 'pledge';
+/** Meta record with the id of the cluster that this node asked to join. With it the node never founds one. */
+const JOINING_META = 'joining';
+/** How often a node without a cluster asks its contacts again. */
+const RETRY_MS = 300;
+/** How often a join request is repeated. The cluster drops a request that is not repeated. */
+const JOIN_AGAIN_MS = 1000;
+/** How long the only founder waits for the other seeds, which may know a cluster already. */
+const INQUIRE_MS = 1500;
+/** Most members that a joining node contacts beside the seeds, which may die before it is admitted. */
+const CONTACTS_MAX = 8;
+
+/**
+ * Forms the first epoch exactly once (docs/design/membership.md#founding). The founders are the first entries of the seeds;
+ * each pledges once, durably, to that set and its leader; when all have pledged, the leader composes epoch 1.
+ *
+ * A node that is not a founder, or finds its seeds in a cluster already, asks to join that cluster.
+ *
+ * Invariants: a founder pledges to one leader and one set only, for the life of its directory; epoch 1 is composed only
+ * by a leader that holds the pledges of all; a node without a pledge of its own founds nothing, and one that asked to
+ * join does not either.
+ */
+export class Bootstrap {
+  readonly #options: BootstrapOptions;
+  readonly #links: PeerLink[] = [];
+  #state: BootstrapState = { kind: 'idle' };
+  #timer: Timer | undefined;
+  #complained = '';
+
+  constructor(options: BootstrapOptions) {
+    this.#options = options;
+  }
+
+  /** A sentence for the operator that says what this node is waiting for. */
+  get waiting(): string {
+    const state = this.#state;
+    if (state.kind === 'composed') return 'waiting for the disk';
+    if (state.kind === 'joining') {
+      const why = state.hindrance === '' ? '' : `; ${state.hindrance}`;
+      return `waiting to be admitted to the cluster of ${state.shown.nodes.length} nodes${why}`;
+    }
+    const unformed = 'the cluster is not formed yet: waiting for';
+    if (state.kind !== 'leading')
+      return `${unformed} an answer from the seeds ${this.#options.seeds.map(formatAddress).join(', ')}`;
+    const missing = state.pledge.initialMembers.filter((initialMember) => !state.pledged.has(initialMember));
+    return `${unformed} the founders ${missing.join(', ')}`;
+  }
+
+  /** Resumes with the epoch of an earlier run, founds a cluster, or waits for one. */
+  start(): void {
+    const { store, seeds, initialMembers, self } = this.#options;
+    const known = store.meta(EPOCH_META);
+    if (known !== undefined) {
+      const topology = readEpoch(known);
+      if (this.#endsAtFormat(topology)) return;
+      if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#adopt(topology);
+      else this.#options.onRemoved(topology);
+      return;
+    }
+    const names = seeds.length === 0 ? [self.address] : seeds.slice(0, initialMembers).map(formatAddress);
+    if (names[0] !== self.address || store.meta(JOINING_META) !== undefined) this.#follow();
+    else if (names.length === 1 && seeds.length > 1 && store.meta(PLEDGE_META) === undefined) this.#inquire(names);
+    else this.#lead(names);
+  }
+
+  stop(): void {
+    this.#stopTimer();
+    for (const link of this.#links.splice(0)) link.close();
+  }
+
+  /** The leader asks this node to pledge. */
+  onPledgeRequest(request: PeerRequest, body: Uint8Array): void {
+    const { store, self } = this.#options;
+    const asked = decodePledge(body);
+    const refusal = this.#pledgeRefusal(asked);
+    if (refusal !== undefined) {
+      request.refuse('wrong-cluster', `${self.address} ${refusal}`);
+      return;
+    }
+    if (store.meta(PLEDGE_META) === undefined) store.putMeta(PLEDGE_META, encodePledge(asked));
+    store.syncNow(() => request.answer(encodeInitialMember(self)));
+  }
+
+  #pledgeRefusal(asked: Pledge): string | undefined {
+    const { store, seeds, initialMembers } = this.#options;
+    if (this.#state.kind === 'founded' || this.#state.kind === 'joining' || store.meta(JOINING_META) !== undefined) {
+      return 'already belongs to a cluster; empty seeds or directories are mixed up';
+    }
+    const expected = seeds.slice(0, initialMembers).map(formatAddress);
+    if (asked.initialMembers.join() !== expected.join()) {
+      return `is configured with the founders ${expected.join(', ')}, not ${asked.initialMembers.join(', ')}; make cluster.seeds and cluster.founders the same on all founders`;
+    }
+    const made = store.meta(PLEDGE_META);
+    if (made === undefined || samePledge(decodePledge(made), asked)) return undefined;
+    return 'has pledged to another leader or cluster; if that one is gone for good, empty the data directories of all founders';
+  }
+
+  /** Handles an epoch that a peer announces before this node is in a cluster. */
+  onAnnounced(request: PeerRequest, body: Uint8Array): void {
+    const refusal = this.#consider(body);
+    if (refusal === undefined) request.answer(new Uint8Array(0));
+    else request.refuse('wrong-cluster', refusal);
+  }
+
+  /** Asks the other seeds for an existing cluster before founding one alone. Silent seeds only delay the founding. */
+  #inquire(names: readonly string[]): void {
+    const unanswered = new Set<PeerLink>();
+    this.#state = { kind: 'inquiring', unanswered };
+    this.#contactSeeds();
+    for (const link of this.#links) unanswered.add(link);
+    this.#timer = this.#options.timers.start(INQUIRE_MS, () => this.#lead(names));
+  }
+
+  #lead(names: readonly string[]): void {
+    const { store, self, link } = this.#options;
+    this.#stopTimer();
+    const made = store.meta(PLEDGE_META);
+    const clusterId = new Uint8Array(16);
+    link.random.fill(clusterId);
+    if (store.durability === 'none') writeClusterName(clusterId, this.#options.name);
+    const pledge = made === undefined ? { leader: self.uuid, clusterId, initialMembers: names } : decodePledge(made);
+    if (made === undefined) store.putMeta(PLEDGE_META, encodePledge(pledge));
+    this.#state = { kind: 'leading', pledge, pledged: new Map([[self.address, self]]), format: this.#options.format };
+    store.syncNow(() => {
+      if (this.#state.kind !== 'leading') return;
+      if (pledge.initialMembers.length === 1) this.#compose();
+      else {
+        for (const name of pledge.initialMembers.slice(1)) this.#contact(parseAddress(name));
+        this.#contactSeeds();
+      }
+    });
+    this.#retry();
+  }
+
+  #follow(): void {
+    this.#state = { kind: 'following' };
+    this.#contactSeeds();
+    this.#retry();
+  }
+
+  #contactSeeds(): void {
+    for (const seed of this.#options.seeds) this.#contact(seed);
+  }
+
+  #retry(): void {
+    const againMs = this.#state.kind === 'joining' ? JOIN_AGAIN_MS : RETRY_MS;
+    this.#timer = this.#options.timers.start(againMs, () => {
+      if (this.#state.kind === 'founded') return;
+      this.#ask();
+      this.#retry();
+    });
+  }
+
+  #stopTimer(): void {
+    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+  }
+
+  /** Sends the contacts the requests that the current state needs. */
+  #ask(): void {
+    switch (this.#state.kind) {
+      case 'leading':
+        this.#askPledge();
+        this.#askTopology();
+        return;
+      case 'inquiring':
+      case 'following':
+        this.#askTopology();
+        return;
+      case 'joining':
+        this.#askToJoin();
+        return;
+      case 'idle':
+      case 'composed':
+      case 'founded':
+        return;
+    }
+  }
+
+  #contact(address: Address): void {
+    const name = formatAddress(address);
+    const isKnown = this.#links.some((link) => formatAddress(link.address) === name);
+    if (isKnown || name === this.#options.self.address) return;
+    const link = new PeerLink(0, () => address, this.#options.link, {
+      onUp: () => this.#ask(),
+      onDown: () => {},
+      onFrame: (from, bytes, view, start, end) => this.#onReply(from, bytes, view, start, end),
+    });
+    this.#links.push(link);
+    link.open();
+  }
+
+  #askPledge(): void {
+    if (this.#state.kind !== 'leading') return;
+    const { pledge, pledged } = this.#state;
+    const body = encodePledge(pledge);
+    for (const link of this.#links) {
+      const name = formatAddress(link.address);
+      if (pledge.initialMembers.includes(name) && !pledged.has(name)) link.send(Opcode.pledge, body);
+    }
+  }
+
+  #askTopology(): void {
+    for (const link of this.#links) link.send(Opcode.topology);
+  }
+
+  /** Sends the join request to one contact, and pings the others to learn whether there is a newer epoch. */
+  #askToJoin(): void {
+    const up = this.#links.filter((link) => link.isUp);
+    if (up.length === 0) return;
+    const { self, link } = this.#options;
+    const contact = up[link.random.uint32() % up.length];
+    if (processesOf(self.uuid) > 1 && (contact.features & Feature.servers) === 0) {
+      this.#complain(
+        `${formatAddress(contact.address)} runs a release without node.processes: upgrade all nodes first`,
+      );
+      return;
+    }
+    contact.send(Opcode.epochChange, encodeRequest({ kind: 'join', record: self }));
+    for (const other of up) if (other !== contact) other.send(Opcode.ping);
+  }
+
+  #onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const opcode = frameOpcode(view, start);
+    const body = start + FRAME_HEADER_BYTES;
+    if (this.#state.kind === 'joining' && opcode !== Opcode.topology) {
+      if (frameEpoch(view, start) > this.#state.shown.epoch) link.send(Opcode.topology);
+    }
+    if ((frameFlags(view, start) & Flag.error) !== 0) {
+      const error = decodeErrorBody(bytes, view, body, end);
+      if (error.code !== 'not-founded') this.#complain(error.message);
+      else this.#onNotBootstrapped(link);
+      return;
+    }
+    if (opcode === Opcode.epochChange && this.#state.kind === 'joining') {
+      this.#state = { ...this.#state, hindrance: Buffer.from(bytes.subarray(body, end)).toString() };
+    } else if (opcode === Opcode.pledge) this.#onPledged(link, bytes.slice(body, end));
+    else if (opcode === Opcode.topology) {
+      const refusal = this.#consider(bytes.slice(body, end));
+      if (refusal !== undefined) this.#complain(refusal);
+    }
+  }
+
+  #onNotBootstrapped(link: PeerLink): void {
+    if (this.#state.kind !== 'inquiring') return;
+    this.#state.unanswered.delete(link);
+    if (this.#state.unanswered.size === 0) this.#lead([this.#options.self.address]);
+  }
+
+  #onPledged(link: PeerLink, body: Uint8Array): void {
+    if (this.#state.kind !== 'leading') return;
+    const initialMember = decodeInitialMember(body);
+    const name = formatAddress(link.address);
+    if (initialMember.address !== name) {
+      this.#complain(
+        `the founder at ${name} advertises itself as ${initialMember.address}; use one address for it everywhere`,
+      );
+      return;
+    }
+    this.#state.pledged.set(name, initialMember);
+    this.#state.format = commonFormat(this.#state.format, [link]);
+    if (this.#state.pledged.size === this.#state.pledge.initialMembers.length) this.#compose();
+  }
+
+  #compose(): void {
+    if (this.#state.kind !== 'leading') return;
+    const { pledge, pledged, format } = this.#state;
+    const { store, placing, link } = this.#options;
+    const initialMembers = pledge.initialMembers.flatMap((name) => pledged.get(name) ?? []);
+    if (initialMembers.length !== pledge.initialMembers.length) throw new Error('epoch 1 composed without all pledges');
+    const first = composeFirstEpoch(pledge.clusterId, initialMembers, placing, link.random.uint32());
+    const topology = withFormat(first, format);
+    const encoded = encodeTopology(topology);
+    // A founder that was asked twice pledges twice: its second answer must not make a second epoch 1.
+    this.#state = { kind: 'composed' };
+    store.putMeta(EPOCH_META, encoded);
+    store.syncNow(() => {
+      for (const other of this.#links) other.send(Opcode.announceEpoch, encoded);
+      this.#adopt(topology);
+    });
+  }
+
+  /** Adopts a peer's epoch if it names this node, and otherwise asks to join. Returns the reason if it does neither. */
+  #consider(encoded: Uint8Array): string | undefined {
+    const state = this.#state;
+    if (state.kind === 'founded' || state.kind === 'composed') return undefined;
+    const { store, self, onRemoved } = this.#options;
+    const topology = readEpoch(encoded);
+    const made = store.meta(PLEDGE_META);
+    const pledge = made === undefined ? undefined : decodePledge(made);
+    // A leader may abandon its own founding, since only it can compose epoch 1. A pledge to another leader binds.
+    const isBound = pledge !== undefined && pledge.leader !== self.uuid;
+    if (isBound && Buffer.compare(pledge.clusterId, topology.clusterId) !== 0) {
+      return `${self.address} has pledged to another cluster than the one its seeds are in`;
+    }
+    const wanted = store.meta(JOINING_META);
+    if (wanted !== undefined && Buffer.compare(wanted, topology.clusterId) !== 0) {
+      return `${self.address} asked another cluster to join than the one its seeds are in; empty its data directory to start over`;
+    }
+    if (this.#endsAtFormat(topology)) return undefined;
+    if (topology.removed.some(({ uuid }) => uuid === self.uuid)) {
+      this.stop();
+      onRemoved(topology);
+    } else if (topology.nodes.some((node) => node.uuid === self.uuid)) {
+      store.putMeta(EPOCH_META, encoded);
+      store.syncNow(() => this.#adopt(topology));
+    } else this.#join(topology);
+    return undefined;
+  }
+
+  /** Ends the process if the epoch has a higher format than this node offers, and says whether it did. */
+  #endsAtFormat(topology: WireTopology): boolean {
+    const refusal = formatRefusal(topology, this.#options.format);
+    if (refusal !== undefined) this.#options.onRefused(new MemDbError('unsupported-version', refusal));
+    return refusal !== undefined;
+  }
+
+  /** Records durably that this node will never found a cluster, and then asks to join. */
+  #join(topology: WireTopology): void {
+    const { store, link } = this.#options;
+    const state = this.#state;
+    if (state.kind === 'joining') {
+      if (topology.epoch > state.shown.epoch) this.#state = { ...state, shown: topology };
+      return;
+    }
+    this.#stopTimer();
+    this.#state = { kind: 'joining', shown: topology, hindrance: '' };
+    store.putMeta(JOINING_META, topology.clusterId);
+    store.syncNow(() => {
+      if (this.#state.kind !== 'joining') return;
+      link.telemetry.log('info', 'joining', { epoch: topology.epoch, members: topology.nodes.length });
+      for (const { address } of topology.nodes.slice(0, CONTACTS_MAX)) this.#contact(parseAddress(address));
+      this.#ask();
+      this.#retry();
+    });
+  }
+
+  #adopt(topology: WireTopology): void {
+    if (this.#state.kind === 'founded') return;
+    this.#state = { kind: 'founded' };
+    // The links are closed later, so that the announcements in their buffers are sent first.
+    this.#timer = this.#options.timers.start(RETRY_MS, () => this.stop());
+    this.#options.onBootstrapped(topology);
+  }
+
+  /** Logs a problem, unless it is the one logged last. */
+  #complain(message: string): void {
+    if (this.#complained === message) return;
+    this.#complained = message;
+    this.#options.link.telemetry.log('warn', 'founding-waits', { message });
+  }
+}

@@ -1,0 +1,279 @@
+import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
+import { NODES_MAX, REPLICAS_MAX, serverOf, serversOf, siblingsOf, withCopiesNoted } from '@memdb/protocol';
+import type { NodeRecord } from '../epochs/bootstrap-messages.js';
+import { isSameSet, nodeOf, rowOf, votersOf } from '../epochs/epoch-roles.js';
+import { placeNodes } from '../epochs/place-nodes.js';
+
+/** A request that changes partition ownership. It comes from an operator, or from a node about itself. */
+export type ReconfigurationRequest = Exclude<WireRequest, { readonly kind: 'set' | 'pause' | 'resume' | 'abort' }>;
+
+/** A weight is encoded in hundredths, in 16 bits. */
+const WEIGHT_MAX = 655.35;
+
+/** A sentence that says why the request is invalid in this epoch; undefined if it is valid. */
+export function refusalOf(topology: WireTopology, request: ReconfigurationRequest): string | undefined {
+  switch (request.kind) {
+    case 'join': {
+      const { uuid, weight } = request.record;
+      if (topology.removed.some((node) => node.uuid === uuid)) {
+        return 'this node was removed from the cluster for good; empty its data directory to join as a new node';
+      }
+      if (topology.nodes.length >= NODES_MAX) return `a cluster has at most ${NODES_MAX} nodes`;
+      return weightRefusal(weight);
+    }
+    case 'replicate':
+      if (request.replicationFactor >= 1 && request.replicationFactor <= REPLICAS_MAX) return undefined;
+      return `the replication factor is 1 to ${REPLICAS_MAX}`;
+    case 'leave':
+    case 'remove':
+    case 'replace':
+    case 'weigh':
+    case 'move': {
+      const node = nodeOf(topology, request.node);
+      if (node === undefined) return `there is no node ${request.node}`;
+      if (node.standing === 'joining')
+        return `node ${request.node} is joining; abort the change that admits it instead`;
+      if (node.standing === 'departing' && request.kind !== 'remove') return `node ${request.node} has left already`;
+      if (request.kind === 'leave' || request.kind === 'remove') {
+        if (votersOf(topology).every((voter) => voter === node.number)) return 'the last node of a cluster cannot go';
+      }
+      return request.kind === 'weigh' ? weightRefusal(request.weight) : undefined;
+    }
+  }
+}
+
+function weightRefusal(weight: number): string | undefined {
+  return weight >= 0.01 && weight <= WEIGHT_MAX ? undefined : `a weight is 0.01 to ${WEIGHT_MAX}`;
+}
+
+/** The topology without the `former` entries whose partitions have been handed over. */
+export function withoutReleased(topology: WireTopology, isReleased: (entry: WireFormerOwner) => boolean): WireTopology {
+  return { ...topology, former: topology.former.filter((entry) => !isReleased(entry)) };
+}
+
+/**
+ * The epoch that begins a change of replicas: pending when data has to move, committed at once when none has to. All
+ * requests become one change.
+ *
+ * Throws RangeError when a request is refused (`refusalOf`), or no node would be left.
+ */
+export function beginReconfiguration(
+  topology: WireTopology,
+  requests: readonly ReconfigurationRequest[],
+): WireTopology {
+  if (topology.pending !== undefined) throw new RangeError('a change is pending already');
+  return proposeReconfiguration(topology, [], requests);
+}
+
+/** `before`: changes carried over from the pending change. Their joining nodes are already in `topology`. */
+function proposeReconfiguration(
+  topology: WireTopology,
+  before: readonly WireChange[],
+  requests: readonly ReconfigurationRequest[],
+): WireTopology {
+  for (const request of requests) {
+    const refusal = refusalOf(topology, request);
+    if (refusal !== undefined) throw new RangeError(refusal);
+  }
+  const joiners = joinersOf(topology, requests);
+  const going = new Set(requests.flatMap((request) => (request.kind === 'remove' ? [request.node] : [])));
+  // A node that was leaving and is now removed no longer hands anything over.
+  const kept = before.filter((change) => change.kind !== 'leave' || !going.has(change.node));
+  const changes = [...kept, ...changesOf(requests, joiners)];
+  const begun: WireTopology = {
+    ...topology,
+    epoch: topology.epoch + 1,
+    nodes: [...topology.nodes, ...joiners],
+    highestNumber: topology.highestNumber + joiners.length,
+  };
+  const replicationFactor = replicationFactorOf(topology, changes);
+  const next = nextNodes(begun, changes);
+  if (next.length === 0) throw new RangeError('no node would be left');
+  const replaced = new Map(
+    requests
+      .flatMap((request) => (request.kind === 'replace' ? [request.node] : []))
+      .map((node, index) => [node, joiners[index]?.uuid]),
+  );
+  const table = placeNodes(next, { partitions: topology.partitions, replicationFactor }, { topology, replaced });
+  const pending = { begun: begun.epoch, isPaused: false, changes, ...table };
+  const changed = { ...begun, pending };
+  return movesNothing(topology, table) ? committed(changed) : changed;
+}
+
+/**
+ * The epoch that replaces the pending change by its `kept` part plus the new requests. Joining nodes keep joining. If
+ * both lists are empty, the change is aborted.
+ */
+export function amendReconfiguration(
+  topology: WireTopology,
+  kept: readonly WireChange[],
+  requests: readonly ReconfigurationRequest[],
+): WireTopology {
+  const { pending } = topology;
+  if (pending === undefined) throw new RangeError('no change is pending');
+  if (kept.length + requests.length === 0) return abortReconfiguration(topology);
+  const next = proposeReconfiguration({ ...topology, pending: undefined }, kept, requests);
+  return next.pending === undefined ? next : { ...next, pending: { ...next.pending, isPaused: pending.isPaused } };
+}
+
+/** The epoch that commits the pending change. The caller has checked that every new replica is complete. */
+export function commitReconfiguration(topology: WireTopology): WireTopology {
+  return committed({ ...topology, epoch: topology.epoch + 1 });
+}
+
+/** The epoch that restores the state before the pending change. Joining nodes are removed for good. */
+export function abortReconfiguration(topology: WireTopology): WireTopology {
+  const joiners = topology.nodes.filter(({ standing }) => standing === 'joining');
+  return {
+    ...topology,
+    epoch: topology.epoch + 1,
+    nodes: topology.nodes.filter(({ standing }) => standing !== 'joining'),
+    removed: [...topology.removed, ...joiners.map(({ number, uuid }) => ({ number, uuid }))],
+    pending: undefined,
+  };
+}
+
+/** The epoch that pauses or resumes the pending change. */
+export function pauseReconfiguration(topology: WireTopology, isPaused: boolean): WireTopology {
+  const { pending } = topology;
+  if (pending === undefined) throw new RangeError('no change is pending');
+  return { ...topology, epoch: topology.epoch + 1, pending: { ...pending, isPaused } };
+}
+
+/** The epoch without nodes that have left and handed over all they had. */
+export function retire(topology: WireTopology, numbers: readonly number[]): WireTopology {
+  const gone = topology.nodes.filter(({ number, standing }) => standing === 'departing' && numbers.includes(number));
+  return withoutNodes({ ...topology, epoch: topology.epoch + 1 }, gone);
+}
+
+/** The epoch in which a cluster-wide setting has a new value; undefined unsets it. */
+export function withSetting(topology: WireTopology, name: string, value: string | undefined): WireTopology {
+  const others = topology.settings.filter((setting) => setting.name !== name);
+  const settings = value === undefined ? others : [...others, { name, value }];
+  settings.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { ...topology, epoch: topology.epoch + 1, settings };
+}
+
+function committed(topology: WireTopology): WireTopology {
+  const { pending } = topology;
+  if (pending === undefined) throw new RangeError('no change is pending');
+  const { changes, owners, replicas } = pending;
+  const left = new Set(changes.flatMap((change) => (change.kind === 'leave' ? [change.node] : [])));
+  const removed = topology.nodes.filter(({ number }) =>
+    changes.some((change) => change.kind === 'remove' && change.node === number),
+  );
+  const nodes = topology.nodes.map((node): WireNode => {
+    const standing = left.has(node.number) ? 'departing' : node.standing === 'joining' ? 'member' : node.standing;
+    return { ...changedNode(topology, node, changes), standing };
+  });
+  const next: WireTopology = {
+    ...topology,
+    nodes,
+    owners,
+    replicas,
+    replicationFactor: replicationFactorOf(topology, changes),
+    pending: undefined,
+    former: formerAfter(topology, owners, replicas),
+  };
+  return withoutNodes({ ...next, settings: withCopiesNoted(topology, next) }, removed);
+}
+
+function withoutNodes(topology: WireTopology, gone: readonly WireNode[]): WireTopology {
+  const numbers = new Set(gone.map(({ number }) => number));
+  return {
+    ...topology,
+    nodes: topology.nodes.filter(({ number }) => !numbers.has(number)),
+    removed: [...topology.removed, ...gone.map(({ number, uuid }) => ({ number, uuid }))],
+    former: topology.former.filter(({ node }) => !numbers.has(node)),
+  };
+}
+
+/** The list of former replicas once `owners` is committed. */
+function formerAfter(topology: WireTopology, owners: Uint16Array, replicas: number): WireFormerOwner[] {
+  const owns = (partition: number, node: number): boolean => rowOf(owners, replicas, partition).includes(node);
+  const former = topology.former.filter(({ partition, node }) => !owns(partition, node));
+  const known = new Set(former.map(({ partition, node }) => partition * 65_536 + node));
+  for (let at = 0; at < topology.owners.length; at++) {
+    const partition = Math.floor(at / topology.replicas);
+    const node = topology.owners[at];
+    if (!owns(partition, node) && !known.has(partition * 65_536 + node)) former.push({ partition, node });
+  }
+  return former;
+}
+
+function joinersOf(topology: WireTopology, requests: readonly ReconfigurationRequest[]): WireNode[] {
+  const records = new Map<string, NodeRecord>();
+  for (const request of requests) {
+    if (request.kind !== 'join' || topology.nodes.some(({ uuid }) => uuid === request.record.uuid)) continue;
+    records.set(request.record.uuid, request.record);
+  }
+  const inOrder = serversOf([...records.values()]).flat();
+  return inOrder.map((record, index): WireNode => {
+    // An operator may have changed them for the server since it was configured.
+    const { weight, zone, host } = siblingsOf(topology.nodes, record.uuid)[0] ?? record;
+    return { number: topology.highestNumber + 1 + index, standing: 'joining', ...record, weight, zone, host };
+  });
+}
+
+function changesOf(requests: readonly ReconfigurationRequest[], joiners: readonly WireNode[]): WireChange[] {
+  const changes: WireChange[] = joiners.map(({ number }) => ({ kind: 'join', node: number }));
+  const going = new Set<number>();
+  for (const request of requests) {
+    switch (request.kind) {
+      case 'join':
+        break;
+      case 'leave':
+      case 'remove':
+      case 'replace':
+        // If a node is named twice, the first request counts.
+        if (going.has(request.node)) break;
+        going.add(request.node);
+        changes.push({ kind: request.kind === 'leave' ? 'leave' : 'remove', node: request.node });
+        break;
+      case 'weigh':
+      case 'move':
+      case 'replicate':
+        changes.push(request);
+        break;
+    }
+  }
+  return changes;
+}
+
+/** The nodes that own something after a change, with the weights and places that they have then. */
+function nextNodes(topology: WireTopology, changes: readonly WireChange[]): WireNode[] {
+  const going = new Set(
+    changes.flatMap((change) => (change.kind === 'leave' || change.kind === 'remove' ? [change.node] : [])),
+  );
+  return topology.nodes
+    .filter(({ number, standing }) => standing !== 'departing' && !going.has(number))
+    .map((node) => changedNode(topology, node, changes));
+}
+
+/** Weight, zone and host belong to the server, so a change for one of its nodes applies to all of them. */
+function changedNode(topology: WireTopology, node: WireNode, changes: readonly WireChange[]): WireNode {
+  let { weight, zone, host } = node;
+  const isSibling = (number: number): boolean => serverOf(nodeOf(topology, number)?.uuid ?? '') === serverOf(node.uuid);
+  for (const change of changes) {
+    if (change.kind === 'weigh' && isSibling(change.node)) weight = change.weight;
+    else if (change.kind === 'move' && isSibling(change.node)) ({ zone, host } = change);
+  }
+  return { ...node, weight, zone, host };
+}
+
+/** The replication factor after these changes. */
+export function replicationFactorOf(topology: WireTopology, changes: readonly WireChange[]): number {
+  return changes.reduce(
+    (factor, change) => (change.kind === 'replicate' ? change.replicationFactor : factor),
+    topology.replicationFactor,
+  );
+}
+
+/** Whether every partition has the same replicas after the change, in whatever order. */
+function movesNothing(topology: WireTopology, next: Pick<WireTopology, 'owners' | 'replicas'>): boolean {
+  for (let partition = 0; partition < topology.partitions; partition++) {
+    const now = rowOf(topology.owners, topology.replicas, partition);
+    if (!isSameSet(rowOf(next.owners, next.replicas, partition), now)) return false;
+  }
+  return true;
+}

@@ -1,0 +1,152 @@
+import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { nodeOf } from '../epochs/epoch-roles.js';
+import { withFormat } from '../epochs/formats.js';
+import {
+  abortReconfiguration,
+  amendReconfiguration,
+  beginReconfiguration,
+  commitReconfiguration,
+  pauseReconfiguration,
+  type ReconfigurationRequest,
+  refusalOf,
+  retire,
+  withSetting,
+} from './epoch-transitions.js';
+import { newReplicasOf } from './progress-poll.js';
+import { withSiblings } from './whole-servers.js';
+
+/** The inputs of `nextEpoch` beside the topology. */
+export interface NextEpochFacts {
+  /** Queued requests, in order of arrival. */
+  readonly requests: readonly WireRequest[];
+  /** Every new replica has reported, in the current epoch, that it holds all its partitions. */
+  readonly isComplete: boolean;
+  /** Nodes that have reported, in the current epoch, that they have handed over all their data. */
+  readonly drained: ReadonlySet<number>;
+  /**
+   * A change waits for each of its replicas, so no change begins that needs an unreachable one. The operator has to
+   * restart, remove or replace that node.
+   */
+  readonly reachable: (node: number) => boolean;
+  /** True with `durability = "none"`: a restarted node is a new node, and the old one never comes back. */
+  readonly forgets: boolean;
+  /** The highest format that every node of the epoch offers now. */
+  readonly format: number;
+}
+
+/**
+ * Computes the next epoch, or undefined when there is nothing to do. It takes one step, by priority: raise the format;
+ * abort, pause, resume or amend the pending change; commit it; retire drained nodes; change a setting; begin the next
+ * change. A pure function: the result is only a proposal until Paxos decides it.
+ */
+export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTopology | undefined {
+  if (facts.format > formatOf(topology)) return withFormat({ ...topology, epoch: topology.epoch + 1 }, facts.format);
+  const open = facts.requests.filter((request) => !isTakenUp(topology, request));
+  const requests = facts.forgets ? [...open, ...successions(topology, open, facts)] : open;
+  const asked = (kind: WireRequest['kind']): boolean => requests.some((request) => request.kind === kind);
+  const { pending } = topology;
+  if (pending !== undefined) {
+    if (asked('abort')) return abortReconfiguration(topology);
+    if (asked('pause')) return pauseReconfiguration(topology, true);
+    if (asked('resume')) return pauseReconfiguration(topology, false);
+    const kept = pending.changes.filter((change) => change.kind !== 'remove' || !isBack(topology, change.node, facts));
+    if (kept.length < pending.changes.length) return amendReconfiguration(topology, kept, []);
+    const amended = amendedBy(topology, requests, facts);
+    if (amended !== undefined) return amended;
+    if (facts.isComplete && !pending.isPaused) return commitReconfiguration(topology);
+  }
+  const gone = topology.nodes.filter(({ number, standing }) => standing === 'departing' && facts.drained.has(number));
+  if (gone.length > 0) {
+    return retire(
+      topology,
+      gone.map(({ number }) => number),
+    );
+  }
+  const setting = requests.find((request) => request.kind === 'set');
+  if (setting?.kind === 'set') return withSetting(topology, setting.name, setting.value);
+  if (pending !== undefined) return undefined;
+  const next = begun(topology, withoutUnpaired(requests.filter(isReconfiguration)), facts);
+  return next === undefined || awaited(topology, next, facts).length > 0 ? undefined : next;
+}
+
+/** A node that asks to join at the address of an unreachable node replaces that node. */
+function successions(topology: WireTopology, requests: readonly WireRequest[], facts: NextEpochFacts): WireRequest[] {
+  const addresses = new Set(requests.flatMap((request) => (request.kind === 'join' ? [request.record.address] : [])));
+  const gone = topology.nodes.filter(({ number, address }) => addresses.has(address) && !facts.reachable(number));
+  return gone.map(({ number, standing }): WireRequest => {
+    if (topology.pending === undefined) return { kind: 'replace', node: number };
+    // Free the pending change from the dead node. Its successor joins in the next change.
+    return standing === 'joining' ? { kind: 'abort' } : { kind: 'remove', node: number };
+  });
+}
+
+/** Unreachable nodes that the change `next` would wait for. Joining nodes count as reachable: they just asked. */
+function awaited(topology: WireTopology, next: WireTopology, { reachable }: NextEpochFacts): number[] {
+  return newReplicasOf(next).filter((node) => nodeOf(topology, node) !== undefined && !reachable(node));
+}
+
+/** Whether a node that is being removed as dead answers again. It then stays, with any data that only it holds. */
+function isBack(topology: WireTopology, node: number, { reachable }: NextEpochFacts): boolean {
+  return nodeOf(topology, node) !== undefined && reachable(node);
+}
+
+/** The pending change without the dead replicas that an operator removes. Otherwise it would wait for them for ever. */
+function amendedBy(
+  topology: WireTopology,
+  requests: readonly WireRequest[],
+  { reachable }: NextEpochFacts,
+): WireTopology | undefined {
+  const replicas = newReplicasOf(topology);
+  const removals = requests
+    .filter(isReconfiguration)
+    .filter((request) => request.kind === 'remove' && replicas.includes(request.node));
+  return composed(
+    removals.filter((request) => refusalOf(topology, request) === undefined),
+    (valid) =>
+      amendReconfiguration(topology, topology.pending?.changes ?? [], withSiblings(topology, valid, reachable)),
+  );
+}
+
+export function isReconfiguration(request: WireRequest): request is ReconfigurationRequest {
+  return !['set', 'pause', 'resume', 'abort'].includes(request.kind);
+}
+
+/** Leaves out `replace` requests that have no matching `join` yet: both must be part of one change. */
+function withoutUnpaired(requests: readonly ReconfigurationRequest[]): ReconfigurationRequest[] {
+  let joins = requests.filter(({ kind }) => kind === 'join').length;
+  return requests.filter(({ kind }) => kind !== 'replace' || joins-- > 0);
+}
+
+/** Begins one change for all requests, leaving out those that conflict with earlier ones. */
+function begun(
+  topology: WireTopology,
+  requests: readonly ReconfigurationRequest[],
+  { reachable }: NextEpochFacts,
+): WireTopology | undefined {
+  const valid = requests.filter((request) => refusalOf(topology, request) === undefined);
+  const begin = (chosen: readonly ReconfigurationRequest[]): WireTopology =>
+    beginReconfiguration(topology, withSiblings(topology, chosen, reachable));
+  return (
+    composed(valid, begin) ??
+    // If both nodes of a two-node cluster ask to leave, only the first may.
+    composed(withoutUnpaired(together(valid, begin)), begin)
+  );
+}
+
+type Compose = (requests: readonly ReconfigurationRequest[]) => WireTopology;
+
+function together(requests: readonly ReconfigurationRequest[], compose: Compose): ReconfigurationRequest[] {
+  const chosen: ReconfigurationRequest[] = [];
+  for (const request of requests) if (composed([...chosen, request], compose) !== undefined) chosen.push(request);
+  return chosen;
+}
+
+function composed(requests: readonly ReconfigurationRequest[], compose: Compose): WireTopology | undefined {
+  if (requests.length === 0) return undefined;
+  try {
+    return compose(requests);
+  } catch (error) {
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
+}

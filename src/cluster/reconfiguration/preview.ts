@@ -1,0 +1,118 @@
+import type { WireNode, WireRequest, WireTopology } from '@memdb/protocol';
+import { nodeOf, rowOf } from '../epochs/epoch-roles.js';
+import {
+  beginReconfiguration,
+  commitReconfiguration,
+  type ReconfigurationRequest,
+  replicationFactorOf,
+} from './epoch-transitions.js';
+import { isReconfiguration } from './next-epoch.js';
+import { withSiblings } from './whole-servers.js';
+
+/** Most partitions that a preview lists by number; the rest are only counted. */
+const LISTED_MAX = 16;
+
+export interface PreviewFacts {
+  /** Estimated bytes of one copy of a partition. */
+  readonly bytesOf: (partition: number) => number;
+  readonly reachable: (node: number) => boolean;
+  /** Stands in for the replacement node, which does not exist yet. */
+  readonly freshUuid: string;
+}
+
+export interface PreviewOfNode {
+  readonly node: number;
+  readonly address: string;
+  readonly partitionsBefore: number;
+  readonly partitionsAfter: number;
+  /** Number of partitions that the node receives, and their bytes. */
+  readonly taken: number;
+  readonly bytesTaken: number;
+}
+
+/** The effect that a change would have. Sent as JSON to operators and tools. */
+export interface ReconfigurationPreview {
+  /** The epoch that it is computed from. */
+  readonly epoch: number;
+  /** Another change is pending, and this one begins when that is committed. */
+  readonly waits: boolean;
+  /** Copies of partitions that move, and their bytes. */
+  readonly copies: number;
+  readonly bytes: number;
+  readonly nodes: readonly PreviewOfNode[];
+  /** Replicas per partition after the change, and the wanted number. */
+  readonly replicas: number;
+  readonly replicationFactor: number;
+  /** Partitions with fewer live replicas than a majority: now, or among those after the change. */
+  readonly withoutQuorum: { readonly count: number; readonly partitions: readonly number[] };
+}
+
+/** Throws RangeError with a sentence when the change is refused. */
+export function previewReconfiguration(
+  topology: WireTopology,
+  request: WireRequest,
+  facts: PreviewFacts,
+): ReconfigurationPreview {
+  const waits = topology.pending !== undefined && isReconfiguration(request);
+  const before = waits ? commitReconfiguration(topology) : topology;
+  const after = isReconfiguration(request) ? changed(before, request, facts) : pendingOf(before, request);
+  const { pending } = after;
+  const next = pending ?? after;
+  const rows = Array.from({ length: before.partitions }, (_, partition) => ({
+    now: [...rowOf(before.owners, before.replicas, partition)],
+    next: [...rowOf(next.owners, next.replicas, partition)],
+    bytes: facts.bytesOf(partition),
+  }));
+  const nodes = after.nodes.map((node) => ofNode(node, rows));
+  const isNew = new Set(after.nodes.filter(({ standing }) => standing === 'joining').map(({ number }) => number));
+  const isAlive = (node: number): boolean => isNew.has(node) || facts.reachable(node);
+  const lacks = (row: readonly number[]): boolean => row.filter(isAlive).length < Math.floor(row.length / 2) + 1;
+  const without = rows.flatMap(({ now, next: later }, partition) => (lacks(now) || lacks(later) ? [partition] : []));
+  return {
+    epoch: topology.epoch,
+    waits,
+    copies: nodes.reduce((sum, { taken }) => sum + taken, 0),
+    bytes: nodes.reduce((sum, { bytesTaken }) => sum + bytesTaken, 0),
+    nodes: nodes.filter(({ partitionsBefore, partitionsAfter }) => partitionsBefore + partitionsAfter > 0),
+    replicas: next.replicas,
+    replicationFactor: replicationFactorOf(after, pending?.changes ?? []),
+    withoutQuorum: { count: without.length, partitions: without.slice(0, LISTED_MAX) },
+  };
+}
+
+/** The topology with the change pending, or done where nothing has to move. */
+function changed(
+  topology: WireTopology,
+  request: ReconfigurationRequest,
+  { freshUuid, reachable }: PreviewFacts,
+): WireTopology {
+  const requests = withSiblings(topology, [request], reachable);
+  if (request.kind !== 'replace') return beginReconfiguration(topology, requests);
+  const { address = '', http = '', zone = '', host = '', weight = 1 } = nodeOf(topology, request.node) ?? {};
+  const record = { uuid: freshUuid, address, http, zone, host, weight };
+  return beginReconfiguration(topology, [...requests, { kind: 'join', record }]);
+}
+
+/** The preview of a request that changes no replicas shows the pending change. */
+function pendingOf(topology: WireTopology, request: WireRequest): WireTopology {
+  if (request.kind !== 'set' && topology.pending === undefined) throw new RangeError('no change is pending');
+  return topology;
+}
+
+interface Row {
+  readonly now: readonly number[];
+  readonly next: readonly number[];
+  readonly bytes: number;
+}
+
+function ofNode({ number, address }: WireNode, rows: readonly Row[]): PreviewOfNode {
+  const taken = rows.filter(({ now, next }) => next.includes(number) && !now.includes(number));
+  return {
+    node: number,
+    address,
+    partitionsBefore: rows.filter(({ now }) => now.includes(number)).length,
+    partitionsAfter: rows.filter(({ next }) => next.includes(number)).length,
+    taken: taken.length,
+    bytesTaken: taken.reduce((sum, { bytes }) => sum + bytes, 0),
+  };
+}

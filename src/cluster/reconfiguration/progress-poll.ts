@@ -1,0 +1,77 @@
+import type { TransferProgress, WireTopology } from '@memdb/protocol';
+
+/** Polls are `ASK_AGAIN_MS` apart, or `ASK_EACH_MS` per polled node if that is longer: 2 s for 1000 nodes. */
+const ASK_AGAIN_MS = 250;
+const ASK_EACH_MS = 2;
+
+export interface ProgressPollOptions {
+  readonly self: number;
+  readonly own: () => TransferProgress;
+  /** Sends the question to a node, if it is reachable. The answer arrives at `onProgress`. */
+  readonly ask: (node: number) => void;
+}
+
+/**
+ * Polls the nodes for their progress with the pending change. Only answers given in the current epoch count
+ * (docs/design/membership.md#epochs).
+ */
+export class ProgressPoll {
+  readonly #options: ProgressPollOptions;
+  #epoch = 0;
+  #askedMs: number = Number.NEGATIVE_INFINITY;
+  readonly #progress: Map<number, TransferProgress> = new Map();
+
+  constructor(options: ProgressPollOptions) {
+    this.#options = options;
+  }
+
+  onEpoch(epoch: number): void {
+    this.#epoch = epoch;
+    this.#askedMs = Number.NEGATIVE_INFINITY;
+    this.#progress.clear();
+  }
+
+  /** A node answered while it was in `epoch`. */
+  onProgress(node: number, epoch: number, progress: TransferProgress): void {
+    if (epoch === this.#epoch) this.#progress.set(node, progress);
+  }
+
+  /** Polls the nodes that have not yet reported that they are done. Limits its own rate. */
+  step(topology: WireTopology, nowMs: number): void {
+    const open = [...newReplicasOf(topology).filter((node) => !this.#isFilled(node)), ...this.#notDrained(topology)];
+    if (nowMs - this.#askedMs < Math.max(ASK_AGAIN_MS, open.length * ASK_EACH_MS)) return;
+    this.#askedMs = nowMs;
+    for (const node of open) {
+      if (node === this.#options.self) this.onProgress(node, topology.epoch, this.#options.own());
+      else this.#options.ask(node);
+    }
+  }
+
+  /** Whether every new replica has reported that it holds all its partitions. */
+  isComplete(topology: WireTopology): boolean {
+    return newReplicasOf(topology).every((node) => this.#isFilled(node));
+  }
+
+  /** Departing nodes that have reported that they have handed over all their data. */
+  drained(topology: WireTopology): Set<number> {
+    return new Set(departingOf(topology).filter((node) => this.#progress.get(node)?.isDrained === true));
+  }
+
+  #isFilled(node: number): boolean {
+    const progress = this.#progress.get(node);
+    return progress !== undefined && progress.filled >= progress.partitions;
+  }
+
+  #notDrained(topology: WireTopology): number[] {
+    return departingOf(topology).filter((node) => this.#progress.get(node)?.isDrained !== true);
+  }
+}
+
+/** The nodes that own something after the pending change; none while no change is pending. */
+export function newReplicasOf({ pending }: WireTopology): number[] {
+  return pending === undefined ? [] : [...new Set(pending.owners)];
+}
+
+export function departingOf({ nodes }: WireTopology): number[] {
+  return nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number);
+}

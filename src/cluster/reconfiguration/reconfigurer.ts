@@ -1,0 +1,374 @@
+import {
+  decodeTransferProgress,
+  encodeRequest,
+  Flag,
+  FRAME_HEADER_BYTES,
+  formatOf,
+  frameEpoch,
+  frameFlags,
+  frameOpcode,
+  isTakenUp,
+  Opcode,
+  type TransferProgress,
+  type WireFormerOwner,
+  type WireNode,
+  type WireRequest,
+  type WireTopology,
+} from '@memdb/protocol';
+import { formatOfFeatures } from '@memdb/protocol/internal';
+import { hindranceText } from '../../model/away-text.js';
+import { placeRefusal } from '../../model/place-name.js';
+import type { Random } from '../../ports/random.js';
+import type { Telemetry } from '../../ports/telemetry.js';
+import type { Timer, Timers } from '../../ports/timers.js';
+import type { Turn } from '../../ports/turn.js';
+import { votersOf } from '../epochs/epoch-roles.js';
+import type { Epochs } from '../epochs/epochs.js';
+import { commonFormat, formatRefusal } from '../epochs/formats.js';
+import type { PeerLink } from '../links/peer-link.js';
+import { refusalOf, withoutReleased } from './epoch-transitions.js';
+import { isReconfiguration, nextEpoch } from './next-epoch.js';
+import { departingOf, newReplicasOf, ProgressPoll } from './progress-poll.js';
+import { isAboutPending, type QueuedRequest, RequestQueue } from './request-queue.js';
+import { lacksSiblings, olderMemberRefusal } from './whole-servers.js';
+
+/** Interval between steps while this node has work to do for the next epoch. No timer runs while it is idle. */
+const STEP_MS = 100;
+/** Requests to change replicas are collected for this long, so that nodes that start together join together. */
+const COLLECT_MS = 250;
+/** Longest wait of a joining process for the other processes of its server, since one of them may never ask. */
+const SIBLINGS_MS = 30_000;
+/** Interval at which waiting requests are forwarded to the driver, until an epoch reflects them. */
+const PASS_ON_MS = 500;
+/**
+ * A voter that is not the driver steps in for `STEP_IN_FOR_MS`, once in `STEP_IN_EVERY_MS` × the number of voters. So a
+ * stuck driver delays a change by seconds only, and the other voters together send few requests.
+ */
+const STEP_IN_EVERY_MS = 5000;
+const STEP_IN_FOR_MS = 1500;
+/** When a dead node returns, the removal of other dead nodes waits this long: an operator restarts them one by one. */
+const RETURN_MS = 10_000;
+/** A voter proposes a value that it accepted again after this long without news. Decisions are announced at once. */
+const UNDECIDED_MS = 3000;
+
+export interface ReconfigurerOptions {
+  readonly self: number;
+  readonly epochs: Epochs;
+  /** By member number. */
+  readonly links: readonly (PeerLink | undefined)[];
+  readonly reachable: (member: number) => boolean;
+  /** The highest format that this node offers. */
+  readonly format: number;
+  /** The current "host:port" of a member. */
+  readonly addressOf: (node: WireNode) => string;
+  readonly turn: Turn;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly telemetry: Telemetry;
+  /** This node's progress with the pending change. */
+  readonly progress: () => TransferProgress;
+  /** True if this node is a surplus process of its server. It then keeps asking to leave. */
+  readonly leaves: boolean;
+  /** See `NextEpochFacts`. */
+  readonly forgets: boolean;
+  /** Whether a former replica has handed the partition over. */
+  readonly isReleased: (entry: WireFormerOwner) => boolean;
+  /** Why a setting cannot have that value, as a sentence; undefined when it can. */
+  readonly settingRefusal: (name: string, value: string | undefined) => string | undefined;
+}
+
+/**
+ * Queues requests for changes, and proposes one epoch after another until all requests are reflected. The reachable
+ * voter with the lowest number is the driver, and the other nodes forward their requests to it. Any voter may step in:
+ * Paxos decides one value, so two drivers at once are slower but safe.
+ */
+export class Reconfigurer {
+  readonly #options: ReconfigurerOptions;
+  readonly #queue: RequestQueue = new RequestQueue();
+  readonly #poll: ProgressPoll;
+  #timer: Timer | undefined;
+  #passedOnMs: number = Number.NEGATIVE_INFINITY;
+  /** Tracked while requests wait: the unreachable nodes, and the last time that one of them returned. */
+  readonly #away: Set<number> = new Set();
+  #returnedMs: number = Number.NEGATIVE_INFINITY;
+  /** When this node next proposes although it is not the driver. */
+  #stepInMs: number = Number.POSITIVE_INFINITY;
+  /** When this node accepted a value for the next epoch, or found it in its log. */
+  #acceptedMs: number;
+  #stopped = false;
+
+  constructor(options: ReconfigurerOptions) {
+    this.#options = options;
+    this.#acceptedMs = options.turn.nowMs;
+    this.#poll = new ProgressPoll({
+      self: options.self,
+      own: options.progress,
+      ask: (node) => options.links[node]?.send(Opcode.transferProgress),
+    });
+    this.onEpoch();
+  }
+
+  /** Requests queued at this node that no epoch reflects yet. */
+  get waiting(): readonly WireRequest[] {
+    return this.#queue.all.map(({ request }) => request);
+  }
+
+  /** A sentence that names the unreachable replicas which block the pending or next change, if there are any. */
+  get hindrance(): string | undefined {
+    const { epochs, reachable } = this.#options;
+    const { nodes, owners, pending } = epochs.current;
+    const awaited = new Set(pending?.owners ?? owners);
+    return hindranceText({
+      nodes,
+      isAway: (node) => !reachable(node),
+      isAwaited: (node) => awaited.has(node),
+      isPending: pending !== undefined,
+    });
+  }
+
+  /**
+   * Queues a request until an epoch reflects it. Returns a sentence if it is refused; undefined if it is queued or
+   * already reflected. `isPassedOn`: the request was forwarded by another node, which keeps it queued too.
+   */
+  ask(request: WireRequest, isPassedOn: boolean): string | undefined {
+    const { current } = this.#options.epochs;
+    if (isTakenUp(current, request)) {
+      if (isAboutPending(request))
+        return this.#withdraws(request, isPassedOn) ? undefined : this.#noEffectRefusal(request);
+      // The operator asks for the current state, which cancels an older queued request to change it.
+      if (!isPassedOn) this.#queue.remove(request);
+      return undefined;
+    }
+    const refusal = this.#refusalOf(request, isPassedOn);
+    if (refusal !== undefined) return refusal;
+    if (!this.#queue.add(current, request, isPassedOn, this.#options.turn.nowMs)) {
+      return 'too many changes wait to be taken up; ask again when some of them are';
+    }
+    this.#wake();
+    return undefined;
+  }
+
+  /** Why a node that agreed on these features cannot join; undefined if it has the cluster's format. */
+  formatRefusal(features: number): string | undefined {
+    return formatRefusal(this.#options.epochs.current, formatOfFeatures(features));
+  }
+
+  /** This node accepted a value for the next epoch. */
+  onAccepted(): void {
+    this.#acceptedMs = this.#options.turn.nowMs;
+    this.#wake();
+  }
+
+  /** A member can be reached again. It may be the last one to offer a higher format. */
+  onReachable(): void {
+    if (this.#mayRaiseFormat()) this.#wake();
+  }
+
+  /** Called when a new epoch comes into force. */
+  onEpoch(): void {
+    const { current } = this.#options.epochs;
+    this.#poll.onEpoch(current.epoch);
+    this.#sweep(current, this.#options.turn.nowMs);
+    this.#passedOnMs = Number.NEGATIVE_INFINITY;
+    this.#stepInLater();
+    this.#wake();
+  }
+
+  /** Handles a peer's reply; false if it is not about changes. Throws `ProtocolError` when it is malformed. */
+  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+    const opcode = frameOpcode(view, start);
+    if (opcode === Opcode.epochChange) return true;
+    if (opcode !== Opcode.transferProgress) return false;
+    if ((frameFlags(view, start) & Flag.error) === 0) {
+      const progress = decodeTransferProgress(bytes, view, start + FRAME_HEADER_BYTES, end);
+      this.#poll.onProgress(link.number, frameEpoch(view, start), progress);
+    }
+    return true;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+    this.#timer = undefined;
+  }
+
+  #refusalOf(request: WireRequest, isPassedOn: boolean): string | undefined {
+    const { epochs, settingRefusal, reachable, addressOf } = this.#options;
+    const { current } = epochs;
+    if (request.kind === 'set') return settingRefusal(request.name, request.value);
+    if (isAboutPending(request)) return current.pending === undefined ? 'no change is pending' : undefined;
+    const refusal = isReconfiguration(request) ? refusalOf(current, request) : undefined;
+    if (refusal !== undefined || isPassedOn) return refusal;
+    if (request.kind === 'move') return placeRefusal(current, request.zone, request.host);
+    if (isForTheDead(request) && reachable(request.node)) {
+      return `node ${request.node} is alive: it can leave, and hand over what it has; only a dead node is removed or replaced`;
+    }
+    if (request.kind !== 'join') return undefined;
+    const { address } = request.record;
+    const other = current.nodes.find((node) => addressOf(node) === address && reachable(node.number));
+    return other === undefined
+      ? olderMemberRefusal(request.record.uuid, this.#options.links)
+      : `node ${other.number} answers at ${address} already; give each node its own`;
+  }
+
+  /** An abort while no change is pending withdraws the queued requests. A forwarded abort is stale, and does not. */
+  #withdraws({ kind }: WireRequest, isPassedOn: boolean): boolean {
+    if (kind !== 'abort' || isPassedOn) return false;
+    const count = this.#queue.withdraw();
+    if (count > 0) this.#options.telemetry.log('info', 'changes-withdrawn', { count });
+    return count > 0;
+  }
+
+  /** Drops obsolete requests, including those to remove or replace a dead node that has come back. */
+  #sweep(topology: WireTopology, nowMs: number): void {
+    this.#queue.sweep(topology, nowMs);
+    this.#watchReturns(topology, nowMs);
+    for (const { request } of this.#queue.all) {
+      if (!isForTheDead(request) || !this.#options.reachable(request.node)) continue;
+      this.#queue.remove(request);
+      this.#options.telemetry.log('warn', 'change-dropped', {
+        message: `node ${request.node} is alive again, and is not ${request.kind === 'remove' ? 'removed' : 'replaced'}`,
+      });
+    }
+  }
+
+  #watchReturns({ nodes }: WireTopology, nowMs: number): void {
+    if (this.#queue.size === 0) this.#away.clear();
+    else {
+      for (const { number } of nodes) {
+        if (!this.#options.reachable(number)) this.#away.add(number);
+        else if (this.#away.delete(number)) this.#returnedMs = nowMs;
+      }
+    }
+  }
+
+  /** The queued requests that may go into an epoch now. */
+  #due(nowMs: number): QueuedRequest[] {
+    const areReturning = nowMs - this.#returnedMs < RETURN_MS;
+    return this.#queue.all.filter(({ request }) => !areReturning || !isForTheDead(request));
+  }
+
+  /** Refuses a pause, resume or abort that would change nothing: the operator may have meant another change. */
+  #noEffectRefusal(request: WireRequest): string | undefined {
+    const { pending } = this.#options.epochs.current;
+    if (pending === undefined) return 'no change is pending';
+    return request.kind === 'pause' ? 'the change is paused already' : 'the change is not paused';
+  }
+
+  #wake(): void {
+    if (this.#stopped || this.#timer !== undefined) return;
+    this.#timer = this.#options.timers.start(STEP_MS, this.#step);
+  }
+
+  readonly #step = (): void => {
+    this.#timer = undefined;
+    const { self, epochs, turn } = this.#options;
+    const { current } = epochs;
+    const { nowMs } = turn;
+    this.#sweep(current, nowMs);
+    if (this.#options.leaves && this.#queue.size === 0) this.ask({ kind: 'leave', node: self }, false);
+    if (this.#isIdle(current)) {
+      this.#stepInLater();
+      return;
+    }
+    this.#wake();
+    const driver = this.#driver(current);
+    if (driver !== self) this.#passOn(driver, nowMs);
+    if (!epochs.isVoter || epochs.proposing !== 0) return;
+    if (driver !== self && !this.#stepsIn(nowMs)) return;
+    this.#poll.step(current, nowMs);
+    this.#propose(nowMs);
+  };
+
+  #isIdle(topology: WireTopology): boolean {
+    const isMoving = topology.pending !== undefined && !topology.pending.isPaused;
+    const isAtRest = !isMoving && departingOf(topology).length === 0 && !this.#options.epochs.isUndecided;
+    return isAtRest && this.#queue.size === 0 && !this.#mayRaiseFormat();
+  }
+
+  #mayRaiseFormat(): boolean {
+    const { epochs, format } = this.#options;
+    const current = formatOf(epochs.current);
+    return format > current && this.#commonFormat() > current;
+  }
+
+  /** The highest format that every node of the epoch offers now, whatever its standing. */
+  #commonFormat(): number {
+    const { self, epochs, format, links, reachable } = this.#options;
+    const others = epochs.current.nodes.filter(({ number }) => number !== self);
+    return commonFormat(
+      format,
+      others.map(({ number }) => (reachable(number) ? links[number] : undefined)),
+    );
+  }
+
+  /** The lowest voter that can be reached; 0 when none can. */
+  #driver(topology: WireTopology): number {
+    const { reachable } = this.#options;
+    return votersOf(topology).find((voter) => reachable(voter)) ?? 0;
+  }
+
+  #passOn(driver: number, nowMs: number): void {
+    if (driver === 0 || nowMs - this.#passedOnMs < PASS_ON_MS) return;
+    this.#passedOnMs = nowMs;
+    const link = this.#options.links[driver];
+    for (const { request } of this.#due(nowMs)) link?.send(Opcode.epochChange, encodeRequest(request));
+  }
+
+  #stepsIn(nowMs: number): boolean {
+    if (nowMs < this.#stepInMs) return false;
+    if (nowMs > this.#stepInMs + STEP_IN_FOR_MS) {
+      this.#stepInLater();
+      return false;
+    }
+    return true;
+  }
+
+  #stepInLater(): void {
+    const { epochs, random, turn } = this.#options;
+    const everyMs = STEP_IN_EVERY_MS * votersOf(epochs.current).length;
+    this.#stepInMs = turn.nowMs + everyMs * (0.5 + random.uint32() / 2 ** 32);
+  }
+
+  /** Computes the next epoch from the current requests and progress; undefined if there is nothing to change. */
+  readonly #compose = (): WireTopology | undefined => {
+    const { epochs, forgets, isReleased, reachable, turn } = this.#options;
+    const { current } = epochs;
+    const { nowMs } = turn;
+    this.#sweep(current, nowMs);
+    const { waiting } = this;
+    const due = this.#due(nowMs).filter(
+      ({ request, sinceMs }) => nowMs - sinceMs >= SIBLINGS_MS || !lacksSiblings(current, request, waiting, reachable),
+    );
+    const isReady = due.some(({ request, sinceMs }) => !isReconfiguration(request) || nowMs - sinceMs >= COLLECT_MS);
+    return nextEpoch(withoutReleased(current, isReleased), {
+      // Recent requests go into the same epoch as those that have waited long enough.
+      requests: isReady ? due.map(({ request }) => request) : [],
+      isComplete: current.pending !== undefined && this.#poll.isComplete(current),
+      drained: this.#poll.drained(current),
+      reachable,
+      forgets,
+      format: this.#commonFormat(),
+    });
+  };
+
+  #propose(nowMs: number): void {
+    const { epochs, telemetry } = this.#options;
+    const next = this.#compose();
+    if (next === undefined) {
+      if (nowMs - this.#acceptedMs >= UNDECIDED_MS) epochs.proposeAccepted();
+      return;
+    }
+    telemetry.log('info', 'epoch-proposed', {
+      epoch: next.epoch,
+      members: next.nodes.length,
+      pending: next.pending !== undefined,
+      owners: newReplicasOf(next).length,
+    });
+    epochs.propose(next, this.#compose);
+  }
+}
+
+function isForTheDead(request: WireRequest): request is WireRequest & { readonly kind: 'remove' | 'replace' } {
+  return request.kind === 'remove' || request.kind === 'replace';
+}

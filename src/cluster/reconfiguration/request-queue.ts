@@ -1,0 +1,130 @@
+import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
+
+/** Most queued requests per node: far more than operators make, or than nodes join through one contact at a time. */
+export const QUEUED_REQUESTS_MAX = 256;
+
+/** Lifetime of a join request. A joining node repeats it every second; one that stops is gone and must not join. */
+const JOIN_KEPT_MS = 5000;
+/** Lifetime of a forwarded request. The other node repeats it twice a second while it is wanted. */
+const PASSED_ON_KEPT_MS = 5000;
+/** Lifetime of a request that the very next epoch can reflect. Applied later, it might undo a newer request. */
+const AT_ONCE_KEPT_MS = 15_000;
+/** Lifetime of an operator's request to change replicas. It counts from the end of the pending change, if any. */
+const OPERATOR_KEPT_MS = 600_000;
+
+export interface QueuedRequest {
+  readonly request: WireRequest;
+  /** Arrival and expiry, in monotonic milliseconds. */
+  readonly sinceMs: number;
+  readonly untilMs: number;
+  /** The epoch that began the change which was pending at arrival; 0 for none. */
+  readonly begun: number;
+  /** The cluster's format at arrival. */
+  readonly format: number;
+  /** An operator asked this node for a change of replicas, and need not ask again. */
+  readonly isOperators: boolean;
+}
+
+/**
+ * Requests that this node received and no epoch reflects yet. Kept in memory only: joining and forwarding nodes repeat
+ * their requests, which expire when they stop. An operator's request does not expire while a change is pending.
+ */
+export class RequestQueue {
+  /** By subject, in order of first arrival. A newer request replaces an older one with the same subject. */
+  readonly #requests: Map<string, QueuedRequest> = new Map();
+  /** When a change was last seen pending. */
+  #pendingMs: number = Number.NEGATIVE_INFINITY;
+
+  get size(): number {
+    return this.#requests.size;
+  }
+
+  /** In order of arrival. */
+  get all(): QueuedRequest[] {
+    return [...this.#requests.values()];
+  }
+
+  /** Queues a request; false when the queue is full. `isPassedOn`: forwarded by a node that keeps it too. */
+  add(topology: WireTopology, request: WireRequest, isPassedOn: boolean, nowMs: number): boolean {
+    const subject = subjectOf(request);
+    const known = this.#requests.get(subject);
+    if (known === undefined && this.#requests.size >= QUEUED_REQUESTS_MAX) return false;
+    const isOperators = !isPassedOn && isForReplicas(request);
+    const untilMs = nowMs + keptMs(request, isPassedOn);
+    const isSame = known?.request.kind === request.kind;
+    this.#requests.set(subject, {
+      request,
+      sinceMs: isSame ? known.sinceMs : nowMs,
+      untilMs: isSame ? Math.max(untilMs, known.untilMs) : untilMs,
+      begun: isSame ? known.begun : (topology.pending?.begun ?? 0),
+      format: formatOf(topology),
+      isOperators: isOperators || (isSame && known.isOperators),
+    });
+    return true;
+  }
+
+  remove(request: WireRequest): void {
+    this.#requests.delete(subjectOf(request));
+  }
+
+  /** Drops all requests except joins, and returns how many it dropped. */
+  withdraw(): number {
+    const before = this.#requests.size;
+    for (const [subject, { request }] of this.#requests) if (request.kind !== 'join') this.#requests.delete(subject);
+    return before - this.#requests.size;
+  }
+
+  /** Drops requests that the current epoch reflects, that no longer apply, or that have expired. */
+  sweep(topology: WireTopology, nowMs: number): void {
+    if (topology.pending !== undefined) this.#pendingMs = nowMs;
+    for (const [subject, { request, untilMs, begun, format, isOperators }] of this.#requests) {
+      // The node may lack the new format. If it has it, it asks again.
+      const isStale = request.kind === 'join' && format !== formatOf(topology);
+      const isOver = isAboutPending(request) ? begun !== (topology.pending?.begun ?? 0) : isNodeGone(topology, request);
+      const keptUntilMs = isOperators ? Math.max(untilMs, this.#pendingMs + OPERATOR_KEPT_MS) : untilMs;
+      if (isOver || isStale || nowMs > keptUntilMs || isTakenUp(topology, request)) this.#requests.delete(subject);
+    }
+  }
+}
+
+export function isAboutPending({ kind }: WireRequest): boolean {
+  return kind === 'pause' || kind === 'resume' || kind === 'abort';
+}
+
+/** Whether this is an operator's request to change replicas, which has to wait for the pending change. */
+function isForReplicas(request: WireRequest): boolean {
+  return request.kind !== 'join' && request.kind !== 'set' && !isAboutPending(request);
+}
+
+/** Whether the request names a node that is no longer in the topology. */
+function isNodeGone({ nodes }: WireTopology, request: WireRequest): boolean {
+  return 'node' in request && nodes.every(({ number }) => number !== request.node);
+}
+
+function keptMs(request: WireRequest, isPassedOn: boolean): number {
+  if (request.kind === 'join') return JOIN_KEPT_MS;
+  if (isPassedOn) return PASSED_ON_KEPT_MS;
+  return isForReplicas(request) ? OPERATOR_KEPT_MS : AT_ONCE_KEPT_MS;
+}
+
+function subjectOf(request: WireRequest): string {
+  switch (request.kind) {
+    case 'join':
+      return `join ${request.record.uuid}`;
+    case 'leave':
+    case 'remove':
+    case 'replace':
+      return `go ${request.node}`;
+    case 'weigh':
+    case 'move':
+      return `${request.kind} ${request.node}`;
+    case 'replicate':
+      return request.kind;
+    case 'set':
+      return `set ${request.name}`;
+    case 'pause':
+    case 'resume':
+    case 'abort':
+      return 'pending';
+  }
+}

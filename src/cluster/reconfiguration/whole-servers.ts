@@ -1,0 +1,55 @@
+import { Feature, processesOf, serverOf, siblingsOf, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { nodeOf } from '../epochs/epoch-roles.js';
+import type { PeerLink } from '../links/peer-link.js';
+import type { ReconfigurationRequest } from './epoch-transitions.js';
+
+/** Rules for changes that involve servers with several nodes (docs/design/membership.md#servers). */
+
+/**
+ * Adds the requests that are implied for the other nodes of a server. When its first node leaves, all leave. When any
+ * of its nodes is removed or replaced and the others are unreachable too, all are removed.
+ */
+export function withSiblings(
+  topology: WireTopology,
+  requests: readonly ReconfigurationRequest[],
+  reachable: (node: number) => boolean,
+): ReconfigurationRequest[] {
+  const more = requests.flatMap((request): ReconfigurationRequest[] => {
+    if (request.kind !== 'leave' && request.kind !== 'remove' && request.kind !== 'replace') return [];
+    const server = siblingsOf(topology.nodes, nodeOf(topology, request.node)?.uuid ?? '');
+    const others = server.filter(({ number, standing }) => number !== request.node && standing !== 'joining');
+    if (request.kind === 'leave') {
+      const members = others.filter(({ standing }) => standing === 'member');
+      const isFirst = server.find(({ standing }) => standing === 'member')?.number === request.node;
+      return isFirst ? members.map(({ number }) => ({ kind: 'leave', node: number })) : [];
+    }
+    const isAway = others.every(({ number }) => !reachable(number));
+    return isAway ? others.map(({ number }) => ({ kind: 'remove', node: number })) : [];
+  });
+  return [...requests, ...more];
+}
+
+/**
+ * Whether this is a join request of a process whose siblings have not all asked yet. They must join in one change,
+ * because the first alone would be given the server's whole share, which may not fit into its memory.
+ */
+export function lacksSiblings(
+  topology: WireTopology,
+  request: WireRequest,
+  asked: readonly WireRequest[],
+  reachable: (node: number) => boolean,
+): boolean {
+  if (request.kind !== 'join' || processesOf(request.record.uuid) === 1) return false;
+  const { uuid } = request.record;
+  const joining = asked.filter((other) => other.kind === 'join' && serverOf(other.record.uuid) === serverOf(uuid));
+  const there = siblingsOf(topology.nodes, uuid).filter(({ number }) => reachable(number));
+  return joining.length + there.length < processesOf(uuid);
+}
+
+/** Refuses a multi-process server while an older member would give each process its own copy and vote. */
+export function olderMemberRefusal(uuid: string, links: readonly (PeerLink | undefined)[]): string | undefined {
+  if (processesOf(uuid) === 1) return undefined;
+  const older = links.find((link) => link?.isUp === true && (link.features & Feature.servers) === 0);
+  if (older === undefined) return undefined;
+  return `node ${older.number} runs a release without node.processes: upgrade all nodes first`;
+}

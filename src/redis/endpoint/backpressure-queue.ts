@@ -1,0 +1,56 @@
+import type { Timers } from '../../ports/timers.js';
+import type { Turn } from '../../ports/turn.js';
+
+/** An operation that has not begun. */
+export interface QueuedCall {
+  /** Whether the node would refuse the operation now because it is briefly overloaded. */
+  isThrottled(): boolean;
+  begin(): void;
+}
+
+const LOOK_AGAIN_MS = 2;
+
+/**
+ * A queue of operations that wait until the node has room. MemDB's own client retries what a busy node refuses. Most
+ * Redis clients do not, and expect to be slowed down instead.
+ */
+export class BackpressureQueue {
+  readonly #timers: Timers;
+  readonly #turn: Turn;
+  readonly #deadline: () => number;
+  readonly #calls: QueuedCall[] = [];
+  /** If the node still has no room at this time, the operations begin anyway, and it refuses them. */
+  #untilMs = 0;
+
+  /** `deadline` returns the deadline that a request would get if it arrived now. */
+  constructor(timers: Timers, turn: Turn, deadline: () => number) {
+    this.#deadline = deadline;
+    this.#timers = timers;
+    this.#turn = turn;
+  }
+
+  get isEmpty(): boolean {
+    return this.#calls.length === 0;
+  }
+
+  add(call: QueuedCall): void {
+    if (this.#calls.push(call) > 1) return;
+    this.#untilMs = this.#deadline();
+    this.#lookLater();
+  }
+
+  #lookLater(): void {
+    this.#timers.start(LOOK_AGAIN_MS, () => {
+      this.#turn.wake();
+      let begun = 0;
+      for (const call of this.#calls) {
+        if (!call.isThrottled()) this.#untilMs = this.#deadline();
+        else if (this.#turn.nowMs < this.#untilMs) break;
+        call.begin();
+        begun++;
+      }
+      this.#calls.splice(0, begun);
+      if (!this.isEmpty) this.#lookLater();
+    });
+  }
+}

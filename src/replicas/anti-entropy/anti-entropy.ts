@@ -1,0 +1,97 @@
+import { frameEpoch, type WireTopology } from '@memdb/protocol';
+import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import type { PeerLink } from '../../cluster/links/peer-link.js';
+import { ANTI_ENTROPY_TICK_MS } from '../../model/limits.js';
+import type { Telemetry } from '../../ports/telemetry.js';
+import type { Timer, Timers } from '../../ports/timers.js';
+import type { Turn } from '../../ports/turn.js';
+import type { Store } from '../../storage/store.js';
+import { type AntiEntropyMetrics, antiEntropyMetrics } from './metrics.js';
+import { PeerAntiEntropy } from './peer-anti-entropy.js';
+
+export interface AntiEntropyOptions {
+  readonly self: number;
+  readonly topology: WireTopology;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly turn: Turn;
+  readonly timers: Timers;
+  readonly telemetry: Telemetry;
+  /** By member number. */
+  readonly links: readonly (PeerLink | undefined)[];
+  /** Versions that this node had coordinated, and lost in a crash, came back. */
+  readonly onReturned: () => void;
+}
+
+/** Anti-entropy: keeps a `PeerAntiEntropy` for each other member. */
+export class AntiEntropy {
+  /** By member number. */
+  readonly peers: (PeerAntiEntropy | undefined)[] = [];
+  readonly #options: AntiEntropyOptions;
+  readonly #counters: AntiEntropyMetrics;
+  #timer: Timer | undefined;
+
+  constructor(options: AntiEntropyOptions) {
+    this.#options = options;
+    const { topology, telemetry } = options;
+    this.#counters = antiEntropyMetrics(telemetry);
+    telemetry.gauge('audit_differing_partitions', 'Partitions that differ from a peer and are being looked into.', () =>
+      this.peers.reduce((sum, peer) => sum + (peer?.differing ?? 0), 0),
+    );
+    this.onEpoch(topology);
+    this.#tick();
+  }
+
+  onEpoch(topology: WireTopology): void {
+    const { self, sets, store, turn, links } = this.#options;
+    const shared = new Map<number, number[]>();
+    for (let partition = 0; partition < topology.partitions; partition++) {
+      if (!sets.ofPartition(partition).coordinates) continue;
+      for (const replica of sets.preference(partition))
+        shared.set(replica, [...(shared.get(replica) ?? []), partition]);
+    }
+    for (const peer of this.peers) peer?.close();
+    this.peers.length = 0;
+    for (const { number } of topology.nodes) {
+      if (number === self) continue;
+      const peer = new PeerAntiEntropy({
+        store,
+        counters: this.#counters,
+        shared: shared.get(number) ?? [],
+        self,
+        onFetched: (returned) => {
+          if (returned) this.#options.onReturned();
+          turn.wake();
+        },
+      });
+      this.peers[number] = peer;
+      const link = links[number];
+      if (link?.isUp === true) peer.open(link);
+    }
+  }
+
+  stop(): void {
+    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+    for (const peer of this.peers) peer?.close();
+  }
+
+  onUp(link: PeerLink): void {
+    this.peers[link.number]?.open(link);
+  }
+
+  onDown(link: PeerLink): void {
+    this.peers[link.number]?.close();
+  }
+
+  /** A reply on a peer link to a question of a comparison. */
+  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    if (frameEpoch(view, start) !== this.#options.sets.epoch) return;
+    this.peers[link.number]?.onReply(bytes, view, start, end, this.#options.turn.nowMs);
+  }
+
+  readonly #tick = (): void => {
+    const { timers, turn } = this.#options;
+    for (const peer of this.peers) peer?.tick(turn.nowMs);
+    this.#timer = timers.start(ANTI_ENTROPY_TICK_MS, this.#tick);
+  };
+}

@@ -1,0 +1,19 @@
+import type { Counter, Telemetry } from '../../ports/telemetry.js';
+
+/** What comparisons count. */
+export interface AntiEntropyMetrics {
+  readonly cycles: Counter;
+  readonly differingBuckets: Counter;
+  readonly repaired: Counter;
+}
+
+export function antiEntropyMetrics(telemetry: Telemetry): AntiEntropyMetrics {
+  return {
+    cycles: telemetry.counter('audit_cycles_total', 'Comparisons of all partitions shared with one peer.'),
+    differingBuckets: telemetry.counter(
+      'audit_differing_buckets_total',
+      'Buckets that differed from a peer when looked at twice; writes on their way count too.',
+    ),
+    repaired: telemetry.counter('audit_repaired_total', 'Versions fetched from a peer because they were missing here.'),
+  };
+}

@@ -1,0 +1,248 @@
+import {
+  AUDIT_LIST_MAX,
+  AUDIT_PARTITIONS_MAX,
+  type AuditRoot,
+  type AuditVersion,
+  decodeAuditDiffering,
+  decodeAuditList,
+  decodeAuditTable,
+  encodeAuditFetch,
+  encodeAuditListRequest,
+  encodeAuditRoots,
+  encodeAuditTableRequest,
+  Flag,
+  FRAME_HEADER_BYTES,
+  frameCorrelation,
+  frameFlags,
+  frameOpcode,
+  Opcode,
+} from '@memdb/protocol';
+import type { PeerLink } from '../../cluster/links/peer-link.js';
+import {
+  ANTI_ENTROPY_ANSWER_MS,
+  ANTI_ENTROPY_CYCLE_MS,
+  ANTI_ENTROPY_FETCH_MAX,
+  ANTI_ENTROPY_FOCUS_MAX,
+  ANTI_ENTROPY_LOOKS_MAX,
+  ANTI_ENTROPY_RECHECK_MS,
+  ANTI_ENTROPY_TABLES_PER_TICK,
+  ANTI_ENTROPY_TICK_MS,
+} from '../../model/limits.js';
+import { missingVersions } from '../../storage/index/missing-versions.js';
+import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
+import { ingestRecords } from '../../storage/ingest-records.js';
+import type { Store } from '../../storage/store.js';
+import type { AntiEntropyMetrics } from './metrics.js';
+import { PartitionRepair } from './partition-repair.js';
+
+export interface PeerAntiEntropyOptions {
+  readonly store: Store;
+  readonly counters: AntiEntropyMetrics;
+  /** Partitions that this node and the peer both own. */
+  readonly shared: readonly number[];
+  /** Versions were appended; `returned` when some are this node's own, lost in a crash. */
+  readonly onFetched: (returned: boolean) => void;
+  readonly self: number;
+}
+
+/** An open request to compare roots, the digests of whole partitions. */
+interface RootsAsked {
+  readonly correlation: number;
+  readonly partitions: readonly number[];
+  readonly askedMs: number;
+}
+
+/**
+ * Compares this node's partitions with one peer's in an endless cycle, and fetches the versions that this node lacks.
+ * Each side fetches for itself, so that nothing is pushed onto a replica that is busy or full.
+ *
+ * If the roots of a partition differ, its table is compared after a moment, and then once more, since writes in flight
+ * make short-lived differences. Buckets that still differ are listed, and the newer records are fetched. Timing does
+ * not matter to a repair, since the newest stamp wins in any order.
+ */
+export class PeerAntiEntropy {
+  readonly #options: PeerAntiEntropyOptions;
+  readonly #repairs: Map<number, PartitionRepair> = new Map();
+  /** Partitions that differ and wait for their repair to begin, in order. */
+  readonly #waiting: Set<number> = new Set();
+  #link: PeerLink | undefined;
+  #roots: RootsAsked | undefined;
+  #next = 0;
+  #nextMs = 0;
+
+  constructor(options: PeerAntiEntropyOptions) {
+    this.#options = options;
+  }
+
+  /** Partitions that were found to differ. */
+  get differing(): number {
+    return this.#repairs.size + this.#waiting.size;
+  }
+
+  open(link: PeerLink): void {
+    this.close();
+    this.#link = link;
+  }
+
+  close(): void {
+    this.#link = undefined;
+    this.#roots = undefined;
+    this.#repairs.clear();
+    this.#waiting.clear();
+  }
+
+  /** Takes the next steps that are due. */
+  tick(nowMs: number): void {
+    const link = this.#link;
+    if (link === undefined || this.#options.shared.length === 0) return;
+    if (this.#roots !== undefined && nowMs - this.#roots.askedMs > ANTI_ENTROPY_ANSWER_MS) this.#roots = undefined;
+    if (this.#roots === undefined && nowMs >= this.#nextMs) this.#askRoots(link, nowMs);
+    let tables = 0;
+    for (const repair of this.#repairs.values()) {
+      if (repair.correlation !== 0) {
+        if (nowMs - repair.askedMs > ANTI_ENTROPY_ANSWER_MS) this.#repairs.delete(repair.partition);
+      } else if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_TABLES_PER_TICK) this.#askTable(link, repair, nowMs);
+    }
+  }
+
+  /** An answer of the peer. Throws `ProtocolError` when it is malformed. */
+  onReply(bytes: Uint8Array, view: DataView, start: number, end: number, nowMs: number): void {
+    const body = start + FRAME_HEADER_BYTES;
+    const correlation = frameCorrelation(view, start);
+    const failed = (frameFlags(view, start) & Flag.error) !== 0;
+    const opcode = frameOpcode(view, start);
+    if (opcode === Opcode.auditRoots) {
+      const roots = this.#roots;
+      if (roots?.correlation !== correlation) return;
+      this.#roots = undefined;
+      if (!failed) this.#onRoots(roots, decodeAuditDiffering(view, body, end), nowMs);
+      return;
+    }
+    const repair = this.#repairOf(correlation);
+    const link = this.#link;
+    if (repair === undefined || link === undefined) return;
+    repair.correlation = 0;
+    if (failed) {
+      this.#repairs.delete(repair.partition);
+      return;
+    }
+    if (opcode === Opcode.auditTable) this.#onTable(link, repair, view, start, end, nowMs);
+    else if (opcode === Opcode.auditList) this.#onList(link, repair, view, body, end, nowMs);
+    else {
+      const { store } = this.#options;
+      const before = store.lastLsn;
+      const isStored = ingestRecords(store, bytes, view, body, end);
+      this.#onFetched(link, repair, isStored, store.lastLsn - before, nowMs);
+    }
+  }
+
+  #askRoots(link: PeerLink, nowMs: number): void {
+    const { shared, store, counters } = this.#options;
+    const { partitionVersions } = store;
+    const partitions = shared.slice(this.#next, this.#next + AUDIT_PARTITIONS_MAX);
+    this.#next += partitions.length;
+    if (this.#next === shared.length) {
+      this.#next = 0;
+      counters.cycles.value++;
+    }
+    const batches = Math.ceil(shared.length / AUDIT_PARTITIONS_MAX);
+    this.#nextMs = nowMs + Math.max(ANTI_ENTROPY_TICK_MS, ANTI_ENTROPY_CYCLE_MS / batches);
+    const roots = partitions.map((partition): AuditRoot => {
+      return { partition, floor: partitionVersions.watermarkOf(partition), ...partitionVersions.rootOf(partition) };
+    });
+    const correlation = this.#send(link, Opcode.auditRoots, encodeAuditRoots(roots));
+    this.#roots = { correlation, partitions, askedMs: nowMs };
+  }
+
+  #onRoots(roots: RootsAsked, differing: readonly number[], nowMs: number): void {
+    const different = new Set(differing);
+    const equal = roots.partitions.filter((partition) => !different.has(partition));
+    for (const partition of equal) this.#waiting.delete(partition);
+    for (const partition of differing) {
+      if (roots.partitions.includes(partition) && !this.#repairs.has(partition)) this.#waiting.add(partition);
+    }
+    for (const partition of this.#waiting) {
+      if (this.#repairs.size >= ANTI_ENTROPY_FOCUS_MAX) return;
+      this.#waiting.delete(partition);
+      this.#repairs.set(partition, new PartitionRepair(partition, nowMs + ANTI_ENTROPY_RECHECK_MS));
+    }
+  }
+
+  #askTable(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+    const watermark = this.#options.store.partitionVersions.watermarkOf(repair.partition);
+    repair.askedMs = nowMs;
+    repair.correlation = this.#send(link, Opcode.auditTable, encodeAuditTableRequest(repair.partition, watermark));
+  }
+
+  #onTable(link: PeerLink, repair: PartitionRepair, view: DataView, start: number, end: number, nowMs: number): void {
+    const { store, counters } = this.#options;
+    const theirs = decodeAuditTable(view, start + FRAME_HEADER_BYTES, end, ANTI_ENTROPY_TABLE_WORDS);
+    const { partition } = repair;
+    const differing = repair.compare(store.partitionVersions.tableOf(partition, theirs.floor), theirs.table);
+    if (differing === 0) {
+      this.#repairs.delete(partition);
+      return;
+    }
+    counters.differingBuckets.value += differing;
+    if (repair.buckets.length === 0) repair.dueMs = nowMs + ANTI_ENTROPY_RECHECK_MS;
+    else this.#askList(link, repair, nowMs);
+  }
+
+  #askList(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+    const bucket = repair.buckets.pop();
+    if (bucket === undefined) {
+      // If nothing was fetched, it is the peer that lacks versions, and it fetches them itself.
+      if (repair.fetched && repair.looks < ANTI_ENTROPY_LOOKS_MAX) {
+        repair.dueMs = nowMs + ANTI_ENTROPY_TICK_MS;
+        repair.fetched = false;
+      } else this.#repairs.delete(repair.partition);
+      return;
+    }
+    repair.askedMs = nowMs;
+    const watermark = this.#options.store.partitionVersions.watermarkOf(repair.partition);
+    repair.correlation = this.#send(
+      link,
+      Opcode.auditList,
+      encodeAuditListRequest(repair.partition, watermark, bucket),
+    );
+  }
+
+  #onList(link: PeerLink, repair: PartitionRepair, view: DataView, body: number, end: number, nowMs: number): void {
+    const { partitionVersions } = this.#options.store;
+    const { versions, bucket, floor } = decodeAuditList(view, body, end);
+    const own = partitionVersions.list(repair.partition, bucket, AUDIT_LIST_MAX, floor);
+    repair.missing = missingVersions(own, versions, partitionVersions.watermarkOf(repair.partition));
+    this.#fetch(link, repair, nowMs);
+  }
+
+  #fetch(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+    const wanted: AuditVersion[] = repair.missing.splice(0, ANTI_ENTROPY_FETCH_MAX);
+    repair.returning = wanted.some(({ node }) => node === this.#options.self);
+    if (wanted.length === 0) {
+      this.#askList(link, repair, nowMs);
+      return;
+    }
+    repair.askedMs = nowMs;
+    repair.correlation = this.#send(link, Opcode.auditFetch, encodeAuditFetch(repair.partition, wanted));
+  }
+
+  #onFetched(link: PeerLink, repair: PartitionRepair, isStored: boolean, records: number, nowMs: number): void {
+    this.#options.counters.repaired.value += records;
+    repair.fetched ||= records !== 0;
+    if (records !== 0) this.#options.onFetched(repair.returning);
+    // Without room the partition stays different, and the next cycle tries again.
+    if (isStored) this.#fetch(link, repair, nowMs);
+    else this.#repairs.delete(repair.partition);
+  }
+
+  #repairOf(correlation: number): PartitionRepair | undefined {
+    for (const repair of this.#repairs.values()) if (repair.correlation === correlation) return repair;
+    return undefined;
+  }
+
+  #send(link: PeerLink, opcode: number, body: Uint8Array): number {
+    const correlation = link.nextCorrelation();
+    link.send(opcode, body, correlation);
+    return correlation;
+  }
+}

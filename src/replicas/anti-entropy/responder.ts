@@ -1,0 +1,95 @@
+import {
+  AUDIT_LIST_MAX,
+  decodeAuditFetch,
+  decodeAuditListRequest,
+  decodeAuditRoots,
+  decodeAuditTableRequest,
+  encodeAuditDiffering,
+  encodeAuditList,
+  encodeAuditTable,
+  Opcode,
+  OutgoingBuffer,
+  ProtocolError,
+} from '@memdb/protocol';
+import { ANTI_ENTROPY_ANSWERS_HELD_MAX, STREAM_RUN_BYTES_MAX } from '../../model/limits.js';
+import type { Replies, ReplyTarget } from '../../replies/replies.js';
+import { ANTI_ENTROPY_BUCKETS } from '../../storage/index/partition-digests.js';
+import { appendMoved } from '../../storage/log/moved-record.js';
+import type { Store } from '../../storage/store.js';
+
+/**
+ * Answers the requests with which peers compare: roots, tables, lists and records (docs/design/replication.md#comparison).
+ *
+ * Invariant: an answer leaves only after the log is synced, whatever `storage.durability` is, because partitions
+ * are handed over on the strength of it.
+ */
+export class AntiEntropyResponder {
+  readonly #store: Store;
+  readonly #replies: Replies;
+  /** Answers that wait for the log. */
+  #held = 0;
+
+  constructor(store: Store, replies: Replies) {
+    this.#store = store;
+    this.#replies = replies;
+  }
+
+  /** A request whose body is `[body, end)`. Throws `ProtocolError` when the request is malformed. */
+  onRequest(target: ReplyTarget, opcode: number, correlation: number, view: DataView, body: number, end: number): void {
+    if (this.#held >= ANTI_ENTROPY_ANSWERS_HELD_MAX) {
+      const message = 'too many answers to comparisons wait for the disk of this node';
+      this.#replies.error(target, opcode, correlation, { code: 'overloaded', outcome: 'not-applied', message });
+      return;
+    }
+    const answer = this.#answerTo(opcode, view, body, end);
+    this.#held++;
+    this.#store.whenSynced(() => {
+      this.#held--;
+      this.#replies.body(target, opcode, 0, correlation, answer);
+    });
+  }
+
+  #answerTo(opcode: number, view: DataView, body: number, end: number): Uint8Array {
+    const { partitionVersions } = this.#store;
+    switch (opcode) {
+      case Opcode.auditRoots: {
+        const roots = decodeAuditRoots(view, body, end);
+        const differing = roots.filter(({ partition, first, second }) => {
+          this.#check(partition, body);
+          const root = partitionVersions.rootOf(partition);
+          return root.first !== first || root.second !== second;
+        });
+        return encodeAuditDiffering(differing.map(({ partition }) => partition));
+      }
+      case Opcode.auditTable: {
+        const { partition, floor } = decodeAuditTableRequest(view, body, end);
+        this.#check(partition, body);
+        const table = partitionVersions.tableOf(partition, floor);
+        return encodeAuditTable({ partition, floor: partitionVersions.watermarkOf(partition), table });
+      }
+      case Opcode.auditList: {
+        const { partition, floor, bucket } = decodeAuditListRequest(view, body, end);
+        this.#check(partition, body);
+        if (bucket >= ANTI_ENTROPY_BUCKETS)
+          throw new ProtocolError('bad-request', body, `auditList of bucket ${bucket}`);
+        const versions = partitionVersions.list(partition, bucket, AUDIT_LIST_MAX, floor);
+        return encodeAuditList({ partition, floor: partitionVersions.watermarkOf(partition), bucket, versions });
+      }
+      default: {
+        const { partition, versions } = decodeAuditFetch(view, body, end);
+        this.#check(partition, body);
+        const run = new OutgoingBuffer();
+        partitionVersions.find(partition, versions, (segment, offset, bytes) => {
+          appendMoved(run, segment, offset, bytes);
+          return run.end < STREAM_RUN_BYTES_MAX;
+        });
+        return run.bytes.subarray(0, run.end);
+      }
+    }
+  }
+
+  #check(partition: number, at: number): void {
+    if (partition < this.#store.placement.partitions) return;
+    throw new ProtocolError('bad-request', at, `there is no partition ${partition}`);
+  }
+}

@@ -1,0 +1,179 @@
+import { Flag, FRAME_HEADER_BYTES, frameCorrelation, frameEpoch, frameFlags } from '@memdb/protocol';
+import { isEnough, type Quorum } from '../cluster/epochs/quorum.js';
+import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { PeerLink } from '../cluster/links/peer-link.js';
+import { REPAIR_SLOT } from '../cluster/rebalance/peer-asks.js';
+
+const NO_REPLICAS: ReplicaSet = {
+  index: 0,
+  members: [],
+  selfIndex: -1,
+  coordinates: false,
+  currentMask: 0,
+  next: 0,
+  majority: 0,
+  nextMajority: 0,
+};
+const NO_QUORUM: Quorum = { replicas: 0, next: 0 };
+
+/**
+ * A question to the replicas of a key or partition, with the replicas that were asked and that have answered. `at` is an
+ * replica's index in the replica set, and a group of replicas is a bit mask of those indexes.
+ */
+export class QuorumRequest {
+  /** Correlation id of the frames that ask it; 0 while nothing is asked. */
+  id = 0;
+  set: ReplicaSet = NO_REPLICAS;
+  /** How many answers it takes. */
+  quorum: Quorum = NO_QUORUM;
+  asked = 0;
+  answered = 0;
+  /** Replicas that refused, or were lost. A late answer from them still counts. */
+  failed = 0;
+
+  /** Resets the question to not asked. */
+  clear(): void {
+    this.asked = 0;
+    this.answered = 0;
+    this.failed = 0;
+  }
+
+  /** Replicas that have done what the question waits for. */
+  get done(): number {
+    return this.answered;
+  }
+
+  /** Marks the replica as not asked, so that it is asked again later. */
+  postpone(at: number): void {
+    this.asked &= ~(1 << at);
+  }
+
+  /** Whether these replicas are a quorum. While replicas change, they must be one of the old and one of the new replicas. */
+  isEnough(replicas: number): boolean {
+    return isEnough(this.set, replicas, this.quorum);
+  }
+}
+
+export interface QuorumRequestsOptions {
+  readonly sets: ReplicaSets;
+  /** By member number. */
+  readonly links: readonly (PeerLink | undefined)[];
+  readonly reachable: (member: number) => boolean;
+}
+
+/** Initial size of the table, a power of two. It grows so that half of the slots stay free. */
+const SLOTS_MIN = 64;
+
+/**
+ * The open questions of this node, found by the correlation id of an answer. Ids count up and skip taken slots, so an
+ * id is not reused until 32 bits wrap around. The table is no `Map`, because a map that resizes keeps its old entries
+ * alive until the next major garbage collection. Hot.
+ *
+ * Invariant: an answer counts only for the question that it was given to, in the epoch in which that was asked. So a
+ * quorum consists of replicas that answered one question in one epoch.
+ */
+export abstract class QuorumRequests<Q extends QuorumRequest> {
+  readonly #options: QuorumRequestsOptions;
+  #slots: (Q | undefined)[] = emptySlots(SLOTS_MIN);
+  #latest = 0;
+  #size = 0;
+
+  constructor(options: QuorumRequestsOptions) {
+    this.#options = options;
+  }
+
+  /** A replica that was asked will not answer, or not soon. */
+  protected abstract lose(request: Q, at: number): void;
+
+  /** A replica answered with an error, whose body begins at `body`. */
+  protected onRefused(request: Q, at: number, _view: DataView, _body: number, _end: number): void {
+    this.lose(request, at);
+  }
+
+  /** Questions that wait for answers. */
+  get asking(): number {
+    return this.#size;
+  }
+
+  /** Begins the question anew under a fresh id, so that earlier and late answers do not count. */
+  begin(request: Q): void {
+    this.forget(request);
+    request.clear();
+    if (this.#size * 2 >= this.#slots.length) this.#grow();
+    const mask = this.#slots.length - 1;
+    let id = this.#latest;
+    do id = (id + 1) >>> 0 || 1;
+    while (this.#slots[id & mask] !== undefined || (id & 0xffff) === REPAIR_SLOT);
+    this.#latest = id;
+    this.#slots[id & mask] = request;
+    this.#size++;
+    request.id = id;
+  }
+
+  /** Ends or suspends the question; further answers are ignored. */
+  forget(request: Q): void {
+    if (request.id === 0) return;
+    this.#slots[request.id & (this.#slots.length - 1)] = undefined;
+    this.#size--;
+    request.id = 0;
+  }
+
+  find(id: number): Q | undefined {
+    const request = this.#slots[id & (this.#slots.length - 1)];
+    return request?.id === id ? request : undefined;
+  }
+
+  /** A copy, so that questions may end or begin anew while the caller iterates. */
+  protected all(): Q[] {
+    return this.#size === 0 ? [] : this.#slots.filter((request) => request !== undefined);
+  }
+
+  /** The replicas that can be reached, this node included, as bits. */
+  reachable({ members, selfIndex }: ReplicaSet): number {
+    let replicas = 0;
+    for (let at = 0; at < members.length; at++) {
+      if (at === selfIndex || this.canReach(members[at])) replicas |= 1 << at;
+    }
+    return replicas;
+  }
+
+  protected canReach(member: number): boolean {
+    return this.#options.reachable(member);
+  }
+
+  /** The question that a reply answers; undefined if the reply is late, from another epoch, or an error. */
+  protected heard(link: PeerLink, view: DataView, start: number, end: number): Q | undefined {
+    const request = this.find(frameCorrelation(view, start));
+    const at = request === undefined ? -1 : request.set.members.indexOf(link.number);
+    if (request === undefined || at === -1) return undefined;
+    if (frameEpoch(view, start) !== this.#options.sets.epoch) {
+      // One of the two nodes is in an older epoch, and about to learn of the newer.
+      request.postpone(at);
+      return undefined;
+    }
+    if ((frameFlags(view, start) & Flag.error) === 0) return request;
+    this.onRefused(request, at, view, start + FRAME_HEADER_BYTES, end);
+    return undefined;
+  }
+
+  /** The link to a member went down, or the member became suspect. */
+  onLost(member: number): void {
+    for (const request of this.all()) {
+      const at = request.set.members.indexOf(member);
+      if (at !== -1 && (request.asked & ~request.done & (1 << at)) !== 0) this.lose(request, at);
+    }
+  }
+
+  /** Ids that do not collide in the old table do not collide in one of twice the size. */
+  #grow(): void {
+    const requests = this.#slots;
+    this.#slots = emptySlots(requests.length * 2);
+    for (const request of requests) {
+      if (request !== undefined) this.#slots[request.id & (this.#slots.length - 1)] = request;
+    }
+  }
+}
+
+function emptySlots<Q>(length: number): (Q | undefined)[] {
+  return Array.from({ length }, () => undefined);
+}

@@ -1,0 +1,87 @@
+import {
+  decodeRequest,
+  FRAME_HEADER_BYTES,
+  frameCorrelation,
+  frameOpcode,
+  Opcode,
+  Role,
+  type ServerHandshakeResult,
+  type WireRequest,
+} from '@memdb/protocol';
+import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
+import { NOT_BOOTSTRAPPED } from './refusals.js';
+import { Session } from './session.js';
+
+export interface ReconfigurationRequestsOptions {
+  readonly replies: Replies;
+  /** Undefined until this node belongs to a cluster. */
+  readonly reconfigurer: () => Reconfigurer | undefined;
+  /** Number of the member with that UUID; 0 if it is no member. */
+  readonly numberOf: (uuid: string) => number;
+  /** Describes what a change would move. Throws `RangeError` with the reason if the change is refused. */
+  readonly preview: (request: WireRequest) => object;
+}
+
+/**
+ * Answers requests to change the cluster. A new node may ask for its own join, and a member may pass on any change that
+ * it was asked for. Everything else needs the key of an administrator.
+ */
+export class ReconfigurationRequests {
+  readonly #options: ReconfigurationRequestsOptions;
+
+  constructor(options: ReconfigurationRequestsOptions) {
+    this.#options = options;
+  }
+
+  /** An epochChange or epochPreview. Throws `ProtocolError` when it is malformed. */
+  onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const opcode = frameOpcode(view, start);
+    const correlation = frameCorrelation(view, start);
+    const { replies } = this.#options;
+    const request = decodeRequest(bytes, view, start + FRAME_HEADER_BYTES, end);
+    const refuse = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
+    const reconfigurer = this.#options.reconfigurer();
+    if (reconfigurer === undefined) {
+      refuse(NOT_BOOTSTRAPPED);
+      return;
+    }
+    const peer = target instanceof Session && target.state.kind === 'open' ? target.state.peer : undefined;
+    const isMember = peer?.role === Role.node && this.#options.numberOf(peer.identity) !== 0;
+    if (peer === undefined || !mayAsk(peer, isMember, opcode, request)) {
+      refuse(NOT_PERMITTED);
+      return;
+    }
+    if (opcode === Opcode.epochChange) {
+      const older = peer.role === Role.node ? reconfigurer.formatRefusal(peer.features) : undefined;
+      const reason = older ?? reconfigurer.ask(request, isMember);
+      // A member knows by itself which nodes are away.
+      const hindrance = isMember ? undefined : reconfigurer.hindrance;
+      if (reason === undefined) replies.body(target, opcode, 0, correlation, Buffer.from(hindrance ?? ''));
+      else refuse(refusal('bad-request', reason));
+      return;
+    }
+    try {
+      replies.report(target, opcode, correlation, Buffer.from(JSON.stringify(this.#options.preview(request))));
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      refuse(refusal('bad-request', error.message));
+    }
+  }
+}
+
+function mayAsk(
+  { role, identity }: ServerHandshakeResult,
+  isMember: boolean,
+  opcode: number,
+  request: WireRequest,
+): boolean {
+  if (role === Role.admin) return opcode === Opcode.epochPreview || request.kind !== 'join';
+  if (role !== Role.node || opcode !== Opcode.epochChange) return false;
+  return isMember || (request.kind === 'join' && request.record.uuid === identity);
+}
+
+const NOT_PERMITTED: ReplyError = refusal(
+  'not-permitted',
+  'changes of the cluster need a key of role "admin"; a node joins by itself',
+);

@@ -1,0 +1,133 @@
+import { BodyReader, BodyWriter, compareStamps, type SerialWatermark, viewOf, type WireFloor } from '@memdb/protocol';
+import { readWireWatermark, writeWireWatermark } from '@memdb/protocol/internal';
+
+/**
+ * The purge watermark of a partition (docs/design/replication.md#purging-deletions). `model/purge-rules.ts` says which
+ * records it erases.
+ */
+export type Watermark = WireFloor;
+
+export const NO_WATERMARK: Watermark = { counter: 0, node: 0, cutoffMs: 0 };
+
+const PREFIX = 'floor/';
+
+/**
+ * The meta record that precedes the first purge of serial keys. Behind it, a plain version replaces an earlier serial
+ * state of its key, since that one was purged. Before it, version 0.1.0 may have logged such a version and refused it.
+ */
+export const SERIAL_PURGES_META = 'serial-purges';
+
+/** A floor as the log keeps it. */
+export interface KeptWatermark extends Watermark {
+  /**
+   * Only records up to this LSN were purged. A tombstone with an older stamp may arrive later, as evictions do, and
+   * some replica may not have it yet.
+   */
+  readonly lsn: number;
+}
+
+const NEVER_PURGED: KeptWatermark = { ...NO_WATERMARK, lsn: 0 };
+
+/** The floors of all partitions. They only rise. */
+export class Watermarks {
+  /** By partition. Read on every miss and insertion: hot. */
+  counters: Float64Array = new Float64Array(0);
+  nodes: Uint16Array = new Uint16Array(0);
+  /** `Watermark.serial`, or 0. */
+  serialCounters: Float64Array = new Float64Array(0);
+  forgotten: Float64Array = new Float64Array(0);
+  #watermarks: KeptWatermark[] = [];
+  /** The highest counter of any floor. A stamp above it needs no check against its partition. */
+  highestLamportCounter = 0;
+  /** No purge has erased a record above this LSN. */
+  highestLsn = 0;
+
+  reset(partitions: number): void {
+    this.counters = new Float64Array(partitions);
+    this.nodes = new Uint16Array(partitions);
+    this.serialCounters = new Float64Array(partitions);
+    this.forgotten = new Float64Array(partitions);
+    this.#watermarks = new Array(partitions).fill(NEVER_PURGED);
+    this.highestLamportCounter = 0;
+  }
+
+  of(partition: number): KeptWatermark {
+    return this.#watermarks[partition];
+  }
+
+  /** The caller writes the meta record. Throws if the floor would fall. */
+  raise(partition: number, watermark: KeptWatermark): void {
+    if (risesAbove(this.of(partition), watermark)) throw new Error(`floor of partition ${partition} falls`);
+    this.#set(partition, watermark);
+    this.highestLamportCounter = Math.max(this.highestLamportCounter, watermark.counter);
+    this.highestLsn = Math.max(this.highestLsn, watermark.lsn);
+  }
+
+  /** The partition was dropped, and its floor with it. */
+  forget(partition: number): void {
+    this.#set(partition, NEVER_PURGED);
+  }
+
+  #set(partition: number, watermark: KeptWatermark): void {
+    this.#watermarks[partition] = watermark;
+    this.counters[partition] = watermark.counter;
+    this.nodes[partition] = watermark.node;
+    this.serialCounters[partition] = watermark.serial?.counter ?? 0;
+    this.forgotten[partition] = watermark.serial?.forgotten ?? 0;
+  }
+
+  /** Whether the stamp is at or below the partition's floor. Hot. */
+  covers(partition: number, counter: number, node: number): boolean {
+    const watermark = this.counters[partition];
+    return counter < watermark || (counter === watermark && node <= this.nodes[partition]);
+  }
+}
+
+/** The lowest floor that is at or above both. */
+export function higherWatermark(one: Watermark, other: Watermark): Watermark {
+  const { counter, node } = compareStamps(one.counter, one.node, other.counter, other.node) >= 0 ? one : other;
+  const watermark = { counter, node, cutoffMs: Math.max(one.cutoffMs, other.cutoffMs) };
+  const serial = higherSerial(one.serial, other.serial);
+  return serial === undefined ? watermark : { ...watermark, serial };
+}
+
+function higherSerial(
+  one: SerialWatermark | undefined,
+  other: SerialWatermark | undefined,
+): SerialWatermark | undefined {
+  if (one === undefined || other === undefined) return one ?? other;
+  return { counter: Math.max(one.counter, other.counter), forgotten: Math.max(one.forgotten, other.forgotten) };
+}
+
+/** Whether `one` is above `other` in any respect. */
+export function risesAbove(one: Watermark, other: Watermark): boolean {
+  return (
+    compareStamps(one.counter, one.node, other.counter, other.node) > 0 ||
+    one.cutoffMs > other.cutoffMs ||
+    (one.serial?.counter ?? 0) > (other.serial?.counter ?? 0) ||
+    (one.serial?.forgotten ?? 0) > (other.serial?.forgotten ?? 0)
+  );
+}
+
+/** Name of the meta record that holds a partition's floor. */
+export function watermarkMetaName(partition: number): string {
+  return `${PREFIX}${partition}`;
+}
+
+/** The partition in the name of a floor's meta record; undefined for any other name. */
+export function partitionOfWatermarkMeta(name: string): number | undefined {
+  return name.startsWith(PREFIX) ? Number(name.slice(PREFIX.length)) : undefined;
+}
+
+/** The floor as nodes send it, then its LSN. */
+export function encodeWatermark(watermark: KeptWatermark): Uint8Array {
+  return writeWireWatermark(new BodyWriter(), watermark).u64(watermark.lsn).finish();
+}
+
+export function decodeWatermark(bytes: Uint8Array): KeptWatermark {
+  const view = viewOf(bytes);
+  const body = new BodyReader('purge watermark', bytes, view, 0, bytes.length);
+  const watermark = { ...readWireWatermark(body, view), lsn: body.u64('LSN') };
+  body.finish();
+  return watermark;
+}

@@ -1,0 +1,362 @@
+import { keyHash, Namespace, SerialContent } from '@memdb/protocol';
+import { NO_BASE } from '@memdb/protocol/internal';
+import { kindOfContent } from '../model/acceptor-rules.js';
+import { isRecordPurgedBy } from '../model/purge-rules.js';
+import {
+  isConsensus,
+  kindOf,
+  RECORD_HEADER_BYTES,
+  RecordKind,
+  recordCounter,
+  recordKeyLength,
+  recordKindLength,
+  recordNode,
+} from '../model/record.js';
+import { headAt } from '../model/serial-record.js';
+import type { KeyDirectory } from './index/key-directory.js';
+import { ANTI_ENTROPY_TABLE_WORDS, bucketOfHash, toggle } from './index/partition-digests.js';
+import {
+  PartitionSurvey,
+  type Survey,
+  type SurveyBounds,
+  type SurveyRequest,
+  WATERMARK_RECORD_BYTES,
+} from './index/purge.js';
+import {
+  encodeWatermark,
+  higherWatermark,
+  type KeptWatermark,
+  NO_WATERMARK,
+  risesAbove,
+  SERIAL_PURGES_META,
+  type Watermark,
+  watermarkMetaName,
+} from './index/watermarks.js';
+import type { Admission } from './log/options.js';
+import type { Segment } from './log/segment.js';
+import { damagedMemory, verifyRecord } from './log/verify-record.js';
+
+/** How replicas name a newest version to each other. For a counter entry, `hash` covers its whole key. */
+export interface ListedVersion {
+  readonly hash: number;
+  readonly counter: number;
+  readonly node: number;
+  readonly kind: number;
+}
+
+/** Receives a requested record, `segment.bytes[offset, offset + bytes)`. Returns false to stop. */
+export type OnRecord = (segment: Segment, offset: number, bytes: number) => boolean;
+
+type OnKey = (hash: number, segment: Segment, offset: number) => void;
+
+/** The part of the store that floors are written through. */
+export interface MetaKeeper {
+  admission(bytes: number, kind: number): Admission;
+  putMeta(name: string, value: Uint8Array): number;
+}
+
+/**
+ * What replicas use to find their differences: digest tables, the versions of a bucket, records. Answers reflect the
+ * current index, durable or not, so the caller must wait for the log before it sends them.
+ *
+ * `list` walks one partition at 2 ns a slot: 10 µs with a million keys, 200 µs with 20 million. `tableOf` walks it, at
+ * 30 ns a key, only while two floors differ and the partition has tombstones.
+ */
+export class PartitionVersions {
+  readonly #directory: KeyDirectory;
+  readonly #metas: MetaKeeper;
+  readonly #onBare: OnKey;
+  /** Nothing above this LSN may be purged yet, because watchers may not have seen it. */
+  purgeableLsn: number = Number.POSITIVE_INFINITY;
+  /** For the same reason an expired value stays this long. */
+  expiredKeptMs = 0;
+
+  /** `onBare` is called for each bare promise in a bucket that is listed. */
+  constructor(directory: KeyDirectory, metas: MetaKeeper, onBare: OnKey) {
+    this.#onBare = onBare;
+    this.#directory = directory;
+    this.#metas = metas;
+  }
+
+  /** No purge has erased a record above this LSN. */
+  get purgedLsn(): number {
+    return this.#directory.watermarks.highestLsn;
+  }
+
+  watermarkOf(partition: number): Watermark {
+    const { lsn: _, ...floor } = this.#directory.watermarks.of(partition);
+    return floor;
+  }
+
+  /** Removes a key's tombstone from the index; in the log it still hides older versions. False if there is none. */
+  erase(hash: number, view: DataView, keyStart: number, keyLength: number): boolean {
+    const { index, segments } = this.#directory;
+    const location = index.find(hash, view, keyStart, keyLength, Namespace.key);
+    if (location === 0) return false;
+    if (segments.segmentAt(location).kindAt(segments.offsetAt(location)) !== RecordKind.tombstone) return false;
+    this.#directory.erase(hash, location);
+    return true;
+  }
+
+  /** Whether the partition may have keys that are deleted, or expired at `wallMs`. */
+  hasGone(partition: number, wallMs: number): boolean {
+    const { mortal, firstGoneMs } = this.#directory.versions;
+    return mortal[partition] !== 0 && firstGoneMs[partition] <= wallMs;
+  }
+
+  /** See `VersionTable.mortalsAdded`. */
+  get mortalsAdded(): number {
+    return this.#directory.versions.mortalsAdded;
+  }
+
+  /** Number of deleted and expiring keys in the partition: those that may be purged one day. */
+  mortalOf(partition: number): number {
+    return this.#directory.versions.mortal[partition];
+  }
+
+  /** Whether the partition has a serial key or a register. */
+  hasSerial(partition: number): boolean {
+    const { serial, registers } = this.#directory.versions;
+    return serial[partition] + registers[partition] !== 0;
+  }
+
+  /** Number of keys in the partition, deleted ones included. */
+  keysOf(partition: number): number {
+    return this.#directory.index.countOf(partition);
+  }
+
+  /** Whether this node holds nothing of any partition, not even a deletion. */
+  get isEmpty(): boolean {
+    return this.#directory.index.isEmpty;
+  }
+
+  /** The XOR of all buckets of the partition. Equal tables have equal roots. */
+  rootOf(partition: number): { readonly first: number; readonly second: number } {
+    const { words } = this.#directory.versions;
+    const base = partition * ANTI_ENTROPY_TABLE_WORDS;
+    let first = 0;
+    let second = 0;
+    for (let at = base; at < base + ANTI_ENTROPY_TABLE_WORDS; at += 2) {
+      first ^= words[at];
+      second ^= words[at + 1];
+    }
+    return { first, second };
+  }
+
+  /** A copy of the partition's table, without the versions that this replica's floor or the peer's (`other`) purges. */
+  tableOf(partition: number, other: Watermark): Int32Array {
+    const { versions, index, segments, watermarks } = this.#directory;
+    const base = partition * ANTI_ENTROPY_TABLE_WORDS;
+    const table = versions.words.slice(base, base + ANTI_ENTROPY_TABLE_WORDS);
+    const own = watermarks.of(partition);
+    if (versions.mortal[partition] === 0 || !(risesAbove(other, own) || versions.late[partition] === 1)) return table;
+    index.each(partition, (hash, location) => {
+      const segment = segments.segmentAt(location);
+      const { view } = segment;
+      const offset = segments.offsetAt(location);
+      if (isRecordPurgedBy(other, view, offset) || isRecordPurgedBy(own, view, offset)) {
+        toggle(table, 0, hash, segment.kindAt(offset), view, offset);
+      }
+    });
+    return table;
+  }
+
+  /**
+   * Every newest version of a bucket; at most `limit`. Tombstones at or below a floor are included, but no serial state
+   * that this replica's floor or the peer's (`other`) purges.
+   */
+  list(partition: number, bucket: number, limit: number, other: Watermark = NO_WATERMARK): ListedVersion[] {
+    const { index, segments, versions, watermarks } = this.#directory;
+    const watermark = higherWatermark(watermarks.of(partition), other);
+    const listed: ListedVersion[] = [];
+    const table = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
+    let last: { readonly segment: Segment; readonly offset: number } | undefined;
+    index.each(partition, (hash, location) => {
+      if (bucketOfHash(hash) !== bucket) return;
+      const segment = segments.segmentAt(location);
+      const offset = segments.offsetAt(location);
+      const kind = segment.kindAt(offset);
+      toggle(table, 0, hash, kind, segment.view, offset);
+      // The digest covers neither the plain version under a bare promise nor the id of a counter entry.
+      const isBare = isConsensus(kind) && recordCounter(segment.view, offset) === 0;
+      if (isBare || kind === RecordKind.counterEntry) verifyRecord(segment, offset);
+      if (isBare) this.#onBare(hash, segment, offset);
+      const isListed = listed.length < limit && !isPurgedState(watermark, segment, offset);
+      if (isListed) listed.push(this.#listed(hash, segment, offset));
+      last = { segment, offset };
+    });
+    const at = bucket * 2;
+    const base = partition * ANTI_ENTROPY_TABLE_WORDS + at;
+    const isAsCounted = table[at] === versions.words[base] && table[at + 1] === versions.words[base + 1];
+    // A bit flipped in a stamp, current or since replaced. The table would differ from all others for good.
+    if (!isAsCounted) throw damagedMemory(last?.segment ?? segments.ordered[0], last?.offset ?? 0);
+    return listed;
+  }
+
+  /** This replica's versions of the same keys and counter entries, as a transfer lists them. */
+  likeThose(partition: number, versions: readonly ListedVersion[]): ListedVersion[] {
+    const { index, segments, watermarks } = this.#directory;
+    const listed: ListedVersion[] = [];
+    for (const hash of new Set(versions.map((version) => version.hash))) {
+      index.eachOfHash(hash, (location) => {
+        const [segment, offset] = [segments.segmentAt(location), segments.offsetAt(location)];
+        if (segment.kindAt(offset) === RecordKind.counterEntry) return;
+        if (!isPurgedState(watermarks.of(partition), segment, offset))
+          listed.push(this.#listed(hash, segment, offset, true));
+      });
+    }
+    const entries = new Set(versions.filter(isEntry).map(({ hash }) => hash));
+    if (entries.size === 0) return listed;
+    this.#eachEntry(partition, (version) => {
+      if (entries.has(version.hash)) listed.push(version);
+    });
+    return listed;
+  }
+
+  /** Every entry of a counter in the partition: a walk over its index, 5 ns a slot. */
+  #eachEntry(partition: number, visit: (version: ListedVersion, segment: Segment, offset: number) => void): void {
+    const { index, segments, versions } = this.#directory;
+    if (versions.entries[partition] === 0) return;
+    index.each(partition, (hash, location) => {
+      const segment = segments.segmentAt(location);
+      const offset = segments.offsetAt(location);
+      if (segment.kindAt(offset) !== RecordKind.counterEntry) return;
+      visit(this.#listed(hash, segment, offset), segment, offset);
+    });
+  }
+
+  #listed(hash: number, segment: Segment, offset: number, isTransfer = false): ListedVersion {
+    return listedVersion(segment, offset, hash, this.#directory.hashSeed, isTransfer);
+  }
+
+  /** The first step of a purge. */
+  survey(request: SurveyRequest, bounds: SurveyBounds): Survey {
+    return new PartitionSurvey(this.#directory, request, bounds);
+  }
+
+  /**
+   * Raises a partition's floor to one on which all replicas have agreed, and erases what it covers among the records up
+   * to `lsn`. Returns their number; undefined if there is no room for the floor's record. That record also logs the
+   * erasure: recovery erases the same versions again.
+   */
+  purge(partition: number, agreed: Watermark, lsn: number): number | undefined {
+    const own = this.#directory.watermarks.of(partition);
+    const watermark = { ...higherWatermark(own, agreed), lsn: Math.max(own.lsn, Math.min(lsn, this.purgeableLsn)) };
+    return this.#log(partition, watermark) ? this.#directory.purge(partition, watermark) : undefined;
+  }
+
+  /**
+   * Adopts what another replica's floor says about serial keys, which is true wherever it is known. Erases nothing. False
+   * when there is no room for its record.
+   */
+  adoptSerialWatermark(partition: number, { serial, cutoffMs }: Watermark): boolean {
+    return serial === undefined || this.#adopt(partition, { ...NO_WATERMARK, serial, cutoffMs });
+  }
+
+  /**
+   * As `adoptSerialWatermark`, for a whole floor, unless this replica has one already.
+   *
+   * Call it only after taking everything that the replica held when it already had that floor. Only then does this node
+   * know the outcome of every write at or below it (docs/design/membership.md#moving-partitions). Adopting the floor with
+   * less loses acknowledged writes.
+   */
+  adoptWatermark(partition: number, watermark: Watermark): boolean {
+    return this.watermarkOf(partition).counter !== 0 || this.#adopt(partition, watermark);
+  }
+
+  #adopt(partition: number, other: Watermark): boolean {
+    const { watermarks, versions } = this.#directory;
+    const own = watermarks.of(partition);
+    if (!risesAbove(other, own)) return true;
+    const watermark = { ...higherWatermark(own, other), lsn: own.lsn };
+    if (!this.#log(partition, watermark)) return false;
+    watermarks.raise(partition, watermark);
+    versions.late[partition] = 1;
+    return true;
+  }
+
+  #log(partition: number, watermark: KeptWatermark): boolean {
+    const metas = this.#metas;
+    if (metas.admission(WATERMARK_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return false;
+    const isFirst = watermark.serial !== undefined && this.#directory.metas.lsnOf(SERIAL_PURGES_META) === 0;
+    if (isFirst) metas.putMeta(SERIAL_PURGES_META, Uint8Array.of(1));
+    metas.putMeta(watermarkMetaName(partition), encodeWatermark(watermark));
+    return true;
+  }
+
+  /** Passes the records of these versions to `onRecord`, as far as the index still holds them. */
+  find(partition: number, wanted: readonly ListedVersion[], onRecord: OnRecord): void {
+    const { index, segments } = this.#directory;
+    const found: { readonly segment: Segment; readonly offset: number }[] = [];
+    for (const version of wanted) {
+      if (isEntry(version)) continue;
+      index.eachOfHash(version.hash, (location) => {
+        const segment = segments.segmentAt(location);
+        const offset = segments.offsetAt(location);
+        const isWanted = (isTransfer: boolean): boolean => {
+          const held = this.#listed(version.hash, segment, offset, isTransfer);
+          return held.counter === version.counter && held.node === version.node && !isEntry(held);
+        };
+        if (isWanted(false) || isWanted(true)) found.push({ segment, offset });
+      });
+    }
+    const entries = new Set(wanted.filter(isEntry).map(nameOf));
+    if (entries.size > 0) {
+      this.#eachEntry(partition, (version, segment, offset) => {
+        if (entries.has(nameOf(version))) found.push({ segment, offset });
+      });
+    }
+    for (const { segment, offset } of found) {
+      verifyRecord(segment, offset);
+      if (!onRecord(segment, offset, segment.sizeAt(offset))) return;
+    }
+  }
+}
+
+function isEntry({ kind }: ListedVersion): boolean {
+  return kind === RecordKind.counterEntry;
+}
+
+function nameOf({ hash, counter, node }: ListedVersion): string {
+  return `${hash} ${counter} ${node}`;
+}
+
+/** Whether the record is an accepted state that the floor covers. Lists leave it out, since it counts as absent. */
+export function isPurgedState(watermark: Watermark, segment: Segment, offset: number): boolean {
+  const { view } = segment;
+  const isAccepted = segment.kindAt(offset) === RecordKind.serial && recordCounter(view, offset) !== 0;
+  return isAccepted && isRecordPurgedBy(watermark, view, offset);
+}
+
+/**
+ * Describes the record at `offset`, whose key has `hash`, for a list. A transfer lists an opening as its base, which is
+ * how it ranks, and sends the opening itself along with the promises.
+ */
+export function listedVersion(
+  { bytes, view }: Segment,
+  offset: number,
+  hash: number,
+  hashSeed: number,
+  isTransfer: boolean,
+): ListedVersion {
+  const kind = kindOf(recordKindLength(view, offset));
+  const head = isConsensus(kind) ? headAt(view, offset) : undefined;
+  // A bare promise is local to this acceptor. Other replicas may lack only the plain version under it.
+  if (head?.acceptedCounter === 0) {
+    return { hash, counter: head.stampCounter, node: head.stampNode, kind: kindOfContent(head.content) };
+  }
+  if (isTransfer && head !== undefined && head.baseContent !== NO_BASE) {
+    const isVersion = head.baseContent !== SerialContent.never;
+    const [counter, node] = isVersion ? [head.baseCounter, head.baseNode] : [0, 0];
+    return { hash, counter, node, kind: kindOfContent(head.baseContent) };
+  }
+  const isOfCounter = kind === RecordKind.counterEntry;
+  const keyStart = offset + RECORD_HEADER_BYTES;
+  return {
+    // All entries of a counter share one hash, so the hash of the whole key, with the id, tells them apart.
+    hash: isOfCounter ? keyHash(bytes, view, keyStart, recordKeyLength(view, offset), hashSeed) : hash,
+    counter: recordCounter(view, offset),
+    node: recordNode(view, offset),
+    kind,
+  };
+}

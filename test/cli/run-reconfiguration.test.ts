@@ -1,0 +1,28 @@
+import type { ClusterTopology } from '@memdb/client';
+import test from 'ava';
+import { newUrlText } from '../../src/cli/reconfiguration/run-reconfiguration.js';
+import { testUuid } from '../harness/support/test-keys.js';
+
+function of(...addresses: readonly string[]): ClusterTopology {
+  const nodes = addresses.map((address, index) => ({
+    number: index + 1,
+    uuid: testUuid(index),
+    address,
+    standing: 'member',
+  }));
+  return { nodes } as unknown as ClusterTopology;
+}
+
+const secret = 'A'.repeat(43);
+
+test('once a node has gone the URL is printed that names those that there are, without its secret', (t) => {
+  const text = newUrlText(`memdb://app:${secret}@h1:1,h2:1/?tls=true`, of('h1:1', 'h3:1', '[::1]:4'), 'h2:1') ?? '';
+  t.regex(text, /^No node is at h2:1 any more\. .* cluster\.seeds/);
+  t.regex(text, /\n {2}memdb:\/\/app:SECRET@h1:1,h3:1,\[::1\]:4\/\?tls=true$/);
+  t.false(text.includes(secret));
+  t.regex(newUrlText(`'memdb://app:${secret}@h1:1'`, of('h3:1'), 'h1:1') ?? '', /SECRET@h3:1$/);
+});
+
+test('nothing has to be written anew where the next node took over the address', (t) => {
+  t.is(newUrlText(`memdb://app:${secret}@h1:1,h2:1`, of('h1:1', 'h2:1'), 'h2:1'), undefined);
+});

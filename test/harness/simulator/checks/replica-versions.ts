@@ -1,0 +1,109 @@
+import type { WireTopology } from '@memdb/protocol';
+import { rowOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { lengthOf, RecordKind, recordKindLength } from '../../../../src/model/record.js';
+import type { FoundRecord } from '../../../../src/storage/index/found-record.js';
+import { COPY_ID_FIRST, compressedPath, segmentPath } from '../../../../src/storage/log/segment-header.js';
+import { unlessEnded } from '../faults/flip-bits.js';
+import type { SimCluster } from '../world/sim-cluster.js';
+import type { SimWorld } from '../world/sim-world.js';
+import { type HashedKey, hashedKey } from './hashed-key.js';
+import type { SeenStamp } from './history.js';
+
+/** The version of a key at one replica. `text` reads the log lazily, so call it before anything else runs. */
+export interface HeldVersion {
+  readonly node: string;
+  readonly stamp: SeenStamp;
+  /** The replica has no record of the key, and `stamp` is its purge watermark. */
+  readonly absent: boolean;
+  /** The value has a deadline, so one replica may have purged it while another still has it. */
+  readonly expires: boolean;
+  /** Unix milliseconds; 0 without a deadline. */
+  readonly expiresAtMs: number;
+  /** The node calls the record durable, and its simulated disk confirms that. */
+  readonly durable: boolean;
+  /** The value as text; undefined for a tombstone or an absent key. */
+  text(): string | undefined;
+}
+
+export type ReplicaVersion = 'down' | HeldVersion;
+
+/** The current version of a key at each replica in `topology`. The next replicas of a pending change are left out. */
+export function replicasOf(
+  world: SimWorld,
+  cluster: SimCluster,
+  key: string,
+  topology: WireTopology | undefined = cluster.topology,
+): ReplicaVersion[] {
+  if (topology === undefined) return [];
+  // A write that was acknowledged in an earlier epoch is also on a majority of the replicas of each later one.
+  return versionsOf(world, cluster, hashedKey(key, topology), topology);
+}
+
+/** Like `ownersOf`, for the replicas after the pending change. Empty if no change is pending. */
+export function nextReplicasOf(
+  world: SimWorld,
+  cluster: SimCluster,
+  key: string,
+  topology: WireTopology,
+): ReplicaVersion[] {
+  const { pending } = topology;
+  return pending === undefined ? [] : versionsOf(world, cluster, hashedKey(key, topology), pending);
+}
+
+/** The current version of a key at one node. */
+export function versionAt(
+  world: SimWorld,
+  cluster: SimCluster,
+  name: string,
+  { hash, bytes, view }: HashedKey,
+): ReplicaVersion {
+  const store = world.isRunning(name) ? cluster.node(name).store : undefined;
+  if (store === undefined) return 'down';
+  const isThere = unlessEnded(() => store.lookup(hash, view, 0, bytes.length));
+  // A node with damaged memory would end at this lookup.
+  if (isThere === 'ended') return 'down';
+  const { found } = store;
+  // For an absent key this is the purge watermark of its partition.
+  const stamp = { counter: found.counter, node: found.node };
+  const expiresAtMs = isThere ? found.expiresAtMs : 0;
+  const durable = !isThere || (found.durable && isOnDisk(world, cluster, name, found));
+  const text = isThere ? textOf(found) : () => undefined;
+  return { node: name, stamp, absent: !isThere, expires: expiresAtMs !== 0, expiresAtMs, durable, text };
+}
+
+function versionsOf(
+  world: SimWorld,
+  cluster: SimCluster,
+  hashed: HashedKey,
+  { owners, replicas }: Pick<WireTopology, 'owners' | 'replicas'>,
+): ReplicaVersion[] {
+  return [...rowOf(owners, replicas, hashed.partition)].map((member): ReplicaVersion => {
+    const name = cluster.nameOf(member);
+    return name === undefined ? 'down' : versionAt(world, cluster, name, hashed);
+  });
+}
+
+/** Returns a reader for the found value, valid in the same turn. It gives undefined if a flipped length is invalid. */
+export function textOf({ kind, bytes, valueStart, valueLength }: FoundRecord): () => string | undefined {
+  return () => {
+    const start = bytes.byteOffset + valueStart;
+    if (kind !== RecordKind.value || valueLength < 0 || start + valueLength > bytes.buffer.byteLength) return undefined;
+    return Buffer.from(bytes.buffer, start, valueLength).toString();
+  };
+}
+
+/**
+ * Whether the simulated disk has the record, regardless of what the node believes; with durability `sync`, whether it
+ * would survive any power cut. A segment that compaction has copied gets its file later, and the old file counts until
+ * then. Nodes with flipped bits or without a disk are trusted.
+ */
+function isOnDisk(world: SimWorld, cluster: SimCluster, name: string, { segment, offset }: FoundRecord): boolean {
+  const image = world.disk(name);
+  if (segment === undefined || image.isDamaged || cluster.durability === 'none') return true;
+  // A compressed file was synced as a whole before it took the place of the other one.
+  if (segment.compressed) return image.has(compressedPath(segment.id));
+  const path = segmentPath(segment.id);
+  if (segment.id >= COPY_ID_FIRST && !image.hasDurably(path)) return true;
+  const end = offset + lengthOf(recordKindLength(segment.view, offset));
+  return image.holds(path, segment.bytes, offset, end, offset, cluster.durability === 'sync');
+}

@@ -1,0 +1,58 @@
+import { HttpCommands } from '../../../src/daemon/http-commands.js';
+import type { ScriptLibrary } from '../../../src/redis/lua/script-library.js';
+import type { RealNode } from '../../harness/support/real-node.js';
+import type { Teardown } from '../../system/e2e/teardown.js';
+import { clientAt, nativeClientAt } from './node-client.js';
+import { partsOf, type Words } from './raw-redis.js';
+import { scriptLibrary } from './script-library.js';
+
+/** Runs a command. In the reply, bytes are text with a character for each, a status is `+text` and an error `-text`. */
+export type Door = (command: Words) => Promise<unknown>;
+
+const UNBOUNDED = { admitRead: () => {}, admitWrite: () => {} };
+
+/** The Redis port of a node. */
+export async function portDoor(t: Teardown, node: RealNode): Promise<Door> {
+  const client = await clientAt(t, node.redisPort);
+  return async (command) => fromResp((await client.send([command]))[0]);
+}
+
+/** Runs scripts in a thread that ends with the test. */
+export function realScripts(t: Teardown): ScriptLibrary {
+  const scripts = scriptLibrary();
+  t.teardown(() => scripts.stop());
+  return scripts;
+}
+
+/** What runs the commands that a manager gets over HTTP. */
+export async function httpDoor(t: Teardown, node: RealNode, nowMs: () => number = Date.now): Promise<Door> {
+  const commands = new HttpCommands(await nativeClientAt(t, node), {
+    nowMs,
+    scripts: realScripts(t),
+    keyCount: () => 0,
+  });
+  return async (command) => {
+    const words = command.map((word) => new Uint8Array(Buffer.from(word, 'latin1')));
+    return fromHttp((await commands.run([words], UNBOUNDED, () => {}))[0]);
+  };
+}
+
+export const DOORS: Readonly<Record<string, typeof portDoor>> = {
+  'at the Redis port': portDoor,
+  'over HTTP': httpDoor,
+};
+
+function fromResp(reply: string): unknown {
+  if (reply[0] === '*') return partsOf(reply).map(fromResp);
+  if (reply[0] === ':') return Number(reply.slice(1));
+  if (reply[0] !== '$') return reply.trimEnd();
+  return reply === '$-1\r\n' ? null : reply.slice(reply.indexOf('\n') + 1, -2);
+}
+
+function fromHttp(reply: unknown): unknown {
+  if (Array.isArray(reply)) return reply.map(fromHttp);
+  if (reply instanceof Error) return `-${reply.message}`;
+  if (reply instanceof Uint8Array) return Buffer.from(reply).toString('latin1');
+  if (typeof reply === 'bigint') return Number(reply);
+  return typeof reply === 'object' && reply !== null && 'status' in reply ? `+${reply.status}` : reply;
+}
