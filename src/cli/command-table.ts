@@ -44,7 +44,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['log', async () => (await import('./commands/log.js')).registerLog],
 ]);
 
-/** Loads the node late. It is half of the program, and `--help` and `--check-config` start faster without it. */
+/** Loads the node lazily. It is half of the program, and `--help` and `--check-config` start faster without it. */
 async function runServer(options: RunServerOptions): Promise<ExitCode> {
   return await (await import('../daemon/run-server.js')).runServer(options);
 }

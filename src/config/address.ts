@@ -4,7 +4,7 @@ export { formatAddress } from '../ports/address.js';
 export type { Address };
 
 /**
- * Reads `host:port`; an IPv6 host stands in brackets (`[::1]:10000`), and `*` is every interface. Returns undefined
+ * Reads `host:port`; an IPv6 host is in brackets (`[::1]:10000`), and `*` is every interface. Returns undefined
  * when `text` is not an address with a port from 1 to 65535.
  */
 export function parseAddress(text: string): Address | undefined {

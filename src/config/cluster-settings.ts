@@ -16,7 +16,7 @@ export interface ClusterSettings {
   readonly followedEvery: number | undefined;
   /** Traced operations that take longer than this are logged. */
   readonly slowOperationMs: number | undefined;
-  /** Bytes per second that each node fetches of partitions that move to it; 0: no limit. */
+  /** Rate limit for the partition transfers into each node, in bytes per second; 0: no limit. */
   readonly transferBytesPerSecond: number | undefined;
 }
 

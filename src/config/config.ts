@@ -26,11 +26,11 @@ export interface MemDbConfig {
   readonly cluster: {
     readonly name: string;
     readonly seeds: readonly Address[];
-    /** This many entries at the start of `seeds` form epoch 1 together. */
+    /** This many entries at the start of `seeds` are the initial members, which bootstrap the cluster. */
     readonly founders: number;
     readonly replicationFactor: number;
     readonly partitions: number;
-    /** The highest format that this node lets its cluster have. */
+    /** The highest format version that this node allows its cluster to switch to. */
     readonly format: number | 'auto';
   };
   readonly auth: { readonly keysFile: string };
@@ -57,17 +57,17 @@ export interface MemDbConfig {
   readonly tls: {
     readonly certFile: string | undefined;
     readonly keyFile: string | undefined;
-    /** Undefined: the authorities that Node.js knows. */
+    /** Undefined: the certificate authorities that Node.js trusts. */
     readonly caFile: string | undefined;
     /** Whether a node with a certificate also accepts connections without TLS. */
     readonly plain: PlainConnections;
   };
-  /** For clients of Redis; undefined: there is no endpoint for them. */
+  /** The Redis endpoint; undefined if it is off. */
   readonly redis: { readonly listen: Address | undefined };
-  /** For `memdb manager` alone. */
+  /** Only for `memdb manager`. */
   readonly manager: {
     readonly listen: Address;
-    /** For clients of gRPC; undefined: there is no endpoint for them. */
+    /** The gRPC endpoint; undefined if it is off. */
     readonly grpcListen: Address | undefined;
     /** A file that holds a bearer token that is always accepted; undefined: none. */
     readonly tokenFile: string | undefined;

@@ -18,7 +18,7 @@ const MiB = 2 ** 20;
 const MEMORY_FACTOR = 1.5;
 const RUNTIME_BYTES = 128 * MiB;
 
-/** A rule that involves more than one setting and is broken. */
+/** A violated constraint between several settings. */
 export interface BrokenRule {
   readonly key: string;
   readonly message: string;
@@ -44,7 +44,7 @@ export function warningsAbout(config: MemDbConfig, { memoryLimitBytes }: Machine
   return warnings;
 }
 
-/** Warns if the data may grow until the kernel ends the server. */
+/** Warns if the data may grow until the kernel's OOM killer ends the server. */
 function memoryWarnings({ node, storage }: MemDbConfig, limitBytes: number): string[] {
   const needs = (bytes: number): number => bytes * MEMORY_FACTOR + node.processes * RUNTIME_BYTES;
   if (needs(storage.memoryBytesMax || node.processes * MEMORY_BYTES_MAX) <= limitBytes) return [];

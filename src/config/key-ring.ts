@@ -46,7 +46,7 @@ export class KeyRing {
     return this.#keys.filter((key) => key.role === role);
   }
 
-  /** Takes over the keys of `other`; all that use this ring see them from now on. */
+  /** Replaces the keys in place, so that all users of this ring see the new ones. */
   replaceWith(other: KeyRing): void {
     this.#keys = other.#keys;
   }
@@ -90,7 +90,7 @@ function readEntries(text: string, report: (message: string) => void): readonly 
     document = parseToml(text);
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
-    // The parser's message quotes the file, which holds secrets: only the place is passed on.
+    // The parser's message quotes the file, which holds secrets: only the position is reported.
     report(`line ${error.line}, column ${error.column}: not valid TOML`);
     return [];
   }

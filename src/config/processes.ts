@@ -5,12 +5,12 @@ import type { MemDbConfig } from './config.js';
 export const PROCESSES_MAX = 128;
 /** The default ports of `node.listen` and `node.http` are 100 apart, and each process connects to every other. */
 const AUTO_MAX = 64;
-/** Least partitions per process. With fewer, a single partition is a large part of a process's load. */
+/** Minimum number of partitions per process. With fewer, a single partition is a large part of a process's load. */
 export const PARTITIONS_OF_A_PROCESS = 4;
 export const MEMORY_BYTES_MIN: number = 64 * 2 ** 20;
 /** The log of a node has 2^32 words of 4 bytes. */
 export const MEMORY_BYTES_MAX: number = 16 * 2 ** 30;
-/** One segment is written, one is copied into, one waits to be used again, and one holds data at the least. */
+/** Eviction needs four segments: the active one, compaction's output, one awaiting reuse, and one with data. */
 export const SEGMENTS_TO_EVICT_IN = 4;
 
 /** The smallest share of `storage.max_memory` that a process can work with. */

@@ -287,7 +287,7 @@ const schema: Readonly<Record<keyof MemDbConfig, Readonly<Record<string, AnySett
 /** All settings in the order of the documentation. */
 export const settings: readonly AnySetting[] = Object.values(schema).flatMap((fields) => Object.values(fields));
 
-/** Builds the typed configuration from the values of the single settings. */
+/** Builds the typed configuration from the individual settings. */
 export function assemble(read: ReadSetting, machine: MachineFacts): MemDbConfig {
   const readAll = <T>(fields: { readonly [Field in keyof T]: Setting<T[Field]> }): T =>
     Object.fromEntries(Object.entries<AnySetting>(fields).map(([field, setting]) => [field, read(setting)])) as T;

@@ -9,7 +9,7 @@ export interface SettingKind<T> {
   parse(raw: unknown): T | undefined;
   /** The highest value that a node supports. Older releases accepted more, so a higher value is lowered to this. */
   readonly honoured?: T;
-  /** The value that switches the setting off. `MemDbConfig` has undefined in its place. */
+  /** The value that switches the setting off. `MemDbConfig` has undefined instead. */
   readonly none?: T;
   /** The value as a TOML literal that `parse` reads back. */
   format(value: T): string;

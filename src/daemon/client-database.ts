@@ -48,7 +48,7 @@ export class ClientDatabase extends ClusterDatabase {
     const { expiry } = change;
     const lifetime =
       expiry.kind === 'at' && lifetimeUntil(expiry.ms, expiry.isAbsolute === true, this.#options.nowMs());
-    // The change carries a deadline itself, also to a node of an older release.
+    // An absolute expiry needs no option: the change itself carries it, even to a node of an older release.
     return this.#client.relayChange(key, change, lifetime && 'ttlMs' in lifetime ? lifetime : {});
   }
 

@@ -25,7 +25,7 @@ export interface HttpCommandsOptions {
   /** Unix milliseconds. */
   readonly nowMs: () => number;
   readonly scripts: Scripts;
-  /** The approximate number of keys in all databases, for when the node asked is of an older release or owns none. */
+  /** Estimated key count of all databases. Used if the queried node runs an older release or has no partitions. */
   readonly keyCount: () => number;
 }
 
@@ -78,7 +78,7 @@ export class HttpCommands implements CommandRunner {
       allDatabases: this.#allDatabases,
       onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) }),
       estimateKeys: () => this.#estimateKeys(),
-      // Memory, limits and connections belong to a node, and a request over HTTP is at none.
+      // Memory, limits and connections belong to a node, and an HTTP request is not tied to one.
       facts: () => ({ Server: () => SERVER_FACTS }),
       settings: () => ({}),
     };

@@ -26,7 +26,7 @@ export function loadKeys(path: string, io: CliIo, needed: KeyRole = 'node'): Loa
   return keys;
 }
 
-/** What is wrong with a keys file without a key of this role, as the rest of a sentence about it. */
+/** The error text for a keys file that has no key of this role. It follows the file's name. */
 export function lackOf(role: KeyRole): string {
   return `holds no key of role "${role}", ${uses[role]}; append the output of: memdb keygen --role ${role}`;
 }

@@ -9,7 +9,7 @@ import { type NodeTls, registerTlsMetrics } from './node-tls.js';
 
 const REDIS_TLS_WANTED = '-ERR this node speaks TLS: connect with rediss:// in place of redis://\r\n';
 
-/** How a node is reached, and reaches others. */
+/** The transports for a node's incoming and outgoing connections. */
 export interface NodeTransports {
   readonly nodes: Transport;
   /** Like `nodes`, but refuses connections without TLS in the Redis protocol. */

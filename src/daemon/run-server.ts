@@ -17,7 +17,7 @@ export interface RunServerOptions {
   readonly context: ProcessContext;
 }
 
-/** Runs a server until it is asked to stop. Throws if it cannot start. */
+/** Runs a server until a stop is requested. Throws if it cannot start. */
 export async function runServer(options: RunServerOptions): Promise<ExitCode> {
   if (options.isSupervised) return await runProcess(options.context);
   const parent = options.withParent ? openParentChannel() : undefined;

@@ -1,4 +1,4 @@
-/** How operators reach a `memdb server`, be it one node or a supervisor: by signals and on the http port. */
+/** Signal handling and health endpoints of `memdb server`, shared by a single node and a supervisor. */
 import type { Address } from '../config/address.js';
 import { type HealthCallbacks, HttpHealth } from '../platform/network/http-health.js';
 import { type StopCause, StopRequest } from '../terminal/stop-request.js';

@@ -33,7 +33,7 @@ import { onStopSignals, serveHealth } from './server-controls.js';
 import { damageError, listenError } from './start-error.js';
 import { followTls } from './tls-files.js';
 
-/** How often a starting node is asked whether it serves yet. */
+/** The interval at which a starting node is polled for readiness. */
 const readyPollMs = 10;
 /** A waiting reason in which only numbers change, such as a count of partitions, is logged at most this often. */
 const waitingLogMs = 2000;
@@ -59,9 +59,9 @@ export interface ServerProcessOptions {
   };
 }
 
-/** Runs one node in this process: supplies the real ports, and handles signals, reloads and the exit. */
+/** Runs one node in this process: supplies the real clock, disk and network, and handles signals, reloads and exit. */
 export class ServerProcess {
-  /** Resolves with the exit code once the node has ended in order. */
+  /** Resolves with the exit code once the node has shut down cleanly. */
   readonly ended: Promise<ExitCode>;
   readonly #options: ServerProcessOptions;
   readonly #clock: SystemClock = new SystemClock();
@@ -78,7 +78,7 @@ export class ServerProcess {
   /** When each waiting reason was last logged, by its text without numbers. */
   readonly #waitingLoggedMs: Map<string, number> = new Map();
   #started = false;
-  /** A reload was asked for while the node started. */
+  /** A reload was requested during startup. */
   #reloadWaits = false;
   #stopping = false;
   /** The log level of the cluster-wide settings, which overrides the configured one. */
@@ -88,7 +88,7 @@ export class ServerProcess {
   constructor(options: ServerProcessOptions) {
     this.#options = options;
     onSignals(['SIGHUP'], () => this.reload('SIGHUP'));
-    // Until the node has started, the default action of a signal ends it, even while it reads its log. Process 1 of a
+    // Until the node has started, the default action of a signal ends it, even while it reads its log. PID 1 of a
     // container has no default action, so it needs the handlers now.
     if (isFirstProcess()) this.#listenToStops();
     this.ended = new Promise((resolve) => {
@@ -195,7 +195,7 @@ export class ServerProcess {
     if (!isFirstProcess()) this.#listenToStops();
     this.#watchKeys();
     if (this.#tls !== undefined) followTls(this.#tls.credentials, this.#tls.files, this.#options.io, this.#telemetry);
-    // Disk space is reserved late, so that the files of the log get theirs first.
+    // The disk space reserve is allocated late, so that the log's files get their space first.
     this.#timers.start(reserveDelayMs, () => this.#disk?.keepReserve());
     if (this.#reloadWaits) this.reload('SIGHUP');
     this.#announceServing();
@@ -305,7 +305,7 @@ export class ServerProcess {
     this.#telemetry.log('info', 'waiting', { message });
   }
 
-  /** A node that left in order exits with 0, and one that was removed with 1. */
+  /** A node that left gracefully exits with 0, and one that was removed with 1. */
   #depart({ isOrderly, isEmpty, message }: Departure): void {
     const { topology, uuid } = this.#node;
     const serverStays = siblingsOf(topology?.nodes ?? [], uuid).some(({ standing }) => standing === 'member');
@@ -315,7 +315,7 @@ export class ServerProcess {
 
   /** Exits at once, without a drain, because nothing more may be acknowledged. */
   #fatal(error: Error): void {
-    // A MemDbError is no bug: the other nodes refused this one, and the message says what to do.
+    // A MemDbError is not a bug: the other nodes refused this one, and the message says what to do.
     if (error instanceof MemDbError) this.#exit(ExitCode.failed, 'error', 'refused', error.message);
     this.#telemetry.log('error', 'fatal', { message: error.message, stack: sourceStack(error.stack ?? '') });
     this.#telemetry.flush();

@@ -10,7 +10,7 @@ export function listenError(address: Address, flag: string, error: unknown): Cli
   return new CliError('cannot-listen', ExitCode.failed, listenMessage(address, flag, error), error);
 }
 
-/** Tells a failure to listen from failures of the disk or the log, which carry system error codes too. */
+/** Distinguishes a listen failure from disk and log failures, which carry system error codes too. */
 export function isListenFailure(error: unknown): boolean {
   return listenCodeOf(error) !== '';
 }
@@ -37,7 +37,7 @@ function listenMessage(address: Address, flag: string, error: unknown): string {
   }
 }
 
-/** Explains a damaged log. The advice depends on whether other nodes hold copies of the data. */
+/** Explains a damaged log. The advice depends on whether other nodes hold replicas of the data. */
 export function damageError(error: StorageError, { cluster, node }: MemDbConfig): CliError {
   const own = formatAddress(node.advertise);
   const isAlone = !cluster.seeds.some((seed) => formatAddress(seed) !== own);

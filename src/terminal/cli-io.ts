@@ -8,9 +8,9 @@ export interface CliIo {
   readonly outputIsTerminal: boolean;
   /** The command runs in `memdb shell`, where every result ends with a newline. */
   readonly isShell?: boolean;
-  /** The user can be asked questions. */
+  /** The user can be prompted. */
   readonly inputIsTerminal: boolean;
-  /** The next line of standard input, without its end. */
+  /** The next line of standard input, without the line break. */
   readLine(): Promise<string>;
   /**
    * The lines of standard input. A terminal gets a prompt, history and completion: `complete` returns the candidates
@@ -24,7 +24,7 @@ export interface CliIo {
   isDirectory(path: string): boolean;
   /** The directory need not exist yet. */
   openDirectory(path: string): Disk;
-  /** Resolves once the reader of standard output has taken what was written. */
+  /** Resolves once the reader of standard output has consumed what was written. */
   outputDrained(): Promise<void>;
   writeError(text: string): void;
   /** Everything on standard input, up to `bytesMax`; more is an error. */

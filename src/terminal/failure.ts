@@ -13,7 +13,7 @@ export interface Failure {
   readonly hint?: string | undefined;
   readonly outcome?: 'not-applied' | 'unknown';
   readonly retryable?: boolean;
-  /** Number or address. */
+  /** The node's number or address. */
   readonly node?: string | number | undefined;
   /** For a serial operation with an unknown outcome: the id to pass to `resolve`. */
   readonly operationId?: string | undefined;
@@ -39,7 +39,7 @@ const hints: Readonly<Record<string, string>> = {
 /** Where a command found its cluster: in `--url` or `MEMDB_URL`, in `./.memdb`, or in the files of an installed node. */
 export type ClusterOrigin = 'url' | 'dev' | 'node';
 
-/** The hints that depend on it: when nobody answers, when the key is refused, and when it has to be an admin key. */
+/** Hints by `ClusterOrigin`, for three cases: no node answers, the key is refused, or an admin key is required. */
 const hintsByOrigin: Readonly<Record<ClusterOrigin, Readonly<Record<'nobody' | 'key' | 'admin', string>>>> = {
   url: {
     nobody: 'is a cluster running there? Start its nodes, or check the hosts and ports in --url or MEMDB_URL',
@@ -70,7 +70,7 @@ export interface CommandState {
   connected: boolean;
   /** Set by commands that change data. An unanswered write has an unknown outcome; an unanswered read just failed. */
   mayWrite: boolean;
-  /** Set once a part of the command's work may be done. It says so, and how to go on after a failure. */
+  /** Set once the command may have taken partial effect: a hint that says so, and how to resume after a failure. */
   partlyDone?: string;
   /** Set by commands that need a key of role admin. */
   needsAdmin: boolean;
@@ -108,7 +108,7 @@ export function describeFailure(error: unknown, state: CommandState): Failure {
 function describeMemDbError(error: MemDbError, state: CommandState): Failure {
   const { code, message, outcome, retryable, operationId, node, cause } = error;
   const { mayWrite, partlyDone } = state;
-  // If a node answered that it waits for the founders, that is a better hint than "unreachable".
+  // If a node answered that it waits for the initial members, that is a better hint than "unreachable".
   const waits = cause instanceof MemDbError && cause.code === 'not-founded';
   const hint = waits ? hints['not-founded'] : hintFor(code, state);
   return {

@@ -5,13 +5,13 @@ const PAUSE_MS_MAX = 30_000;
 /** After a process has run for this long, the next pause is the shortest again. */
 const STEADY_MS = 60_000;
 
-/** The pause before a process that died is started again. It doubles each time. Create it at the first start. */
+/** Exponential backoff for restarting a process that died. Create it when the process first starts. */
 export class RestartPause {
   readonly #clock: SystemClock = new SystemClock();
   #startedMs: number = this.#clock.monotonicMs();
   #pauseMs: number = PAUSE_MS_MIN;
 
-  /** Tells `announce` how long the pause is, and resolves when it is over. */
+  /** Calls `announce` with the delay, and resolves after it. */
   async wait(announce: (pauseMs: number) => void): Promise<void> {
     const pauseMs = this.#clock.monotonicMs() - this.#startedMs > STEADY_MS ? PAUSE_MS_MIN : this.#pauseMs;
     this.#pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);

@@ -2,7 +2,7 @@ import type { Client } from '@memdb/client';
 import test from 'ava';
 import { bringCounter } from '../../src/cli/exchange/bring-counter.js';
 
-/** A cluster with one counter, to which an add of an earlier run is under way: the next add has it decided first. */
+/** A cluster with one counter and an add in flight from an earlier run. The next add decides that one first. */
 function clusterWith(value: bigint, inFlight: bigint) {
   const cluster = { value, underWay: inFlight };
   const counter = () => ({
@@ -18,13 +18,13 @@ function clusterWith(value: bigint, inFlight: bigint) {
 
 const name = Buffer.from('hits');
 
-test('an add of a run that was cut does not count twice', async (t) => {
+test('an add from an interrupted run is not counted twice', async (t) => {
   const { client, cluster } = clusterWith(0n, 42n);
   t.is(await bringCounter(client, name, 42n, false, 1000), 'same');
   t.is(cluster.value, 42n);
 });
 
-test('a counter is brought to its value from any other, or kept', async (t) => {
+test('a counter is set to the target from any value, or kept on request', async (t) => {
   for (const held of [0n, 7n, -7n, 100n]) {
     const { client, cluster } = clusterWith(held, 3n);
     t.is(await bringCounter(client, name, 42n, false, 1000), 'written');

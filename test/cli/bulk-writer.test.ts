@@ -38,16 +38,16 @@ async function write(lines: readonly Line[], keepsExisting = false) {
   return { stored: Object.fromEntries(stored), refused, requests, written: writer.written, kept: writer.kept };
 }
 
-/** Each key three times in a row, so that some keys stand in two batches. */
+/** Each key three times in a row, so that some keys span two batches. */
 const thrice = Array.from({ length: 1024 }, (_, index): Line => [`k${Math.floor(index / 3)}`, `${index}`]);
 
-test('of several values for a key the last one stays, and they cost no requests of their own', async (t) => {
+test('the last of several values for a key wins, without extra requests', async (t) => {
   const { stored, requests, written } = await write(thrice);
   t.deepEqual(stored, Object.fromEntries(thrice));
   t.deepEqual({ requests, written }, { requests: 4, written: 1024 });
 });
 
-test('where existing keys stay, the first value of a key stays', async (t) => {
+test('with keepsExisting, the first value of a key wins', async (t) => {
   const { stored, written, kept } = await write(thrice, true);
   t.deepEqual(stored, Object.fromEntries(thrice.filter((_, index) => index % 3 === 0)));
   t.deepEqual({ written, kept }, { written: 342, kept: 682 });

@@ -9,7 +9,7 @@ import { DevFiles } from '../../src/cli/dev/dev-files.js';
 const MODULE = new URL('../../src/cli/dev/dev-files.js', import.meta.url).href;
 const UPDATES = 50;
 
-test('processes that note their nodes in cluster.json at the same time do not undo what others noted', async (t) => {
+test('concurrent updates of cluster.json by several processes are not lost', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'memdb-dev-files-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
   const files = new DevFiles(directory);

@@ -28,7 +28,7 @@ test('node i listens on port + i − 1, its http 100 above, and keeps everything
   t.throws(() => planNodes({ nodes: 3, port: 65_500, directory }), { message: /leaves no room/ });
 });
 
-test('clients of Redis connect 200 ports above a node, where there is such a port', (t) => {
+test("a node's Redis port is 200 above its data port, if that port exists", (t) => {
   const plans = planNodes({ nodes: 3, port: 65_334, directory });
   t.deepEqual(
     plans.map(({ redis }) => redis?.port),
@@ -42,7 +42,7 @@ test('clients of Redis connect 200 ports above a node, where there is such a por
   ]);
 });
 
-test('the configuration of each node is valid, founds with all, and makes each node a failure domain', (t) => {
+test('dev node configurations are valid, bootstrap together, and give each node its own host', (t) => {
   const plans = planNodes({ nodes: 5, port: 20_000, directory });
   for (const plan of plans) {
     const file = { name: plan.configFile, text: nodeConfigText(plan, plans, directory) };
@@ -69,7 +69,7 @@ test('the environment can change how nodes store and log, not where they listen'
   t.deepEqual(nodeEnvironment(environment), { MEMDB_STORAGE_DURABILITY: 'interval', PATH: '/bin', GLIBC_TUNABLES });
 });
 
-test('nodes ask for huge pages, unless the environment says something else about memory', (t) => {
+test('dev nodes enable huge pages, unless the environment overrides the setting', (t) => {
   t.is(nodeEnvironment({}).GLIBC_TUNABLES, 'glibc.malloc.hugetlb=1');
   t.is(nodeEnvironment({ GLIBC_TUNABLES: '' }).GLIBC_TUNABLES, '');
 });
@@ -81,7 +81,7 @@ test('URLs name every node and the first key of the role', (t) => {
   t.throws(() => urlFor('admin', keys, plans), { message: /no key of role "admin"/ });
 });
 
-test('the cluster file round-trips, a running node is planned as it was, and other JSON is no cluster file', (t) => {
+test("the cluster file round-trips, restores a node's plan, and rejects other JSON", (t) => {
   const [plan] = planNodes({ nodes: 1, port: 10_000, directory });
   const entry = {
     id: 'uuid',
@@ -108,7 +108,7 @@ test('the cluster file round-trips, a running node is planned as it was, and oth
   }
 });
 
-test('what one can type next names nodes that are there, and none that has left', (t) => {
+test('the commands that memdb dev suggests name only nodes that are still members', (t) => {
   const nodes = [1, 2, 3, 4].map((place) => ({
     ...{ id: place === 3 ? '' : `id-${place}`, number: place === 3 ? 0 : place * 10, pid: place === 3 ? null : 100 },
     ...{ address: `h:${place}`, http: `h:10${place}`, dataDir: '' },
@@ -126,7 +126,7 @@ test('what one can type next names nodes that are there, and none that has left'
   t.regex(servingText({ ...cluster, nodes: nodes.slice(0, 1) }, '.memdb', 'npx memdb'), /^MemDB serves: 1 node,/);
 });
 
-test('advice says npx only where that finds this program, and not a package of the registry', (t) => {
+test('advice uses npx only if it resolves to this program, not to a registry package', (t) => {
   const name = (environment: object, folder: string): string =>
     commandName({ environment, isDirectory: (path: string) => path === folder } as unknown as CliIo);
   t.is(name({ npm_execpath: 'npm-cli.js' }, ''), 'npx memdb');

@@ -13,7 +13,7 @@ import { testUuid } from '../harness/support/test-keys.js';
 
 const url = `memdb://app:${'A'.repeat(43)}@127.0.0.1:10000`;
 
-/** A client whose operations the test writes; the others fail the test. */
+/** A client with stubbed operations. Calling any other operation fails the test. */
 type FakeClient = Partial<
   Record<
     | 'admin'
@@ -45,18 +45,18 @@ interface Run {
 interface RunOptions {
   readonly client?: FakeClient;
   readonly connectError?: Error;
-  /** The role of the key in the URL; connections of another one are refused. */
+  /** The role of the key in the URL; connections with another role are refused. */
   readonly keyRole?: 'client' | 'admin' | 'node';
   readonly input?: Uint8Array;
   readonly onConnect?: (options?: object) => void;
   readonly nowMs?: () => number;
-  /** Of standard input. */
+  /** The lines of standard input. */
   readonly lines?: readonly string[];
   readonly files?: Readonly<Record<string, Uint8Array>>;
   /** A file that this user may not read. */
   readonly forbidden?: string;
   readonly terminal?: boolean;
-  /** What a person types when asked; nobody can be asked without it. */
+  /** The user's answer to a prompt. Without it, the input is not a terminal. */
   readonly answer?: string;
   readonly environment?: Readonly<Record<string, string>>;
 }
@@ -121,7 +121,7 @@ async function run(words: readonly string[], options: RunOptions = {}): Promise<
 
 const binary = Uint8Array.of(0, 255, 10, 128, 0);
 
-test('get writes the raw bytes when piped and adds a newline for a person', async (t) => {
+test('get writes raw bytes to a pipe and adds a newline on a terminal', async (t) => {
   const client: FakeClient = { getVersion: async () => ({ bytes: binary }) };
   const piped = await run(['get', 'k'], { client });
   t.is(piped.code, 0);
@@ -150,7 +150,7 @@ test('get --json carries text as text and other bytes as base64', async (t) => {
   t.is(absent.code, 3);
 });
 
-test('get says when the value expires: in the document, and to a person beside the value', async (t) => {
+test('get reports the expiry in JSON, and as a note on a terminal', async (t) => {
   const expiresAt = new Date('2026-12-24T18:00:00Z');
   const client: FakeClient = { getVersion: async () => ({ bytes: Buffer.from('Ada'), expiresAt }) };
   t.is(JSON.parse((await run(['get', 'k', '--json'], { client })).text).expiresAt, '2026-12-24T18:00:00.000Z');
@@ -193,7 +193,7 @@ test('set without a value, or with two, is a usage error', async (t) => {
   t.is((await run(['set', 'k', 'v', '--file', 'f'])).code, 2);
 });
 
-test('consistency and timeout reach the client; other words are refused as usage', async (t) => {
+test('--consistency and --timeout reach the client, and invalid values are usage errors', async (t) => {
   let seen: unknown;
   const client: FakeClient = {
     set: async (_key: string, _value: string, options: unknown) => {
@@ -215,7 +215,7 @@ test('contains says true or false, also by its exit code', async (t) => {
   t.deepEqual([no.code, no.text], [3, 'false\n']);
 });
 
-test('cas exits with 0 when it was applied, with 3 when the comparison failed, with 5 when nobody knows', async (t) => {
+test('cas exits with 0 if applied, 3 if the comparison failed, and 5 if the outcome is unknown', async (t) => {
   const stamp = { counter: 9, node: 1 };
   const asked: unknown[] = [];
   const answers = (result: object): FakeClient => ({
@@ -290,7 +290,7 @@ test('a write that may have been applied exits with 5, a read without an answer 
   t.is(json.error.exitCode, 5);
 });
 
-test('nobody listening exits with 4 and says what to check; a wrong key exits with 1 and says so', async (t) => {
+test('an unreachable cluster exits with 4 and a wrong key with 1, each with advice', async (t) => {
   const nobody = await run(['get', 'k'], { connectError: new MemDbError('unavailable', 'no node answered') });
   t.is(nobody.code, 4);
   t.regex(nobody.errors, /no node answered\n.*check the hosts and ports/);
@@ -302,13 +302,13 @@ test('nobody listening exits with 4 and says what to check; a wrong key exits wi
   t.regex(wrongKey.errors, /check key id and secret/);
 });
 
-test('a command that needs the admin key says so to who has another one', async (t) => {
+test('an admin command run with a client key says that it needs the admin key', async (t) => {
   const result = await run(['kill', '3', '--yes'], { keyRole: 'client' });
   t.is(result.code, 1);
   t.regex(result.errors, /needs a key of role admin/);
 });
 
-test('a command of which only the first word was given asks for the second', async (t) => {
+test('a command without its subcommand asks for one', async (t) => {
   for (const word of ['counter', 'change', 'log']) {
     const result = await run([word]);
     t.is(result.code, 2);
@@ -316,7 +316,7 @@ test('a command of which only the first word was given asks for the second', asy
   }
 });
 
-test('a refused write exits with 1 and its sentence', async (t) => {
+test('a refused write exits with 1 and prints the error message', async (t) => {
   const tooLarge = async (): Promise<never> => {
     throw new MemDbError('value-too-large', 'the value has 9 bytes; limits.max_value is 8');
   };
@@ -389,7 +389,7 @@ test('the longer --timeout that an error suggests applies to all requests of sta
   t.deepEqual(timeouts, [{ connectTimeoutMs: 9000, timeoutMs: 9000 }, { timeoutMs: 9000 }]);
 });
 
-test('what needs no administrator takes a key of either role, so that one URL does for all commands', async (t) => {
+test('non-admin commands accept a key of either role, so one URL works for all commands', async (t) => {
   const topology = async (): Promise<object> => ({ epoch: 7, nodes: [], owners: [], partitions: 0, settings: [] });
   const client: FakeClient = { admin: { topology }, contains: async () => true };
   for (const keyRole of ['client', 'admin'] as const) {
@@ -408,7 +408,7 @@ test('what needs no administrator takes a key of either role, so that one URL do
   t.not((await run(['kill', '1', '--yes'], { client, keyRole: 'client' })).code, 0);
 });
 
-test('a URL that cannot be is a usage error that does not repeat the secret', async (t) => {
+test('an invalid URL is a usage error that does not print the secret', async (t) => {
   for (const bad of [
     'http://x',
     `memdb://app:${'B'.repeat(42)}@h:1`,
@@ -444,7 +444,7 @@ test('with --json every failure is one JSON document on standard output and noth
   }
 });
 
-test('a value that begins with a dash is refused with the way to write it', async (t) => {
+test('a value that begins with a dash is refused with advice on how to pass it', async (t) => {
   const refused = JSON.parse((await run(['set', 'k', '-x', '--json'])).text).error;
   t.regex(refused.hint, / -- -x$/);
   t.is(JSON.parse((await run(['set', 'k', 'v', '--wrong', '--json'])).text).error.hint, undefined);
@@ -459,7 +459,7 @@ test('help and version exit with 0 and are JSON with --json', async (t) => {
   t.regex(JSON.parse((await run(['set', '--help', '--json'])).text).text, /--file/);
 });
 
-test('every command explains itself', async (t) => {
+test('every command has a help text', async (t) => {
   const explained: string[] = [];
   const explain = async (words: readonly string[]): Promise<void> => {
     const help = await run([...words, '--help']);
@@ -474,7 +474,7 @@ test('every command explains itself', async (t) => {
   for (const name of ['set', 'cas', 'counter add', 'counter subtract']) t.true(explained.includes(name), name);
 });
 
-test('keygen makes a table that the keys file takes, a different secret each time', async (t) => {
+test('keygen prints a valid table for the keys file, with a new secret each time', async (t) => {
   const first = await run(['keygen', '--role', 'client', '--id', 'app']);
   const second = await run(['keygen', '--role', 'node']);
   const ring = parseKeys('keys.toml', first.text + second.text);
@@ -490,7 +490,7 @@ async function* keysOf(keys: readonly string[], failure?: Error): AsyncGenerator
   if (failure !== undefined) throw failure;
 }
 
-test('keys prints one key a line, as bytes, and stops at the limit', async (t) => {
+test('keys prints one raw key per line, and stops at the limit', async (t) => {
   const asked: unknown[] = [];
   const client = {
     keysBytes: (options: unknown) => {
@@ -512,7 +512,7 @@ test('keys prints one key a line, as bytes, and stops at the limit', async (t) =
   t.is((await run(['keys', '--limit', 'many'])).code, 2);
 });
 
-test('keys that fails half way is still valid JSON, and says so', async (t) => {
+test('keys still prints valid JSON if it fails midway, and reports the failure', async (t) => {
   const failure = new MemDbError('unavailable', 'too few replicas');
   const client = { keysBytes: () => keysOf(['a'], failure) };
   const { code, text } = await run(['keys', '--json'], { client });
@@ -521,7 +521,7 @@ test('keys that fails half way is still valid JSON, and says so', async (t) => {
   t.deepEqual([document.keys, document.complete, document.error.code], [['a'], false, 'unavailable']);
 });
 
-test('export prints what it can, and says which counters it cannot', async (t) => {
+test('export prints all readable entries, and names the counters that it cannot read', async (t) => {
   const read = async (name: Uint8Array): Promise<bigint> => {
     if (`${name}` === `${Buffer.from('over')}`) throw new MemDbError('counter-overflow', 'subtract until it is back');
     return 7n;
@@ -545,7 +545,7 @@ test('export prints what it can, and says which counters it cannot', async (t) =
   t.deepEqual((await run(['export', '--counter', 'hits'], { client: older })).code, 0);
 });
 
-test('kill asks by the name of the node, does nothing without a yes, and needs --yes where nobody can be asked', async (t) => {
+test("kill asks for confirmation with the node's name, and needs --yes without a terminal", async (t) => {
   const killed: unknown[] = [];
   const nodes = [
     { number: 2, id: 'a1000000-0000-4000-8000-000000000001', address: '10.0.0.2:10000', zone: '', host: 'h' },
@@ -589,7 +589,7 @@ test('kill says that a node was killed only once its process is gone', async (t)
   }
 });
 
-test('a node that does not answer is not told to leave, which would never end', async (t) => {
+test('leave refuses an unreachable node, since the handover would never finish', async (t) => {
   const nodes = [1, 2, 3].map((number) => {
     const address = `10.0.0.${number}:10000`;
     return { number, id: `a${number}`, uuid: testUuid(number), address, zone: '', host: 'h', standing: 'member' };
@@ -607,7 +607,7 @@ test('a node that does not answer is not told to leave, which would never end', 
     return errors;
   };
   t.regex(await leave(2), /node 2 .* does not answer, and cannot hand over .* memdb remove 2/);
-  // Nothing can be removed then.
+  // Without a majority, no node can be removed.
   t.regex(await leave(2, 3), /node 2 .* cannot hand over .* bring 1 of them back\. .* memdb salvage/);
   t.deepEqual(asked, []);
 });
@@ -630,7 +630,7 @@ test('leave of the first process of a server waits until all its processes have 
   t.deepEqual(JSON.parse(text), { change: 'leave', epoch: 4, done: true });
 });
 
-test('a change that waits for nodes that are away names them, and says what to do', async (t) => {
+test('a reconfiguration that waits for unreachable nodes names them and gives advice', async (t) => {
   const nodes = (weight: number): object[] =>
     [1, 2, 3, 4, 5].map((number) => {
       const place = { uuid: testUuid(number), address: `10.0.0.${number}:10000`, standing: 'member' };
@@ -643,7 +643,7 @@ test('a change that waits for nodes that are away names them, and says what to d
   const done = { ...settled, epoch: 3, nodes: nodes(2) };
   const shown = [settled, settled, begun, begun, done];
   const topology = async (): Promise<object> => shown.shift() ?? done;
-  // Node 2 is dead. Node 4 answers here, and the others do not reach it.
+  // Node 2 is dead. Node 4 answers this client, but the other nodes cannot reach it.
   const status = async (number: number): Promise<object> => {
     if (number === 2) throw new MemDbError('unavailable', 'nobody answers');
     const reached = number === 4 ? [4] : [1, 3, 5];
@@ -689,7 +689,7 @@ test('status names the limits that are reached or near, and nodes that answer wi
   t.regex(await shown(upgrading), /\nwarning .* held back by node 2 \(version 0\.1\.0\)\nepoch +1\nformat +1\n/);
 });
 
-test('every line of nodes has the same columns, also for one that is dead or has no zone', async (t) => {
+test('every row of nodes has the same columns, even for a dead node or one without a zone', async (t) => {
   const nodes = [1, 2, 3].map((number) => ({
     ...{ number, uuid: testUuid(number), address: `10.0.0.${number}:10000`, http: '', host: 'h', weight: 1 },
     ...{ zone: number === 1 ? 'a' : '', standing: number === 3 ? 'leaving' : 'member' },
@@ -707,7 +707,7 @@ test('every line of nodes has the same columns, also for one that is dead or has
   t.regex(text, / version +format\n1 .* 0\.1\.0 +1\n2 .* \? +1\n/);
 });
 
-test('a change that is done before it can be paused or aborted is not said to be', async (t) => {
+test('pause and abort report an error if the reconfiguration completed first', async (t) => {
   const node = { number: 1, weight: 1, uuid: '1', address: '10.0.0.1:10000', standing: 'member' };
   const settled = { ...SETTLED, epoch: 1, owners: new Uint16Array([1]), nodes: [node] };
   const changes = [{ kind: 'weigh', node: 1, weight: 2 }];
@@ -738,7 +738,7 @@ test('counter get prints the value, and as JSON a string: it may have 64 bits', 
   t.deepEqual([code, JSON.parse(text)], [0, { counter: 'hits', value: '-9223372036854775808' }]);
 });
 
-test('counter add and subtract count by one or by what is given, and tell when the outcome is unknown', async (t) => {
+test('counter add and subtract default to one, and report an unknown outcome', async (t) => {
   const calls: unknown[] = [];
   const counter = (name: string): unknown => ({
     add: async (amount: bigint, options: unknown) => void calls.push(['add', name, amount, options]),
@@ -760,7 +760,7 @@ test('counter add and subtract count by one or by what is given, and tell when t
   t.is((await run(['counter', 'multiply', 'hits'], { client: { counter } })).code, 2);
 });
 
-test('the shell runs line by line over one connection, goes on after a failure, and exits with the first', async (t) => {
+test('the shell uses one connection, continues after errors, and exits with the first error code', async (t) => {
   const values = new Map([['greeting', 'hello']]);
   let connections = 0;
   const client = {
@@ -809,7 +809,7 @@ test('an import that fails midway does not say that nothing was stored', async (
   t.like(JSON.parse(unconnected.text).error, { outcome: 'not-applied' });
 });
 
-test('a long import says on standard error how far it has come, unless JSON is asked for', async (t) => {
+test('a long import reports progress on standard error, except with --json', async (t) => {
   let nowMs = 0;
   const setMany = async (pairs: readonly unknown[]) => {
     nowMs += 3000;
@@ -824,7 +824,7 @@ test('a long import says on standard error how far it has come, unless JSON is a
   t.is((await run(['import', '-', '--json'], options)).errors, '');
 });
 
-test("import sends a deadline as it is, and a ttl as a time to live, which the nodes' clocks measure", async (t) => {
+test("import sends expiresAt as an absolute time, and ttl as a TTL for the nodes' clocks", async (t) => {
   const sent: unknown[] = [];
   const set = async (_key: unknown, _value: unknown, { ttlMs, expiresAt }: Record<string, unknown>) =>
     void sent.push(ttlMs ?? expiresAt);
@@ -836,7 +836,7 @@ test("import sends a deadline as it is, and a ttl as a time to live, which the n
   t.deepEqual(sent, [at, 60_000]);
 });
 
-test('redis-url prints the URL of the development cluster, or says why clients of Redis cannot connect', async (t) => {
+test('redis-url prints the URL of the development cluster, or says why there is none', async (t) => {
   const cluster = { clientUrl: 'memdb://a', adminUrl: 'memdb://b', manager: null, nodes: [] };
   const running = (fields: object): RunOptions => ({
     files: { '.memdb/cluster.json': Buffer.from(JSON.stringify({ ...cluster, ...fields })) },
@@ -860,7 +860,7 @@ test('redis-url prints the URL of the development cluster, or says why clients o
   }
 });
 
-test('redis-url knows an installed node by its configuration, or by its keys file and address', async (t) => {
+test('redis-url finds an installed node by its configuration, or by keys file and address', async (t) => {
   const secret = 'A'.repeat(43);
   const [keys, nodeKeys] = ['keys', 'node-keys'];
   const key = (id: string, role = 'client'): string =>

@@ -13,7 +13,7 @@ async function* pieces(bytes: Uint8Array, length: number) {
   for (let at = 0; at < bytes.length; at += length) yield bytes.subarray(at, at + length);
 }
 
-/** What is read of a file, whichever way it is cut into pieces: key, value and seconds until it expires, or the refusal. */
+/** Reads a file in several chunkings. Returns each entry's key, value and TTL in seconds, or its refusal. */
 async function read(
   t: import('ava').ExecutionContext,
   form: 'csv' | 'json' | 'any',
@@ -46,7 +46,7 @@ function show(line: Imported): string {
   return `${Buffer.from(entry.key)}=${Buffer.from(entry.value)}${expiry}`;
 }
 
-test('a table is read as spreadsheets save it', async (t) => {
+test('CSV is read as spreadsheets save it', async (t) => {
   const expected = ['user:1=Ada', 'user:2=two\nlines, "quoted" 600s'];
   const plain = 'key,value,ttl\nuser:1,Ada,\nuser:2,"two\nlines, ""quoted""",10m\n';
   t.deepEqual(await read(t, 'csv', plain), expected);
@@ -59,11 +59,11 @@ test('a table is read as spreadsheets save it', async (t) => {
   t.deepEqual(await read(t, 'csv', Buffer.from('key,value\na,\xe4\n', 'latin1'), 'windows-1252'), ['a=ä']);
 });
 
-test('a table that programs have put together is read as it is meant', async (t) => {
+test('CSV with mixed line ends and stray quotes is read as intended', async (t) => {
   t.deepEqual(await read(t, 'csv', 'key,value\na,1\r\nb,5" pipe\r\nc, "x"\n'), ['a=1', 'b=5" pipe', 'c= "x"']);
 });
 
-test('a row that cannot be used is refused with its line, and the others are read', async (t) => {
+test('an invalid CSV row is refused with its line number, and the others are read', async (t) => {
   const rows = await read(
     t,
     'csv',
@@ -78,7 +78,7 @@ test('a row that cannot be used is refused with its line, and the others are rea
   ]);
 });
 
-test('a table that would be misread is refused as a whole', async (t) => {
+test('a CSV file that would be misread is refused as a whole', async (t) => {
   await t.throwsAsync(read(t, 'csv', 'user:1,Ada\n'), { message: /^file has no header/ });
   await t.throwsAsync(read(t, 'csv', 'key,value,name\na,b,c\n'), { message: /a column "name"/ });
   await t.throwsAsync(read(t, 'csv', 'key,value,value\na,b,c\n'), { message: /two columns "value"/ });
@@ -88,7 +88,7 @@ test('a table that would be misread is refused as a whole', async (t) => {
   await t.throwsAsync(read(t, 'csv', 'key,value\n', 'latin'), { message: /no encoding "latin"/ });
 });
 
-test('a quote that is not closed takes no rows with it', async (t) => {
+test('an unclosed quote does not silently swallow later rows', async (t) => {
   await t.throwsAsync(read(t, 'csv', 'key,value\nq1,"open\nq2,two\nq3,"three"\nq4,four\n'), {
     message: /the row in line 2 opens a quote/,
   });
@@ -103,14 +103,14 @@ test('a quote that is not closed takes no rows with it', async (t) => {
   ]);
 });
 
-test('a row is named by the line where it begins, whatever ends the lines', async (t) => {
+test('a CSV row is identified by its first line, with any kind of line end', async (t) => {
   for (const end of ['\n', '\r\n', '\r']) {
     const table = ['title', 'key,value', 'a,"1', '2"', '', ',"3', '4"', 'b,5', ''].join(end);
     t.deepEqual(await read(t, 'csv', table), [`a=1${end}2`, 'line 6: it needs one of key, keyBase64', 'b=5']);
   }
 });
 
-test('lines of JSON keep values that are no strings as they are written', async (t) => {
+test('JSON Lines keeps the source text of values that are not strings', async (t) => {
   const lines = [
     '{"key":"a","value":{"id":12345678901234567890, "text":"}, \\"x\\""}}',
     '{"value":1.50,"key":"b"}',
@@ -127,7 +127,7 @@ test('lines of JSON keep values that are no strings as they are written', async 
   ]);
 });
 
-test('a line that is no entry is refused, and says why', async (t) => {
+test('an invalid JSON line is refused with the reason', async (t) => {
   const lines = [
     'nonsense',
     '',
@@ -153,7 +153,7 @@ test('a line that is no entry is refused, and says why', async (t) => {
   ]);
 });
 
-test('what is exported is imported as the same bytes', async (t) => {
+test('export and import round-trip every byte', async (t) => {
   const entries = [
     { kind: 'key', key: Buffer.from('ä\n"'), value: Buffer.from(''), expiresAtMs: NOW_MS + 1234 },
     { kind: 'key', key: Buffer.from([0, 255]), value: Buffer.from([254, 10]), expiresAtMs: undefined },
@@ -172,11 +172,11 @@ test('a space after each separator of the header belongs to the separator in the
   t.deepEqual(await read(t, 'csv', table), ['a=Ada 60s', 'b= x, y', 'c= two', 'd=none']);
 });
 
-test('a table can hold an empty value in base64, and a key of white space in quotes', async (t) => {
+test('CSV can hold an empty value in base64, and a quoted key of white space', async (t) => {
   t.deepEqual(await read(t, 'csv', 'key,valueBase64\na,\n"",""\n , \n" ",\n'), ['a=', ' =']);
 });
 
-test('a file is decoded as it was written, whatever --encoding says against its byte order mark', async (t) => {
+test('a byte order mark overrides --encoding', async (t) => {
   const table = 'Prices\nkey,value\nä,5 €\n';
   t.deepEqual(await read(t, 'any', `\ufeff${table}`, 'windows-1252'), ['ä=5 €']);
   t.deepEqual(await read(t, 'any', Buffer.from(`\ufeff${table}`, 'utf16le').swap16(), 'utf-16'), ['ä=5 €']);
@@ -185,7 +185,7 @@ test('a file is decoded as it was written, whatever --encoding says against its 
   t.deepEqual(await read(t, 'any', '\ufeff{"key":"a","value":1}\n\ufeff{"key":"b","value":2}'), ['a=1', 'b=2']);
 });
 
-test('an expiry is read in its ordinary spellings and at any distance, and a day that does not exist is refused', async (t) => {
+test('an expiry is read in common formats at any distance, and an invalid date is refused', async (t) => {
   const rows = [
     'a,1,2027-01-01 02:00:00+01,',
     'b,1,"Fri, 01 Jan 2027 00:01:00 GMT",',
@@ -212,7 +212,7 @@ test('an expiry is read in its ordinary spellings and at any distance, and a day
   ]);
 });
 
-test('a counter has a whole number of 64 bits, and nothing is guessed', async (t) => {
+test('an imported counter must be an unambiguous 64-bit integer', async (t) => {
   const values = ['+42.0', '-9223372036854775808', '9223372036854775808', '42.000', '42.5', '1.23E+15'];
   t.deepEqual(await read(t, 'csv', `counter,value\n${values.map((value) => `n,${value}`).join('\n')}`), [
     'counter n=42',
@@ -221,7 +221,7 @@ test('a counter has a whole number of 64 bits, and nothing is guessed', async (t
   ]);
 });
 
-test('of two members with one name, none is dropped silently', async (t) => {
+test('a duplicate JSON member is not dropped silently', async (t) => {
   t.deepEqual(await read(t, 'json', '{"key":"a","value":1,"value":2}\n{"key":"a","Key":"b","value":1}'), [
     'line 1: it has "value" twice: keep one',
     'line 2: it has "Key" twice: keep one',
@@ -239,7 +239,7 @@ test('a JSON list is read with its numbers as they are written, and an export th
   await t.throwsAsync(read(t, 'any', list.slice(0, -1)), { message: /^file is neither a JSON list nor/ });
 });
 
-test('a compressed file and a workbook are named as such', async (t) => {
+test('import recognizes and refuses compressed files and workbooks', async (t) => {
   await t.throwsAsync(read(t, 'any', gzipSync('key,value\na,1\n')), { message: /gzip -dc file \| memdb import -$/ });
   await t.throwsAsync(read(t, 'any', Buffer.from('PK\x03\x04\xff', 'latin1')), { message: /^file is a workbook/ });
 });

@@ -3,7 +3,7 @@ import { Report } from '../../src/cli/context/report.js';
 import { splitWords } from '../../src/cli/shell/split-words.js';
 import type { CliIo } from '../../src/terminal/cli-io.js';
 
-/** What a report writes; standard error behind standard output. */
+/** The output of a report: standard output, then standard error. */
 function written(outputIsTerminal: boolean, json: boolean, write: (report: Report) => void): string {
   const chunks: Uint8Array[] = [];
   const errors: string[] = [];
@@ -19,7 +19,7 @@ function written(outputIsTerminal: boolean, json: boolean, write: (report: Repor
 const stored = 'a\u001b[31mb\rc\u009bd\u202ee\u007ff\tg\r\nh';
 const shown = 'a\\u001b[31mb\\u000dc\\u009bd\\u202ee\\u007ff\tg\r\nh';
 
-test('stored text is shown on a terminal and does not act there; a pipe gets its bytes', (t) => {
+test('control characters in stored text are escaped on a terminal, but not in a pipe', (t) => {
   for (const text of [stored, Buffer.from(stored)]) {
     t.is(
       written(true, false, (report) => report.result({}, text)),
@@ -32,7 +32,7 @@ test('stored text is shown on a terminal and does not act there; a pipe gets its
   }
 });
 
-test('a key takes one line of a list on a terminal', (t) => {
+test('a listed key takes exactly one line on a terminal', (t) => {
   const list = (isTerminal: boolean) =>
     written(isTerminal, false, (report) => {
       report.beginList('keys');
@@ -42,13 +42,13 @@ test('a key takes one line of a list on a terminal', (t) => {
   t.is(list(false), 'a\nb\u001b\n');
 });
 
-test('JSON on a terminal is the same JSON', (t) => {
+test('escaping for a terminal does not change the meaning of JSON', (t) => {
   const text = written(true, true, (report) => report.result({ value: stored }, ''));
   t.notRegex(text.trimEnd(), /[\p{Cc}\p{Bidi_Control}]/u);
   t.deepEqual(JSON.parse(text), { value: stored });
 });
 
-test('notes and failures repeat nothing that acts', (t) => {
+test('notes and failures escape control characters', (t) => {
   const text = written(false, false, (report) => {
     report.note(stored);
     report.failure({ code: 'failed', message: stored, exitCode: 1 });
@@ -56,7 +56,7 @@ test('notes and failures repeat nothing that acts', (t) => {
   t.notRegex(text.replaceAll(/\r?\n|\t/g, ''), /[\p{Cc}\p{Bidi_Control}]/u);
 });
 
-test('the words of a line are those that a shell makes of it', (t) => {
+test('a line is split into words as a POSIX shell would split it', (t) => {
   const lines: readonly (readonly [line: string, words: readonly string[]])[] = [
     ['set a "tab\\there"', ['set', 'a', 'tab\\there']],
     ['set a "C:\\new \\"x\\" \\\\ \\$5 \\`"', ['set', 'a', 'C:\\new "x" \\ $5 `']],

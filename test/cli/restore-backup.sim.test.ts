@@ -38,7 +38,7 @@ async function running() {
       world.runUntil(() => isDone !== undefined, world.nowMs + 10_000);
       return isDone;
     },
-    /** Has a serial key purged on all nodes, which raises the floor above all that they have in common. */
+    /** Purges a serial key on all nodes, which raises the purge watermark above every state that they share. */
     purge: async (key = 'purged') => {
       await settle(db.set(key, 'purged', { consistency: 'serial' }));
       await settle(db.delete(key, { consistency: 'serial' }));
@@ -48,7 +48,7 @@ async function running() {
     isolate: (node: string) => {
       for (const other of cluster.names) if (other !== node) world.cut(node, other);
     },
-    /** What a restore writes of a backup that is taken now, but for the snapshots that were opened `early`. */
+    /** Takes a backup, using the `early` snapshots for their nodes, and returns what a restore of it writes. */
     restored: async (...early: NodeSnapshot[]) => {
       const { disk, clock } = ports;
       const written: Record<string, string> = {};
@@ -72,7 +72,7 @@ async function running() {
   };
 }
 
-test('a backup has what was written to a serial key after its purge, and nothing of a key that stayed purged', async (t) => {
+test("a backup holds a write after a serial key's purge, and no key that stayed purged", async (t) => {
   const { db, settle, session, setSerial, purge, restored } = await running();
   await settle(db.set('gone', 'before it was serial'));
   for (const key of ['gone', 'plain', 'opened']) await purge(key);
@@ -81,7 +81,7 @@ test('a backup has what was written to a serial key after its purge, and nothing
   t.deepEqual(await restored(), { plain: 'after', opened: 'after' });
 });
 
-test('in a backup, a serial state in a log that was read before its purge loses to what followed', async (t) => {
+test('in a backup, a serial state read before its purge loses to later writes', async (t) => {
   for (const early of [1, 3]) {
     const { db, settle, session, setSerial, purge, restored, wait } = await running();
     const keys = ['gone', 'plain', 'opened'];
@@ -143,7 +143,7 @@ test('backups of keys that are serial, purged and plain in turn have the last wr
   t.true(metric('audit_purged_total') > 50 && metric('compaction_groups_total') > 0);
 });
 
-test('explain says of a purged key that no replica holds it', async (t) => {
+test('explain reports that no replica holds a purged key', async (t) => {
   const { db, settle, purge } = await running();
   await purge('lock');
   const { why, owners, isSerial } = await settle(db.explain('lock'));

@@ -15,7 +15,7 @@ function of(...addresses: readonly string[]): ClusterTopology {
 
 const secret = 'A'.repeat(43);
 
-test('once a node has gone the URL is printed that names those that there are, without its secret', (t) => {
+test('after a node leaves, a URL with the remaining nodes is printed without its secret', (t) => {
   const text = newUrlText(`memdb://app:${secret}@h1:1,h2:1/?tls=true`, of('h1:1', 'h3:1', '[::1]:4'), 'h2:1') ?? '';
   t.regex(text, /^No node is at h2:1 any more\. .* cluster\.seeds/);
   t.regex(text, /\n {2}memdb:\/\/app:SECRET@h1:1,h3:1,\[::1\]:4\/\?tls=true$/);
@@ -23,6 +23,6 @@ test('once a node has gone the URL is printed that names those that there are, w
   t.regex(newUrlText(`'memdb://app:${secret}@h1:1'`, of('h3:1'), 'h1:1') ?? '', /SECRET@h3:1$/);
 });
 
-test('nothing has to be written anew where the next node took over the address', (t) => {
+test('no new URL is suggested if another node took over the address', (t) => {
   t.is(newUrlText(`memdb://app:${secret}@h1:1,h2:1`, of('h1:1', 'h2:1'), 'h2:1'), undefined);
 });

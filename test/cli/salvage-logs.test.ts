@@ -10,7 +10,7 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 const UUIDS = [1, 2, 3].map((number) => `00000000-0000-4000-8000-00000000000${number}`);
 const KEYS = 2000;
 
-test('a log whose files were compacted and compressed is saved whole, and nothing in it is called damaged', async (t) => {
+test('salvage saves a compacted and compressed log completely, and reports no damage', async (t) => {
   const world = new StorageWorld(1, { compression: true });
   const initialMembers = UUIDS.map((uuid) => ({
     uuid,

@@ -80,7 +80,7 @@ async function put(db: Client, entries: Iterable<[string, string]>): Promise<voi
   for (const { error } of await db.setMany(entries)) if (error !== undefined) throw error;
 }
 
-/** Whether the fourth node owns its part. */
+/** Whether the fourth node has its partitions. */
 function hasJoined({ topology }: SimCluster): boolean {
   return topology?.pending === undefined && topology?.nodes.length === 4;
 }
@@ -88,15 +88,15 @@ function hasJoined({ topology }: SimCluster): boolean {
 const rows = (prefix: string, count: number, value: string): [string, string][] =>
   Array.from({ length: count }, (_, index) => [`${prefix}${index}`, `${value}:${index}`]);
 
-test('values that make the file of a segment longer are backed up, again into the same directory, and restored', async (t) => {
-  // While there is little data files have 512 KiB.
+test('values that grow a segment file survive full backup, incremental backup and restore', async (t) => {
+  // While there is little data, segment files have 512 KiB.
   const options = { segmentBytes: 4 * 1024 * 1024, valueBytesMax: 1024 * 1024 };
   const { world, db, settle, cluster } = await running(4, options);
   const disk = world.createPorts('backup').disk;
   const large = (value: string): string => value.repeat(1024 * 1024);
   await settle(db.set('first', large('1')));
   await settle(backup(db, disk));
-  // Of the segment in use there is more now, and again more than its file was made for.
+  // The active segment grows, again beyond the initial size of its file.
   await settle(put(db, rows('small:', 20, 'v')));
   await settle(db.set('second', large('2')));
   const { manifest, incremental } = await settle(backup(db, disk));
@@ -115,7 +115,7 @@ test('values that make the file of a segment longer are backed up, again into th
   await other.settle(other.db.close());
 });
 
-test('a backup taken under load, restored into clusters of other sizes, holds all that was acknowledged before it began', async (t) => {
+test('a backup under load restores every earlier acknowledged write, into any cluster size', async (t) => {
   for (const [seed, nodes] of [
     [1, 1],
     [2, 4],
@@ -160,7 +160,7 @@ test('a backup taken under load, restored into clusters of other sizes, holds al
   }
 });
 
-test('counters of a backup have their value in a cluster of another size, once, those of an incremental one too', async (t) => {
+test('full and incremental backups restore each counter once, into another cluster size', async (t) => {
   const { world, db, settle } = await running(21);
   const disk = world.createPorts('backup').disk;
   const names = Array.from({ length: 40 }, (_, index) => `counter:${index}`);
@@ -200,7 +200,7 @@ test('counters of a backup have their value in a cluster of another size, once, 
   }
 });
 
-test('a second backup takes what is new, and what was deleted, compacted and purged between the two stays deleted', async (t) => {
+test('an incremental backup adds new keys, and does not resurrect purged deletions', async (t) => {
   const { world, db, settle, cluster } = await running(4);
   const disk = world.createPorts('backup').disk;
   await settle(put(db, rows('stays:', 300, 'x'.repeat(500))));
@@ -224,7 +224,7 @@ test('a second backup takes what is new, and what was deleted, compacted and pur
   t.deepEqual([...found].sort(), expected.sort());
 });
 
-test('what is deleted after its partition moved stays deleted, whatever the former replica has in its log', async (t) => {
+test("a key deleted after its partition moved is not restored from the former replica's log", async (t) => {
   const initialMembers = ['n1', 'n2', 'n3'];
   const { world, db, settle, cluster } = await running(
     11,
@@ -243,7 +243,7 @@ test('what is deleted after its partition moved stays deleted, whatever the form
   const gone = moved.slice(0, 60);
   await settle(Promise.all(gone.map(([key]) => db.delete(key))));
   world.run(world.nowMs + 20_000);
-  // Compaction comes by where the deletions are, and nowhere else.
+  // Triggers compaction only where the tombstones are.
   const busy = moved.slice(60);
   for (let round = 0; round < 30; round++) {
     await settle(
@@ -258,7 +258,7 @@ test('what is deleted after its partition moved stays deleted, whatever the form
   t.like(await settle(restore(undefined, disk)), { keys: values.length - gone.length });
 });
 
-test('a backup by somebody who has not heard of a new replica holds what only that one has', async (t) => {
+test('a backup by a client with a stale topology includes the data of a new replica', async (t) => {
   const initialMembers = ['n1', 'n2', 'n3'];
   const { world, db, settle, cluster } = await running(
     12,
@@ -278,7 +278,7 @@ test('a backup by somebody who has not heard of a new replica holds what only th
   t.like(await settle(restore(undefined, disk)), { keys: 200 });
 });
 
-test('all is overwritten while a backup is taken, and neither refused nor evicted for want of memory', async (t) => {
+test('overwriting all keys during a backup causes no refusals or evictions', async (t) => {
   for (const eviction of ['reject', 'lru'] as const) {
     const memoryBytesMax = 4 * 1024 * 1024;
     const { world, db, settle } = await running(13, { memoryBytesMax, eviction });
@@ -294,7 +294,7 @@ test('all is overwritten while a backup is taken, and neither refused nor evicte
         value: async (node: number) => {
           const snapshot = await db.openSnapshot(node);
           const read = snapshot.read.bind(snapshot);
-          // As much is written as one of the nodes has read.
+          // Writes as many bytes as the backup reads from node 1.
           snapshot.read = async (segment, offset) => {
             const chunk = await read(segment, offset);
             const count = node === 1 ? Math.ceil(chunk.length / 1000) : 0;
@@ -312,7 +312,7 @@ test('all is overwritten while a backup is taken, and neither refused nor evicte
   }
 });
 
-test('a backup that is interrupted leaves the one before as it was, says so, and goes on where it stopped', async (t) => {
+test('an interrupted backup leaves the previous one intact, is reported, and resumes', async (t) => {
   const { world, db, settle } = await running(5);
   const disk = world.createPorts('backup').disk;
   await settle(put(db, rows('a', 500, 'x'.repeat(800))));
@@ -345,7 +345,7 @@ test('a backup that is interrupted leaves the one before as it was, says so, and
   t.is((await settle(restore(undefined, disk))).keys, 1300);
 });
 
-test('one node that is down is left out, and without a majority there is no backup', async (t) => {
+test('a backup skips a node that is down, and fails without a majority', async (t) => {
   const { world, db, settle, cluster } = await running(6);
   const disk = world.createPorts('backup').disk;
   await settle(put(db, rows('a', 100, 'x')));
@@ -367,7 +367,7 @@ test('one node that is down is left out, and without a majority there is no back
   t.deepEqual(manifestOf(disk), before);
 });
 
-test('a restore refuses a cluster that is not empty, goes on with merge, and lets the backup win with overwrite', async (t) => {
+test('a restore refuses a non-empty cluster, unless merge or overwrite is given', async (t) => {
   const { world, db, settle } = await running(7);
   const disk = world.createPorts('backup').disk;
   await settle(put(db, rows('k', 400, 'old')));
@@ -383,7 +383,7 @@ test('a restore refuses a cluster that is not empty, goes on with merge, and let
   t.is(await settle(db.get('k1')), 'old:1');
 });
 
-test('a restore refuses a cluster that holds nothing but one of its counters before it writes anything', async (t) => {
+test('a restore fails before any write if one of its counters exists in the cluster', async (t) => {
   const { world, db, settle } = await running(14);
   const disk = world.createPorts('backup').disk;
   await settle(put(db, rows('k', 1000, 'v')));
@@ -391,13 +391,13 @@ test('a restore refuses a cluster that holds nothing but one of its counters bef
   await settle(backup(db, disk));
   const other = await running(114);
   await other.settle(other.db.counter('c19').add(7n));
-  // So little memory that not all counters are looked at together.
+  // So little memory that not all counters are checked in one pass.
   await t.throwsAsync(other.settle(restore(other.db, disk, 'refuse', 2048)), { message: /counter c19 has a value/ });
   t.is((await other.settle(contents(other.db))).size, 0);
   t.is(await other.settle(other.db.getQuorumCounter('c0')), 0n);
 });
 
-test('little memory makes more passes of a restore, and the same result', async (t) => {
+test('a restore with little memory takes more passes and gives the same result', async (t) => {
   const { world, db, settle } = await running(8);
   const disk = world.createPorts('backup').disk;
   await settle(put(db, rows('k', 1500, 'v')));
@@ -411,7 +411,7 @@ test('little memory makes more passes of a restore, and the same result', async 
   t.deepEqual([whole.keys, whole.deleted], [1400, 100]);
 });
 
-test('a value that expires keeps its deadline, and one whose time has come is left out', async (t) => {
+test('a restore keeps expiry times, and skips values that have expired', async (t) => {
   const { world, db, settle } = await running(9);
   const { disk, clock } = world.createPorts('backup');
   await settle(db.set('short', 'x', { ttlMs: 5000 }));

@@ -19,7 +19,7 @@ class Stage {
     this.session = new SimSession(this.cluster);
   }
 
-  /** Sets it for all nodes while they run; without a value each goes by its configuration again. */
+  /** Sets a cluster-wide setting at run time. An undefined value restores each node's own configuration. */
   agree(name: string, value: string | undefined): void {
     const { cluster, world } = this;
     const refusal = cluster.node('n2').reconfigurer?.ask({ kind: 'set', name, value }, false);
@@ -30,7 +30,7 @@ class Stage {
       throw new Error(`${name} is not set`);
   }
 
-  /** Sends so many writes at once, without a deadline, and waits for the answers. */
+  /** Sends `count` writes at once, without a deadline, and waits for the answers. */
   write(count: number): readonly BareReply[] {
     const replies: BareReply[] = [];
     const client = this.session.to('n1');
@@ -42,7 +42,7 @@ class Stage {
   }
 }
 
-test('limits.max_inflight of the whole cluster is that of every connection at once', (t) => {
+test('a cluster-wide limits.max_inflight applies to every connection at once', (t) => {
   const stage = new Stage(1);
   const refusals = (): number => stage.write(5).filter(({ error }) => error?.code === 'overloaded').length;
   t.is(refusals(), 0);
@@ -52,7 +52,7 @@ test('limits.max_inflight of the whole cluster is that of every connection at on
   t.is(refusals(), 0);
 });
 
-test('limits.request_timeout of the whole cluster is the time of requests that name none', (t) => {
+test('a cluster-wide limits.request_timeout applies to requests without a deadline', (t) => {
   const stage = new Stage(2);
   const takenMs = (): number => {
     const { world } = stage;
@@ -69,7 +69,7 @@ test('limits.request_timeout of the whole cluster is the time of requests that n
   t.true(soonMs >= 300 && soonMs < 400, `${soonMs} ms`);
 });
 
-test('limits.max_connections of the whole cluster keeps clients out, and never those who can change it', (t) => {
+test('a cluster-wide limits.max_connections refuses clients, but not the nodes that can change it', (t) => {
   const stage = new Stage(3);
   const { world, cluster } = stage;
   stage.write(1);
@@ -81,17 +81,17 @@ test('limits.max_connections of the whole cluster keeps clients out, and never t
     return client;
   };
   t.like(enters().refused, { code: 'overloaded', outcome: 'not-applied' });
-  // Members meet again, so the next epoch can be decided.
+  // Members can still reconnect, so the next epoch can be decided.
   for (const name of ['n2', 'n3']) world.reset('n1', name);
   cluster.awaitReady(INITIAL_MEMBERS);
   stage.agree('limits.max_connections', '2');
   t.true(enters().ready);
 });
 
-test('log.sample and log.slow say for the whole cluster which operations are followed, and which of them are logged', (t) => {
+test('cluster-wide log.sample and log.slow select the operations to trace and log', (t) => {
   const stage = new Stage(5);
   const { cluster } = stage;
-  /** Operations of clients; other nodes log their parts in them whenever they have had those. */
+  /** Counts the logged client operations. Ignores the replicas' lines, which may come at any time. */
   const logged = (): number => {
     const lines = INITIAL_MEMBERS.flatMap((name) => cluster.ports(name).telemetry.lines);
     return lines.filter(({ event, fields }) => event === 'slow-operation' && fields.path !== 'replica').length;
@@ -109,7 +109,7 @@ test('log.sample and log.slow say for the whole cluster which operations are fol
   t.is(logged(), 5);
 });
 
-test('transfer.rate bounds what a node takes in a second, and can be changed while it takes', (t) => {
+test('transfer.rate limits incoming transfers, and can be changed during one', (t) => {
   const stage = new Stage(4);
   const { world, cluster, session } = stage;
   const value = 'x'.repeat(16 * 1024);
@@ -121,7 +121,7 @@ test('transfer.rate bounds what a node takes in a second, and can be changed whi
   const [sinceMs, before] = [world.nowMs, taken()];
   world.run(sinceMs + 8000);
   const perSecond = (taken() - before) / 8;
-  // A page may overdraw it, and is paid for by waiting.
+  // A page may overdraw the rate limit, and the next one then waits longer.
   t.true(perSecond > 16 * 1024 && perSecond < 100 * 1024, `${perSecond} bytes a second`);
   t.not(cluster.node('n1').topology?.pending, undefined);
   stage.agree('transfer.rate', '0');

@@ -26,14 +26,14 @@ test('a keys file round-trips, and several ids of one role are valid at once', (
   t.is(ring.preferred('client')?.id, 'old');
 });
 
-test('whoever holds a ring sees its keys replaced', (t) => {
+test('replaced keys are visible to every holder of the key ring', (t) => {
   const ring = new KeyRing([key('a', 'client', 1)]);
   ring.replaceWith(new KeyRing([key('b', 'client', 2)]));
   t.is(ring.secret('client', 'a'), undefined);
   t.is(ring.preferred('client')?.id, 'b');
 });
 
-test('a secret is taken as other tools write 32 bytes, and as people save it', (t) => {
+test('a secret is accepted in the common encodings of 32 bytes', (t) => {
   const secret = Uint8Array.from({ length: 32 }, (_, index) => 255 - index * 7);
   const bytes = Buffer.from(secret);
   const plain = bytes.toString('base64');
@@ -46,7 +46,7 @@ test('a secret is taken as other tools write 32 bytes, and as people save it', (
   t.regex(messages(`[[key]]\nid = "a"\nrole = "client"\nsecret = "${short}"`)[0] ?? '', /must be 32 bytes/);
 });
 
-test('every fault of a keys file is named with its place, and no secret is shown', (t) => {
+test('every error in a keys file is reported with its position, and without secrets', (t) => {
   const good = formatSecret(new Uint8Array(32).fill(9));
   const text = [
     `[[key]]\nid = "a"\nrole = "client"\nsecret = "${good}"`,

@@ -49,7 +49,7 @@ test('the environment wins over the file and flags win over both', (t) => {
   t.is(loaded.origins.get('log.level'), 'memdb.toml');
 });
 
-test('eviction needs a bound, and four segments in it', (t) => {
+test('eviction needs a limit, and a memory limit must hold four segments', (t) => {
   const { storage } = load('[storage]\neviction = "lru"\nmax_memory = "64MiB"\nmax_entries = 1000\n').config;
   t.deepEqual([storage.eviction, storage.memoryBytesMax, storage.entriesMax], ['lru', 64 * 2 ** 20, 1000]);
   t.is(load('[storage]\neviction = "lru"\nmax_entries = 1\n').config.storage.memoryBytesMax, 0);
@@ -121,20 +121,20 @@ test('broken TOML names line and column', (t) => {
   t.regex(problems(() => load('[node]\nlisten = \n'))[0] ?? '', /^memdb\.toml: line 2, column \d+: not valid TOML/);
 });
 
-test('a segment that cannot hold the longest record is refused across keys', (t) => {
+test('a segment size too small for the longest record is refused', (t) => {
   const found = problems(() => load('[storage]\nsegment_size = "8MiB"\n'));
   t.is(found.length, 1);
   t.regex(found[0] ?? '', /cannot hold the longest record.*raise segment_size or lower max_value/);
   t.notThrows(() => load('[storage]\nsegment_size = "1MiB"\n[limits]\nmax_value = "512KiB"\n'));
 });
 
-test('as many replicas as the topology can name, and no more', (t) => {
+test('the replication factor is limited to what the topology can encode', (t) => {
   const key = '[cluster]\nreplication_factor';
   t.is(load(`${key} = ${REPLICAS_MAX}`).config.cluster.replicationFactor, REPLICAS_MAX);
   t.regex(problems(() => load(`${key} = ${REPLICAS_MAX + 1}`))[0] ?? '', /must be a whole number from 1 to 7/);
 });
 
-test('a node that would found a cluster alone, and knows of others, is warned of', (t) => {
+test('a node that would bootstrap a cluster alone despite other seeds gets a warning', (t) => {
   const toml = '[node]\nlisten = "a:1"\n[cluster]\nseeds = ["a:1", "b:1", "c:1"]\n';
   t.regex(load(toml).warnings[0] ?? '', /cannot reach b:1, c:1, it founds a second cluster/);
   t.deepEqual(load(`${toml}founders = 3`).warnings, []);
@@ -142,7 +142,7 @@ test('a node that would found a cluster alone, and knows of others, is warned of
   t.deepEqual(load(toml.replace('"a:1", "b:1", "c:1"', '"a:1"')).warnings, []);
 });
 
-test('what older nodes took and no node can do is lowered, with a warning that names both', (t) => {
+test('an unsupported value that older releases accepted is lowered with a warning', (t) => {
   const toml = '[limits]\nmax_key = 65535\n[storage]\nmax_memory = "1TiB"\n';
   const { config, warnings } = load(toml);
   t.is(config.limits.keyBytesMax, 16_384);
@@ -154,7 +154,7 @@ test('what older nodes took and no node can do is lowered, with a warning that n
   t.deepEqual(load('[limits]\nmax_key = 16384\n[storage]\nmax_memory = "16GiB"\n').warnings, []);
 });
 
-test('words, switches, lists and what a variable file leaves around them are taken as meant', (t) => {
+test('settings tolerate quotes, mixed case, booleans and several list separators', (t) => {
   const environment = {
     MEMDB_NODE_LISTEN: '"10.0.0.1:7"',
     MEMDB_CLUSTER_SEEDS: "'10.0.0.1:7 10.0.0.2:7; 10.0.0.3:7'",
@@ -178,13 +178,13 @@ test('a value limit above 64 MiB and a key limit above 65535 bytes are refused',
   t.is(problems(() => load('[limits]\nmax_value = "65MiB"\nmax_key = 65536\n')).length, 2);
 });
 
-test('listening on every interface needs an address that others can dial', (t) => {
+test('listening on every interface requires an advertised address', (t) => {
   t.regex(problems(() => load('[node]\nlisten = "0.0.0.0:10000"\n'))[0] ?? '', /set node\.advertise/);
   const { config } = load('[node]\nlisten = "0.0.0.0:10000"\nadvertise = "10.0.0.1:10000"\n');
   t.deepEqual(config.node.advertise, { host: '10.0.0.1', port: 10_000 });
 });
 
-test('more founders than seeds are refused', (t) => {
+test('more initial members than seeds are refused', (t) => {
   t.regex(problems(() => load('[cluster]\nfounders = 3\nseeds = ["a:1", "b:1"]\n'))[0] ?? '', /first entries of seeds/);
 });
 
@@ -193,7 +193,7 @@ test('the http port can be switched off and cannot be the data port', (t) => {
   t.regex(problems(() => load('[node]\nhttp = "127.0.0.1:10000"\n'))[0] ?? '', /give each its own port/);
 });
 
-test('variables that Kubernetes sets for a service and variables that resemble no setting do not stop a node', (t) => {
+test('Kubernetes service variables and unrelated MEMDB_ variables do not stop a node', (t) => {
   const environment = {
     MEMDB_SERVICE_HOST: '10.0.0.1',
     MEMDB_NODE_PORT: 'tcp://10.0.0.1:1',
@@ -249,7 +249,7 @@ test('two addresses of one node cannot be the same', (t) => {
   );
 });
 
-test('compression without a codec is refused with what to install, and with one it is taken', (t) => {
+test('compression is accepted with a codec, and refused with install advice without one', (t) => {
   const compressed = '[storage]\ncompression = "on"\n';
   t.true(problems(() => load(compressed))[0]?.includes('npm install lz4-napi'));
   t.is(load(compressed, { machine: { ...machine, codec: () => 'lz4' } }).config.storage.compression, 'on');

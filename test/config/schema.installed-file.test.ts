@@ -6,12 +6,12 @@ import { settings } from '../../src/config/schema.js';
 const file = new URL('../../../etc/memdb/memdb.toml', import.meta.url);
 const machine = { hostName: 'machine-1' };
 
-test('the installed configuration is valid and is what a node has without any', (t) => {
+test('the installed configuration file is valid and equals the defaults', (t) => {
   const text = readFileSync(file, 'utf8');
   t.deepEqual(loadConfig({ file: { name: 'memdb.toml', text }, machine }).config, loadConfig({ machine }).config);
 });
 
-test('the installed configuration names every setting, and the defaults it shows are the defaults', (t) => {
+test('the installed configuration file lists every setting with its true default', (t) => {
   const text = readFileSync(file, 'utf8');
   for (const { section, key } of settings) {
     const part = text.slice(text.indexOf(`\n[${section}]`)).split(/\n\[/, 2)[1] ?? '';

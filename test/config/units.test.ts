@@ -39,7 +39,7 @@ test('sizes that are no whole number of bytes or carry an unknown unit are refus
   for (const text of ['', 'MiB', '-1', '1.5', '1 MiB2', '16x', '1e3', '0x10']) t.is(parseBytes(text), undefined, text);
 });
 
-test('times need a unit, zero alone does not', (t) => {
+test('durations need a unit, except for zero', (t) => {
   t.is(parseDurationMs('100ms'), 100);
   t.is(parseDurationMs('2s'), 2000);
   t.is(parseDurationMs('1.5m'), 90_000);
@@ -48,7 +48,7 @@ test('times need a unit, zero alone does not', (t) => {
     t.is(parseDurationMs(text), undefined, text);
 });
 
-test('what is printed is read back as the same number', (t) => {
+test('formatted sizes and durations parse back to the same number', (t) => {
   for (const value of [0, 1, 1023, 1024, 16 * 2 ** 20, 2 ** 40, 2 ** 20 + 1])
     t.is(parseBytes(formatBytes(value)), value);
   for (const value of [0, 1, 999, 1000, 90_000, 3_600_000]) t.is(parseDurationMs(formatDurationMs(value)), value);
@@ -68,7 +68,7 @@ test('addresses without host, without port or with a port out of range are refus
   }
 });
 
-test('loopback and wildcard hosts are told from reachable ones', (t) => {
+test('loopback and wildcard hosts are distinguished from reachable ones', (t) => {
   t.true(isLoopback('127.0.0.1') && isLoopback('localhost') && isLoopback('::1') && isLoopback('127.8.0.2'));
   t.false(isLoopback('10.0.0.1') || isLoopback('127.evil.example'));
   for (const host of ['0:0:0:0:0:0:0:1', '127.1', '2130706433']) t.true(isLoopback(host), host);

@@ -15,7 +15,7 @@ function load(settings: Record<string, string>, cores = 8): LoadedConfig {
   return loadConfig({ flags, machine: { hostName: 'machine', cores: () => cores } });
 }
 
-test('"auto" is one process for each core, as far as ports, partitions and memory go round', (t) => {
+test('"auto" runs one process per core, limited by ports, partitions and memory', (t) => {
   const auto = (settings: Record<string, string>, cores: number): number =>
     load({ 'node.processes': ' Auto', ...settings }, cores).config.node.processes;
   t.is(load({}).config.node.processes, 1);
@@ -26,7 +26,7 @@ test('"auto" is one process for each core, as far as ports, partitions and memor
   t.is(auto({ 'storage.max_memory': '200MiB' }, 8), 3);
 });
 
-test('what does not go with several processes is refused with what to do', (t) => {
+test('settings that conflict with several processes are refused with advice', (t) => {
   const refused = (settings: Record<string, string>, message: RegExp): void => {
     t.throws(() => load({ 'node.processes': '4', ...settings }), { message });
   };
@@ -44,7 +44,7 @@ test('a server may hold 16 GiB for each process', (t) => {
   t.deepEqual(['1', '4', 'auto'].map(gibibytes), [16, 64, 100]);
 });
 
-test('the ports of a process follow from those of the server, and it knows the first as a seed', (t) => {
+test("a process derives its ports from the server's, and has the first process as a seed", (t) => {
   const { config } = load({ 'node.listen': '*:7000', 'node.advertise': 'db:8000', 'cluster.seeds': 'other:8000' });
   const addresses = (process: number, known = [1]): string => {
     const { node, cluster } = configOfProcess(config, process, known);
@@ -55,7 +55,7 @@ test('the ports of a process follow from those of the server, and it knows the f
   t.is(addresses(1, [2]), '0.0.0.0:7000 db:8000 db:8001 other:8000', 'a first process without data is no founder');
 });
 
-test('a container has the cores whose time it may use', (t) => {
+test('the core count in a container follows its CPU quota', (t) => {
   const cores = (files: Record<string, string>): number => usableCores((path) => files[path] ?? '');
   t.is(cores({ '/sys/fs/cgroup/cpu.max': 'max 100000\n' }), availableParallelism());
   t.is(cores({ '/sys/fs/cgroup/cpu.max': '50000 100000\n' }), 1);
@@ -65,7 +65,7 @@ test('a container has the cores whose time it may use', (t) => {
   t.is(cores({ ...period, '/sys/fs/cgroup/cpu/cpu.cfs_quota_us': '-1\n' }), availableParallelism());
 });
 
-test('the metrics of processes are joined by name, each sample with its process', (t) => {
+test('the metrics of processes are merged by name, and each sample names its process', (t) => {
   const text = '# HELP a A.\n# TYPE a gauge\na 1\n\n# HELP b B.\n# TYPE b histogram\nb_bucket{le="1"} 2\n';
   const joined = joinMetrics([1, 2, 3].map((process) => ({ process, text: process === 2 ? undefined : text })));
   t.deepEqual(joined.split('\n\n').slice(1), [
@@ -75,7 +75,7 @@ test('the metrics of processes are joined by name, each sample with its process'
   t.regex(joined, /^memdb_process_up\{process="2"\} 0$/m);
 });
 
-test('the first process clears away its own unfinished files, and not those that another one is writing', async (t) => {
+test('the first process removes its own temporary files, but not those of other processes', async (t) => {
   const directory = temporaryDirectory(t);
   const files = ['log', 'process-2/log'].map((folder) => {
     mkdirSync(join(directory, folder), { recursive: true });

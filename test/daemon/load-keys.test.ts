@@ -19,7 +19,7 @@ function advice(code: string): string {
   throw new Error('expected a ConfigError');
 }
 
-test('no advice about a keys file overwrites one, or gives a second node other keys', (t) => {
+test('advice about a keys file never overwrites it or gives a second node different keys', (t) => {
   t.regex(advice('ENOENT'), /copy the file of another node.*done >> '\/my data\/it'\\''s keys\.toml'\)$/);
   t.regex(advice('EACCES'), /must belong to the user that runs the node: chown USER '/);
   t.regex(advice('ENOENT'), /mkdir -p '\/my data'; umask 077; for/);

@@ -7,7 +7,7 @@ function warning(redisListen: string, tls?: { readonly acceptsPlain: boolean }):
   return warningAboutOpen(loadConfig({ flags, machine: { hostName: 'here' } }).config, tls);
 }
 
-test('a node warns of passwords and data of Redis clients that cross a network in the clear', (t) => {
+test('a node warns if its Redis port is reachable over the network without TLS', (t) => {
   t.is(warning('127.0.0.1:6379'), undefined);
   t.is(warning('off'), undefined);
   t.regex(

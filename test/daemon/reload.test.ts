@@ -6,7 +6,7 @@ function config(text: string) {
   return loadConfig({ file: { name: 'memdb.toml', text }, machine: { hostName: 'h' } }).config;
 }
 
-test('limits, log level and keys file change while running, everything else waits for a restart', (t) => {
+test('a reload applies limits, log level and keys file; other settings need a restart', (t) => {
   const before = config('');
   const wanted = config(
     '[node]\nweight = 2\n[auth]\nkeys_file = "/k"\n[limits]\nmax_connections = 5\n[log]\nlevel = "debug"\nformat = "pretty"\n',
@@ -20,7 +20,7 @@ test('limits, log level and keys file change while running, everything else wait
   t.is(plan.config.node.weight, 1);
 });
 
-test('what waits for a restart is named at every reload until then', (t) => {
+test('every reload lists the settings that still need a restart', (t) => {
   const wanted = config('[node]\nweight = 2\n');
   const once = planReload(config(''), wanted);
   t.deepEqual(planReload(once.config, wanted).needRestart, ['node.weight']);

@@ -2,7 +2,7 @@ import test from 'ava';
 import { Redis } from 'ioredis';
 import { startNode } from './support/node-client.js';
 
-/** Each is sent at once. The first command reads its key and then changes it; the last reply has to know of that. */
+/** Pipelines that contain a read-modify-write. The last reply must reflect its effect. */
 const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
   ['INCRBYFLOAT a 1.5, GET a', '1.5'],
   ['SETRANGE b 2 x, STRLEN b', 3],
@@ -11,7 +11,7 @@ const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
   ['MULTI, INCR e, GET e, EXEC, GET e', '1'],
 ];
 
-test('a command sees what earlier ones of its connection do, though they take several steps', async (t) => {
+test('a pipelined command sees the effect of an earlier read-modify-write on its key', async (t) => {
   const redis = new Redis(await startNode(t));
   t.teardown(() => redis.disconnect());
   await redis.ping();
@@ -24,7 +24,7 @@ test('a command sees what earlier ones of its connection do, though they take se
   }
 });
 
-test('a command that fails for one key is done with its others before later commands begin', async (t) => {
+test('a multi-key command that fails for one key finishes the others before later commands begin', async (t) => {
   const redis = new Redis(await startNode(t));
   t.teardown(() => redis.disconnect());
   // The read of DEL waits for the disk, and the refusal of the empty key does not.
@@ -37,7 +37,7 @@ test('a command that fails for one key is done with its others before later comm
   t.like(last, { value: 'v' });
 });
 
-test('connections that send many serial commands for one key at once are slowed down, and none is refused', async (t) => {
+test('pipelined serial commands on one hot key are throttled, not refused', async (t) => {
   const url = await startNode(t);
   const clients = Array.from({ length: 5 }, () => new Redis(url));
   t.teardown(() => clients.map((redis) => redis.disconnect()));

@@ -35,13 +35,13 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   ['TOUCH a d', 1],
   ['GETDEL c', '3'],
   ['UNLINK b, DEL a b', 1],
-  // Deadlines.
+  // Expiry.
   ['SET a 1 EX 60, TTL a', MINUTE],
   ['SETEX b 60 1, PTTL b', /^(5\d|60)\d{3}$/],
   ['PSETEX c 60000 1, PERSIST c, TTL c', -1],
   ['EXPIRE c 60, TTL c', MINUTE],
   ['SET d 1 EXAT 1, EXISTS d', 0],
-  // Beyond ten years, in each way that sets a deadline.
+  // Beyond ten years, with each command that sets an expiry.
   [`SET e 1 EXAT ${FAR}, EXPIRETIME e`, FAR],
   [`SET f 1 NX PXAT ${FAR}001, PEXPIRETIME f`, FAR * 1000 + 1],
   ['SET g 1 EX 2147483647, TTL g', DECADES],
@@ -54,7 +54,7 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   [`INCREX i EXAT ${FAR}, EXPIRETIME i`, FAR],
   ['INCRBYFLOAT e 1, EVAL return(redis.call("incr",KEYS[1])) 1 e, EXPIRETIME e', FAR],
   ['EVAL_RO return(redis.call("get",KEYS[1])) 1 e', '3'],
-  // Only a mark with the number of a database hides a key from database 0.
+  // Only a valid database prefix hides a key from database 0.
   ['FLUSHDB, MSET \xffdb\x01a 1 \xffdb\x0fa 1, KEYS *', []],
   ['MSET \xffdb 1 \xffdb\x00a 1 \xffdb\x10a 1, DBSIZE', 3],
   ['FLUSHDB, EXISTS \xffdb\x01a \xffdb', 1],
@@ -67,7 +67,7 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
 ];
 
 for (const [where, open] of Object.entries(DOORS)) {
-  test(`the table of commands has its replies ${where}`, async (t) => {
+  test(`each command in the table returns its expected reply ${where}`, async (t) => {
     const node = await RealNode.start();
     t.teardown(() => node.stop());
     const ask = await open(t, node);
@@ -83,7 +83,7 @@ for (const [where, open] of Object.entries(DOORS)) {
   });
 }
 
-test("a read-modify-write over HTTP leaves the deadline as it is, whatever the manager's clock says", async (t) => {
+test("a read-modify-write over HTTP keeps the expiry, even if the manager's clock is wrong", async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const ask = await httpDoor(t, node, () => Date.now() + 5000);
@@ -93,7 +93,7 @@ test("a read-modify-write over HTTP leaves the deadline as it is, whatever the m
   t.is(await ask(['PEXPIRETIME', 'k']), deadline);
 });
 
-test("over HTTP a deadline is stored as it was given, and a time to live counts by the nodes' clocks", async (t) => {
+test("over HTTP an absolute expiry is stored unchanged, and a TTL counts by the nodes' clocks", async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const ask = await httpDoor(t, node, () => Date.now() - 3_600_000);
@@ -141,7 +141,7 @@ test('over HTTP, the error of a script says not-applied only if the script has w
   }
 });
 
-test('the table has every command that works on keys', (t) => {
+test('the table of expected replies covers every key command', (t) => {
   const named = TABLE.flatMap(([lines]) => lines.split(', ').map((line) => line.split(' ')[0].toLowerCase()));
   const onKeys = [...COMMANDS.values()].filter((one) => (one.kind === 'server' ? one.isAboutAllKeys : one.keys[0] > 0));
   t.deepEqual(

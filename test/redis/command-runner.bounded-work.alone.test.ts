@@ -9,7 +9,7 @@ import { RealNode } from '../harness/support/real-node.js';
 import { type Door, portDoor } from './support/entry-points.js';
 import { clientAt } from './support/node-client.js';
 
-/** The keys of each call of a whole SCAN. */
+/** Runs SCAN to the end, and returns the keys of each call. */
 async function scanned(ask: Door): Promise<string[][]> {
   const calls: string[][] = [];
   let cursor = '0';
@@ -39,7 +39,7 @@ function runOn(database: object, line: string) {
   );
 }
 
-test.serial('a SCAN that finds nothing returns a cursor after as many pages as its COUNT asks for', async (t) => {
+test.serial('a SCAN without matches returns a cursor after the pages that its COUNT allows', async (t) => {
   const database = { scan: async (cursor: number) => ({ keys: [Buffer.from('page')], next: (cursor + 1) % 1000 }) };
   t.deepEqual(await runOn(database, 'scan 0 MATCH *:avatar'), ['4', []]);
   t.deepEqual(await runOn(database, 'scan 0 TYPE hash COUNT 10000'), ['40', []]);
@@ -52,7 +52,7 @@ test.serial('a SCAN returns a large partition in pages, and no key is lost or re
   t.deepEqual(calls.flat().sort(), keys.sort());
 });
 
-test.serial('KEYS gives up when its reply outgrows the limit', async (t) => {
+test.serial('KEYS fails when its reply exceeds the size limit', async (t) => {
   const page = [new Uint8Array(2 ** 20)];
   const database = {
     async *pages() {
@@ -87,7 +87,7 @@ function countingManager(failure?: Error) {
   return { counts, app: managerApp({ getVersion: operation, set: operation, contains: operation, delete: operation }) };
 }
 
-test.serial('a request over HTTP has a window of its keys under way, however its commands share them', async (t) => {
+test.serial('an HTTP request has a bounded number of keys in flight across all its commands', async (t) => {
   const pairs = MANY_KEYS.flatMap((key) => [key, 'v']);
   for (const [path, body, operations] of [
     ['/', ['MGET', ...MANY_KEYS], 1000],
@@ -103,13 +103,13 @@ test.serial('a request over HTTP has a window of its keys under way, however its
   }
 });
 
-test.serial('a command on many keys ends when the cluster fails, instead of waiting for each to fail', async (t) => {
+test.serial('a multi-key command fails fast when the cluster is unavailable', async (t) => {
   const { counts, app } = countingManager(new MemDbError('unavailable', 'no majority'));
   t.is((await app.ask('POST', '/', JSON.stringify(['MGET', ...MANY_KEYS]))).status, 503);
   t.like(counts, { begun: KEYS_AT_ONCE, now: 0 });
 });
 
-test.serial('no command of a pipeline overtakes the last keys of a command on many', async (t) => {
+test.serial('a pipelined command never overtakes the last keys of a multi-key command', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const last = MANY_KEYS[MANY_KEYS.length - 1];

@@ -12,7 +12,7 @@ const KEY = Buffer.from('a');
 class OneKey {
   content: KeyContent = { value: undefined, expiresAtMs: 0, stamp: { counter: 1, node: 1 } };
   changes = 0;
-  /** Is called before each change, as others would change the key. */
+  /** Called before each change, to simulate concurrent writers. */
   before: () => void = () => {};
 
   async get(): Promise<KeyContent> {
@@ -35,7 +35,7 @@ class OneKey {
 
 const increment: KeyStep<Reply> = async (view) => view.run(planAdd(1n));
 
-test('steps that come while one is under way change the key together, each on what the one before it left', async (t) => {
+test('read-modify-writes that queue on a key run in order and share one write', async (t) => {
   const key = new OneKey();
   const steps = new KeySteps(key);
   const fails: KeyStep<Reply> = async () => {
@@ -52,7 +52,7 @@ test('steps that come while one is under way change the key together, each on wh
   t.is(await steps.run(KEY, key.content, increment), 4n);
 });
 
-test('steps are done again where somebody else has changed the key, and end where that never stops', async (t) => {
+test('a read-modify-write is retried after a concurrent write, a limited number of times', async (t) => {
   const key = new OneKey();
   const steps = new KeySteps(key);
   key.before = () => {
@@ -67,7 +67,7 @@ test('steps are done again where somebody else has changed the key, and end wher
   t.is(await steps.run(KEY, key.content, increment), 11n);
 });
 
-test('a step that writes needs no read, and one that does not write is answered only on what a read confirms', async (t) => {
+test('a guessed version saves the read for a step that writes, but not for a read-only step', async (t) => {
   const key = new OneKey();
   let reads = 0;
   const steps = new KeySteps({ change: key.change.bind(key), get: () => key.get().finally(() => reads++) });
@@ -78,7 +78,7 @@ test('a step that writes needs no read, and one that does not write is answered 
   t.deepEqual([await steps.run(KEY, stale, isAsBefore), reads], [false, 1]);
 });
 
-test('a step does not bring back a value that has expired since it was read', async (t) => {
+test('a read-modify-write does not resurrect a value that expired after the read', async (t) => {
   const key = new OneKey();
   key.content = { ...key.content, value: Buffer.from('41'), expiresAtMs: 5000 };
   key.before = () => {

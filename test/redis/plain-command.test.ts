@@ -15,7 +15,7 @@ function requestOf(line: string): RespRequest {
 
 const ttlOf = (line: string): number => plainTtlMs(requestOf(line));
 
-test('GET, and SET alone or with a time to live, go the short way; what may be wrong or serial does not', (t) => {
+test('GET and SET with at most a TTL take the plain fast path; invalid or serial forms do not', (t) => {
   t.deepEqual(['GET k', 'set k v', 'Set k v ex 60', 'SET k v PX 1500'].map(ttlOf), [0, 0, 60_000, 1500]);
   const others = [
     'GET',
@@ -31,7 +31,7 @@ test('GET, and SET alone or with a time to live, go the short way; what may be w
   for (const line of [...others, ...times]) t.is(ttlOf(line), NOT_PLAIN, line);
 });
 
-test('MGET and MSET go the short way where their arguments are complete', (t) => {
+test('MGET and MSET take the fast path if their arguments are complete', (t) => {
   const perKey = (line: string): number => argumentsPerKey(requestOf(line));
   t.deepEqual(['MGET a', 'mget a b', 'MSET a 1', 'Mset a 1 b 2'].map(perKey), [1, 1, 2, 2]);
   for (const line of ['MGET', 'MSET', 'MSET a', 'MSET a 1 b', 'MSETNX a 1', 'HGET a b'])

@@ -4,7 +4,7 @@ import { RealNode } from '../harness/support/real-node.js';
 import { PASSWORD, startNode, startNodeClient } from './support/node-client.js';
 import { RawRedis } from './support/raw-redis.js';
 
-/** All that the node says to a client that sends `text`, until it closes the connection. */
+/** Sends `text`, and returns all output of the node until it closes the connection. */
 async function answerTo(port: number, text: string): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   socket.setEncoding('latin1');
@@ -14,7 +14,7 @@ async function answerTo(port: number, text: string): Promise<string> {
   return said;
 }
 
-test('a client that says goodbye, or what is no request, is answered and cut off; the node goes on', async (t) => {
+test('QUIT or a malformed request gets a reply and closes only that connection', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const port = node.redisPort;
@@ -33,7 +33,7 @@ test('a client that says goodbye, or what is no request, is answered and cut off
   other.close();
 });
 
-test('a client that sends its commands and closes its side has all of them done, and answered', async (t) => {
+test('commands sent before a half-close are all run and answered', async (t) => {
   const socket = connect(Number(new URL(await startNode(t)).port), '127.0.0.1');
   const sets = Array.from({ length: 3000 }, (_, at) => `SET key ${at}\r\n`);
   socket.setEncoding('latin1').end(`AUTH ${PASSWORD}\r\n${sets.join('')}GETDEL key\r\nGET half a comm`);
@@ -42,14 +42,14 @@ test('a client that sends its commands and closes its side has all of them done,
   t.is(said, `${'+OK\r\n'.repeat(3001)}$4\r\n2999\r\n`);
 });
 
-test('a channel that is longer than any key is refused, and keeps nobody else from subscribing', async (t) => {
+test('a channel name longer than any key is refused without blocking other subscribers', async (t) => {
   const client = await startNodeClient(t);
   const [refusal] = await client.send([['subscribe', `__keyspace@0__:${'x'.repeat(70_000)}`]]);
   t.regex(refusal, /^-ERR a prefix has at most/);
   t.regex((await client.send([['subscribe', '__keyspace@0__:x']]))[0], /^\*3\r\n\$9\r\nsubscribe/);
 });
 
-test('the request of a web page runs nothing, and long commands need the password first', async (t) => {
+test('an HTTP request on the Redis port runs nothing, and long commands need AUTH first', async (t) => {
   const port = Number(new URL(await startNode(t)).port);
   const body = `AUTH ${PASSWORD}\r\nPING\r\n`;
   t.is(await answerTo(port, `POST / HTTP/1.1\r\n\r\n${body}`), '');
@@ -57,7 +57,7 @@ test('the request of a web page runs nothing, and long commands need the passwor
   t.is(await answerTo(port, '*2\r\n$4\r\nAUTH\r\n$2000\r\n'), '-ERR Protocol error: invalid bulk length\r\n');
 });
 
-test('a client that reads only when it has written a long pipeline gets all replies', async (t) => {
+test('a client that writes a long pipeline before reading gets all replies', async (t) => {
   const socket = connect(Number(new URL(await startNode(t)).port), '127.0.0.1');
   const [count, text] = [400, 'x'.repeat(100_000)];
   const echoes = `*2\r\n$4\r\nECHO\r\n$${text.length}\r\n${text}\r\n`.repeat(count);

@@ -7,7 +7,7 @@ import { SimReconfiguration } from '../harness/simulator/world/sim-reconfigurati
 const NIL = '$-1\r\n';
 const MiB = 2 ** 20;
 
-test('forwarded reads and serial commands leave a frozen replica within a second', async (t) => {
+test('forwarded reads and serial commands fail over from a frozen replica within a second', async (t) => {
   const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
   const [plain, serial] = ['plain', 'serial'].map((prefix) => {
@@ -25,7 +25,7 @@ test('forwarded reads and serial commands leave a frozen replica within a second
   t.deepEqual(await stage.call('n1', ['GET', serial], ['GET', shared]), ['$1\r\n3\r\n', '$1\r\n2\r\n']);
 });
 
-test('a lock holds to its end at a node that was cut off', async (t) => {
+test('a lock does not expire early at a node that was partitioned', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
   const { key } = keyWithReplicas(cluster, ([first]) => first === 'n1');
@@ -40,7 +40,7 @@ test('a lock holds to its end at a node that was cut off', async (t) => {
   t.false(cluster.ports('n1').telemetry.lines.some(({ event }) => event === 'clock-wrong'));
 });
 
-test('a read follows the write before it while its partition moves and the own disk is slow', async (t) => {
+test('a read sees the preceding write while its partition moves and the local disk is slow', async (t) => {
   const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
   const change = new SimReconfiguration(cluster);
@@ -52,7 +52,7 @@ test('a read follows the write before it while its partition moves and the own d
   }
 });
 
-test('a round that is repeated in a new epoch keeps the order of a refused write and the next one', async (t) => {
+test('a round retried in a new epoch keeps a refused write ordered before the next write', async (t) => {
   const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
   const change = new SimReconfiguration(cluster);
@@ -64,7 +64,7 @@ test('a round that is repeated in a new epoch keeps the order of a refused write
     ['INCR', hashed.key],
   ]);
   await stage.until(() => stage.valueAt('n1', hashed) === '1');
-  // No answer reaches n4 before it has learnt that it is no replica any more.
+  // No answer reaches n4 before it has learnt that it is no longer a replica.
   for (const name of ['n1', 'n2', 'n3']) world.cut(name, 'n4', { oneWay: true });
   change.commit('n1', ['n1', 'n2', 'n3']);
   for (const name of ['n1', 'n2', 'n3']) world.reset(name, 'n4');
@@ -73,7 +73,7 @@ test('a round that is repeated in a new epoch keeps the order of a refused write
   t.deepEqual([...replies, ...(await stage.call('n1', ['GET', hashed.key]))], [NIL, ':1\r\n', '$1\r\n1\r\n']);
 });
 
-test('a refused write whose answer is lost with its replica is not applied after the next one', async (t) => {
+test('a refused write whose reply is lost in a crash is not applied after the next write', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
   const hashed = keyWithReplicas(cluster, ([first]) => first === 'n3');
@@ -105,7 +105,7 @@ test('WATCH of an absent key notices a set and a delete that were purged since',
   t.is((await stage.call('n3', ['MULTI'], ['SET', 'key', 'new'], ['EXEC']))[2], `*1\r\n${OK}`);
 });
 
-test('a script sees what the script before it on its connection wrote, whenever it arrives', async (t) => {
+test('a script always sees the write of the previous script on its connection', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   for (let step = 0; step < 40; step++) {
     stage.send('n1', [['EVAL', SWAP, '1', `key-${step}`, 'v']]);
@@ -131,7 +131,7 @@ test('a script does not begin while an earlier read of its connection is unanswe
 });
 
 for (const nodes of [1, 3]) {
-  test(`writes wait for eviction to make room, on ${nodes} nodes`, async (t) => {
+  test(`writes wait for eviction to free memory, on ${nodes} nodes`, async (t) => {
     const limits = { memoryBytesMax: 4 * MiB, eviction: 'lru', segmentBytes: MiB / 2, valueBytesMax: 65_536 } as const;
     const stage = new RedisStage({ nodes, replicationFactor: nodes, durability: 'none', ...limits });
     const value = 'x'.repeat(32_768);

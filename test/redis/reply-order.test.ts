@@ -1,7 +1,7 @@
 import test from 'ava';
 import { ReplyOrder } from '../../src/redis/endpoint/reply-order.js';
 
-test('replies leave in the order of their requests, in whatever order they come', (t) => {
+test('replies are sent in request order, whatever order they complete in', (t) => {
   for (const order of [
     [0, 1, 2, 3],
     [3, 2, 1, 0],
@@ -20,7 +20,7 @@ test('replies leave in the order of their requests, in whatever order they come'
   }
 });
 
-test('a connection goes on after four billion requests, whose numbers travel in 32 bits', (t) => {
+test('reply order survives the wrap-around of 32-bit request numbers', (t) => {
   const replies = new ReplyOrder(2 ** 32 - 2);
   const numbers = Uint32Array.from({ length: 4 }, () => replies.begin());
   t.is(replies.pending, 4);

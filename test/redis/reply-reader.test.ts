@@ -5,7 +5,7 @@ import { RealNode } from '../harness/support/real-node.js';
 import { DOORS } from './support/entry-points.js';
 import { startNodeClient } from './support/node-client.js';
 
-/** Each with its reply in RESP2 and in RESP3, as Valkey 9.1 gives them. A `|` stands for the end of a line. */
+/** Scripts with their RESP2 and RESP3 replies, as Valkey 9.1 sends them. `|` marks a line end. */
 const TYPED: readonly (readonly [script: string, resp2: string, resp3: string])[] = [
   ['return {double = 3.14}', '$4|3.14|', ',3.14|'],
   ['return {{double = -1 / 0}, {double = 0 / 0}}', '*2|$4|-inf|$3|nan|', '*2|,-inf|,nan|'],
@@ -20,7 +20,7 @@ const TYPED: readonly (readonly [script: string, resp2: string, resp3: string])[
   ["redis.setresp(3) return type(redis.call('get', KEYS[1]))", '$3|nil|', '$3|nil|'],
 ];
 
-test('a script can return each type of RESP3, and none breaks a line', async (t) => {
+test('a script can return every RESP3 type, and cannot inject line breaks', async (t) => {
   const client = await startNodeClient(t);
   for (const version of [2, 3]) {
     await client.send([['hello', `${version}`]]);
@@ -37,7 +37,7 @@ const nested = (times: number, around: string): string =>
 const shaOf = (script: string): string => createHash('sha1').update(script).digest('hex');
 
 for (const [where, open] of Object.entries(DOORS)) {
-  test(`replies, random numbers and the cache of scripts ${where}`, async (t) => {
+  test(`script replies, math.random and the script cache work ${where}`, async (t) => {
     const node = await RealNode.start();
     t.teardown(() => node.stop());
     const ask = await open(t, node);

@@ -5,7 +5,7 @@ const LIMITS: RespLimits = { argumentsMax: 100, argumentBytesMax: 1000, requestB
 
 class Heard {
   readonly commands: string[][] = [];
-  /** How many requests it takes before it says: not now. */
+  /** How many requests it accepts before it defers one. */
   room: number = Number.POSITIVE_INFINITY;
   readonly reader: RespReader = new RespReader({
     limits: () => LIMITS,
@@ -21,7 +21,7 @@ class Heard {
 
   push(text: string): void {
     const bytes = Buffer.from(text, 'latin1');
-    // As from a shared buffer, which is written over at once.
+    // Simulates a shared receive buffer, which is overwritten at once.
     const shared = Buffer.concat([Buffer.from('junk'), bytes, Buffer.from('junk')]);
     const view = new DataView(shared.buffer, shared.byteOffset, shared.length);
     this.reader.push(shared, view, 4, 4 + bytes.length);
@@ -39,7 +39,7 @@ const COMMANDS = [
   ['SET', 'k', 'a\r\n\0b'],
 ];
 
-test('requests are read however the bytes are cut', (t) => {
+test('RESP requests are parsed however the input is split into chunks', (t) => {
   for (let size = 1; size <= STREAM.length; size++) {
     const heard = new Heard();
     for (let at = 0; at < STREAM.length; at += size) heard.push(STREAM.slice(at, at + size));
@@ -48,7 +48,7 @@ test('requests are read however the bytes are cut', (t) => {
   }
 });
 
-test('a request that is not taken now is handed over again, before all that follows it', (t) => {
+test('a deferred request is delivered again before any later request', (t) => {
   const heard = new Heard();
   heard.room = 2;
   heard.push(STREAM.slice(0, 60));
@@ -62,7 +62,7 @@ test('a request that is not taken now is handed over again, before all that foll
   t.is(heard.reader.waiting, 0);
 });
 
-test('what is no request is refused before anything is kept for it', (t) => {
+test('malformed RESP input is refused before memory is allocated for it', (t) => {
   const wrong: readonly [string, string][] = [
     ['*101\r\n', 'invalid multibulk length'],
     ['*x\r\n', 'invalid multibulk length'],
@@ -78,7 +78,7 @@ test('what is no request is refused before anything is kept for it', (t) => {
   for (const [text, message] of wrong) t.throws(() => new Heard().push(text), { message }, text.slice(0, 20));
 });
 
-test('a typed line has the quotes and escapes of redis-cli', (t) => {
+test('an inline command supports the quotes and escapes of redis-cli', (t) => {
   const heard = new Heard();
   heard.push(`${String.raw`set  "a\nb\xc3\q" "{\"a\":1}" 'it\'s \n' "" k="v w" a\n`}\r\n*1\r\n$4\r\nping\r\n`);
   t.deepEqual(heard.commands, [['set', 'a\nb\xc3q', '{"a":1}', "it's \\n", '', 'k=v w', 'a\\n'], ['ping']]);

@@ -10,7 +10,7 @@ async function connectToNode(t: ExecutionContext): Promise<Redis> {
   return redis;
 }
 
-test('redlock takes a lock once, extends it and gives it back', async (t) => {
+test('redlock acquires a lock exclusively, extends it and releases it', async (t) => {
   const redis = await connectToNode(t);
   const redlock = new Redlock([redis], { retryCount: 0 });
   const lock = await redlock.lock('door', 60_000);
@@ -25,7 +25,7 @@ test('redlock takes a lock once, extends it and gives it back', async (t) => {
   t.is(all.filter(({ status }) => status === 'fulfilled').length, 1);
 });
 
-test('rate-limiter-flexible lets so many through in a time', async (t) => {
+test('rate-limiter-flexible enforces its limit per time window', async (t) => {
   const redis = await connectToNode(t);
   const limiter = new RateLimiterRedis({ storeClient: redis, points: 3, duration: 600 });
   const all = await Promise.allSettled(Array.from({ length: 100 }, () => limiter.consume('user')));
@@ -38,7 +38,7 @@ test('rate-limiter-flexible lets so many through in a time', async (t) => {
   t.true(refused.msBeforeNext > 500_000 && refused.msBeforeNext <= 600_000);
 });
 
-test('a script is sent once, and then called by its name', async (t) => {
+test('a script is sent once, and then called by its SHA-1', async (t) => {
   const redis = await connectToNode(t);
   const source = "return redis.call('incrby', KEYS[1], ARGV[1])";
   const sha = `${await redis.script('LOAD', source)}`;

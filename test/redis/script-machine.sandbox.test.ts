@@ -3,7 +3,7 @@ import { runScript } from './support/run-script.js';
 
 const run = (script: string): unknown => runScript(script).reply;
 
-test('a script finds no way out: no file, no program, no code but its own', (t) => {
+test('a script cannot access files, run programs or load code', (t) => {
   for (const name of ['os', 'io', 'package', 'debug', 'require', 'module', 'js', 'process', 'globalThis']) {
     t.regex(`${run(`return ${name}`)}`, new RegExp(`nonexistent global variable '${name}'`), name);
   }
@@ -26,14 +26,14 @@ test('a script finds no way out: no file, no program, no code but its own', (t) 
   t.is(run('\u001bLua'), '-ERR a script is text');
 });
 
-test('what one script does to its surroundings no other one sees', (t) => {
+test('changes to the Lua environment do not leak into other scripts', (t) => {
   t.is(run("rawset(_G, 'left', 1) string.rep = nil redis.call = nil getmetatable('').__index = nil return 1"), 1);
   t.is(run("return tostring(rawget(_G, 'left'))"), 'nil');
   t.is(run("return ('a'):rep(3)"), 'aaa');
   t.is(run("return redis.call('ping') and 2"), 2);
 });
 
-test('a script that wants too much is told so, and the next one runs', (t) => {
+test('a script that exceeds a memory or stack limit gets an error, and the next one runs', (t) => {
   const megabytes = (count: number): string => `local text = 'x' while #text < ${count}e6 do text = text .. text end `;
   const memory = /^-ERR not enough memory$/;
   t.regex(`${run(megabytes(1000))}`, memory);

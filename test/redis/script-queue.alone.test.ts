@@ -6,7 +6,7 @@ import { RedisError } from '../../src/redis/commands/reply.js';
 import { NullTelemetry } from '../harness/support/null-telemetry.js';
 import { evaluate, scriptLibrary } from './support/script-library.js';
 
-/** More than a script may do in the main thread. */
+/** Exceeds the step budget of the main thread. */
 const SLOW = 'for _ = 1, 1e6 do end';
 
 class KeptLines extends NullTelemetry {
@@ -17,7 +17,7 @@ class KeptLines extends NullTelemetry {
   }
 }
 
-test.serial('a script that never ends, or breaks its thread, fails alone; those behind it run', async (t) => {
+test.serial('a script that loops forever or crashes its thread fails, and queued scripts still run', async (t) => {
   const scripts = scriptLibrary();
   t.teardown(() => scripts.stop());
   const run = async (text: string): Promise<unknown> => (await evaluate(scripts, text)).reply;
@@ -42,7 +42,7 @@ test.serial('a script that never ends, or breaks its thread, fails alone; those 
   t.deepEqual(await Promise.all(behind), [1, 2]);
 });
 
-test.serial('a slow script begins anew in the thread, and its first attempt leaves nothing', async (t) => {
+test.serial('a slow script restarts in the worker thread, and its first attempt has no effect', async (t) => {
   const telemetry = new KeptLines();
   const scripts = scriptLibrary({ telemetry });
   t.teardown(() => scripts.stop());
@@ -57,7 +57,7 @@ test.serial('a slow script begins anew in the thread, and its first attempt leav
   t.deepEqual(telemetry.lines, ['warn hello 2']);
 });
 
-test.serial('a script that is too long to compile at once runs at once after the thread has compiled it', async (t) => {
+test.serial('a long script runs in the main thread once the worker has compiled it', async (t) => {
   const scripts = scriptLibrary();
   t.teardown(() => scripts.stop());
   const script = `local function unused(x) ${'x = x + 1 '.repeat(20_000)} end return redis.call('incr', KEYS[1])`;
@@ -67,7 +67,7 @@ test.serial('a script that is too long to compile at once runs at once after the
   t.like(evaluate(scripts, script, '2'), { reply: 3 });
 });
 
-test.serial('the commands of a slow script let other work in, and a small part of a value travels alone', async (t) => {
+test.serial('commands of a slow script yield to the event loop, and transfer only the bytes read', async (t) => {
   const scripts = scriptLibrary();
   t.teardown(() => scripts.stop());
   let [turns, callsInTurn, mostCalls] = [0, 0, 0];

@@ -9,11 +9,11 @@ import { GREEDY_ARGUMENTS, GREEDY_SCRIPTS } from './support/greedy-scripts.js';
 import { evaluate, scriptLibrary } from './support/script-library.js';
 
 const RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0";
-/** As slow as its argument says. */
+/** Loops as many times as its argument says. */
 const LOOP = "redis.call('ping') for _ = 1, ARGV[1] do end return 1";
 const IN_THREAD = { ok: 'in the thread' };
 
-/** Its thread runs nothing, and only keeps what it was `sent`. */
+/** A script library whose worker thread runs nothing, and only records the requests in `sent`. */
 function withIdleThread(t: Teardown): { scripts: ScriptLibrary; sent: ScriptRequest[]; slow: { value: number } } {
   const sent: ScriptRequest[] = [];
   const lua: Lua = {
@@ -32,7 +32,7 @@ function withIdleThread(t: Teardown): { scripts: ScriptLibrary; sent: ScriptRequ
   return { scripts, sent, slow };
 }
 
-test.serial('Lua is loaded for the first script, which runs at once and needs no thread', (t) => {
+test.serial('Lua is loaded lazily, and a fast script runs without a worker thread', (t) => {
   let reads = 0;
   const read = (): Uint8Array => {
     reads++;
@@ -46,7 +46,7 @@ test.serial('Lua is loaded for the first script, which runs at once and needs no
   t.is(reads, 1);
 });
 
-test.serial('no greedy script finishes in the main thread, or harms the script after it', async (t) => {
+test.serial('no expensive script finishes in the main thread or affects the next script', async (t) => {
   const { scripts, sent, slow } = withIdleThread(t);
   for (const [title, script] of Object.entries(GREEDY_SCRIPTS)) {
     const { reply, next } = await evaluate(scripts, script, undefined, script.includes('ARGV') ? GREEDY_ARGUMENTS : []);
@@ -58,7 +58,7 @@ test.serial('no greedy script finishes in the main thread, or harms the script a
   t.is(slow.value, sent.length);
 });
 
-test.serial('the work of its commands counts against a script', async (t) => {
+test.serial("the cost of commands counts against a script's step budget", async (t) => {
   const { scripts, sent } = withIdleThread(t);
   const script = "for _ = 1, 10 do redis.call('append', KEYS[1], 'a') end return 1";
   t.like(evaluate(scripts, script, 'short'), { reply: 1 });
@@ -66,7 +66,7 @@ test.serial('the work of its commands counts against a script', async (t) => {
   t.is(sent.length, 1);
 });
 
-test.serial('an error that ends thousands of calls counts for more than the calls did', async (t) => {
+test.serial('unwinding thousands of calls after an error is charged to the step budget', async (t) => {
   const { scripts, sent } = withIdleThread(t);
   const script = 'for _ = 1, 10 do pcall(string.find, ARGV[1], ARGV[2]) end return 1';
   const [text, pattern] = ['a'.repeat(2000), 'a?'.repeat(2000)];
@@ -75,7 +75,7 @@ test.serial('an error that ends thousands of calls counts for more than the call
   t.is(sent.length, 1);
 });
 
-test.serial('a script that is slow again and again is seldom tried at once, until it is quick', async (t) => {
+test.serial('a repeatedly slow script mostly skips the main thread until it is fast again', async (t) => {
   const { scripts } = withIdleThread(t);
   const script = scripts.add(Buffer.from(LOOP));
   let tries = 0;
@@ -99,7 +99,7 @@ test.serial('a script that is slow again and again is seldom tried at once, unti
   t.true(await isAtOnce(1));
 });
 
-test.serial('many scripts in a row leave the event loop its turns, and keep their order', async (t) => {
+test.serial('many scripts in a row yield to the event loop and keep their order', async (t) => {
   const { scripts, sent } = withIdleThread(t);
   const done: number[] = [];
   const all = Array.from({ length: 20 }, async (_, at) => {
@@ -113,7 +113,7 @@ test.serial('many scripts in a row leave the event loop its turns, and keep thei
   t.deepEqual(sent, []);
 });
 
-test.serial('a script in the thread gets more time for its commands, but not for ever', async (t) => {
+test.serial('the watchdog gives a script limited extra time for its commands', async (t) => {
   const secondsOf = async (commandsEachSecond: number): Promise<number> => {
     let modify = (): void => {};
     let thread: Parameters<Lua['startThread']>[0] | undefined;
@@ -171,7 +171,7 @@ test.serial('a compiled script sees nothing of its earlier runs', async (t) => {
   }
 });
 
-test.serial('the cache finds a script by its SHA-1 in any case, and forgets the least recently used', (t) => {
+test.serial('the script cache ignores the case of a SHA-1, and evicts the least recently used', (t) => {
   const { scripts } = withIdleThread(t);
   const isKept = (sha: string): boolean => scripts.find(Buffer.from(sha)) !== undefined;
   const [used, unused] = ['return 1', 'return 2'].map((text) => scripts.add(Buffer.from(text)).sha);

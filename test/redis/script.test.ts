@@ -23,7 +23,7 @@ const REPLIES: readonly (readonly [script: string, reply: unknown])[] = [
   ["return redis.error_reply('-WORD text')", '-WORD text'],
   ["return redis.sha1hex('')", 'da39a3ee5e6b4b0d3255bfef95601890afd80709'],
   ["return '\\0\\1\\255'", '\u0000\u0001\u00ff'],
-  // Lua 5.1: all numbers have a fraction, and 14 digits where they become text.
+  // Lua 5.1: all numbers are doubles, and convert to text with 14 digits.
   ["return 10 / 2 .. ''", '5'],
   ["return tonumber('1700000000') * 1000 .. ''", '1700000000000'],
   ['return tostring(1 / 3)', '0.33333333333333'],
@@ -50,7 +50,7 @@ const REPLIES: readonly (readonly [script: string, reply: unknown])[] = [
     'local function f(n) if n == 0 then error(7, 0) end error(select(2, pcall(f, n - 1)), 0) end return {pcall(f, 50)}',
     [null, 7],
   ],
-  // What commands answer.
+  // Replies of `redis.call`.
   ["return type(redis.call('get', KEYS[1]))", 'boolean'],
   ["return type(redis.call('incr', KEYS[1]))", 'number'],
   ["return redis.call('set', KEYS[1], 'a').ok", 'OK'],
@@ -66,11 +66,11 @@ const REPLIES: readonly (readonly [script: string, reply: unknown])[] = [
   ["return {pcall(redis.call, 'nothing')}", [null, 'ERR Unknown Redis command called from script']],
 ];
 
-test('values change between Lua and replies as in Redis', (t) => {
+test('values are converted between Lua and replies as in Redis', (t) => {
   for (const [script, reply] of REPLIES) t.deepEqual(runScript(script, { key: 'a' }).reply, reply, script);
 });
 
-test('an error says what went wrong, in which script, and on which line', (t) => {
+test('a script error names the cause, the script and the line', (t) => {
   const told = (script: string): string => `${runScript(script, { key: 'a' }).reply}`;
   t.regex(told("\nerror('no')"), /^-ERR user_script:2: no script: [0-9a-f]{40}, on @user_script:2\.$/);
   t.regex(told("error({err = 'OWN word'})"), /^-OWN word script: /);
@@ -82,7 +82,7 @@ test('an error says what went wrong, in which script, and on which line', (t) =>
   t.regex(told('return 1 +'), /^-ERR Error compiling script \(new function\): user_script:1: unexpected symbol/);
 });
 
-test('a script has one key, and changes it in one step, up to where it fails', (t) => {
+test('a script changes one key atomically, and keeps the writes before an error', (t) => {
   const setting = { key: 'a', value: '5', arguments: ['7'] };
   t.deepEqual(runScript("redis.call('set', KEYS[1], ARGV[1]) return redis.call('incr', KEYS[1])", setting), {
     reply: 8,
@@ -99,7 +99,7 @@ test('a script has one key, and changes it in one step, up to where it fails', (
   t.regex(`${runScript("return redis.call('eval', 'return 1', 0)").reply}`, /not allowed from script/);
 });
 
-test('math.random follows from the seed of the request alone', (t) => {
+test('math.random depends only on the seed of the request', (t) => {
   const draw = (seed: number): unknown => runScript('return {math.random(1e9), math.random(1e9)}', { seed }).reply;
   const first = draw(7);
   t.notDeepEqual(draw(7 + 2 ** 40), first);
@@ -120,7 +120,7 @@ test('a first line with #!lua declares whether a script writes, and its other fl
   t.is(told('#!lua name=a\nreturn 1'), '-ERR Unknown lua shebang option: name=a');
 });
 
-test('a script sees the version that HELLO tells, and is told what MemDB lacks', (t) => {
+test('a script sees the Redis version of HELLO, and gets clear errors for missing features', (t) => {
   t.deepEqual(runScript('return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}').reply, ['7.2.4', 0x070204]);
   for (const use of ['cjson.encode(1)', 'cmsgpack.pack(1)', 'bit.bor(1)', "struct.size('b')", "loadstring('')"]) {
     t.regex(`${runScript(`return ${use}`).reply}`, /MemDB lacks/, use);

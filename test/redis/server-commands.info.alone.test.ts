@@ -29,7 +29,7 @@ const CLIENT_FIELD = /([\w-]+)=(\S*)/g;
 const pairs = (prefix: string, count: number): string =>
   Array.from({ length: count }, (_, at) => `${prefix}${at} v`).join(' ');
 
-test.serial('INFO and CONFIG GET tell the limits and the eviction policy that are in force', async (t) => {
+test.serial('INFO and CONFIG GET report the effective limits and eviction policy', async (t) => {
   const plain = await started(t);
   t.like(fieldsOf(await plain.ask('INFO memory')), { maxmemory: '0', maxmemory_policy: 'noeviction' });
   const { node, ask } = await started(t, { storage: { memoryBytesMax: 2 ** 27, entriesMax: 100, eviction: 'lru' } });
@@ -55,7 +55,7 @@ test.serial('INFO and CONFIG GET tell the limits and the eviction policy that ar
   t.is(fieldsOf(await ask('INFO stats')).evicted_keys, '5');
 });
 
-test.serial('INFO counts the hits and misses of reads, on the fast path and beside it', async (t) => {
+test.serial('INFO counts read hits and misses on the fast and slow paths', async (t) => {
   const { ask } = await started(t);
   await ask('SET a 1, GET a, GET b, MGET a b b, STRLEN a, EXISTS a b, DEL b, INCRBYFLOAT a 1');
   t.like(fieldsOf(await ask('INFO stats')), { keyspace_hits: '4', keyspace_misses: '4' });
@@ -77,7 +77,7 @@ test.serial(
   },
 );
 
-test.serial('DBSIZE stays true when there are too many keys to count them with a scan', async (t) => {
+test.serial('DBSIZE stays accurate when there are too many keys to count with a scan', async (t) => {
   const { node, ask } = await started(t);
   const overHttp = lines(await httpDoor(t, node));
   const client = await clientAt(t, node.redisPort);

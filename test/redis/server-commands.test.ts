@@ -1,7 +1,7 @@
 import test from 'ava';
 import { startNodeClient } from './support/node-client.js';
 
-test('MEMORY USAGE tells what a record takes', async (t) => {
+test('MEMORY USAGE returns the size of the stored record', async (t) => {
   const client = await startNodeClient(t);
   await client.send([['set', 'key', 'value']]);
   const replies = await client.send([
@@ -29,7 +29,7 @@ test('each database has its own keys, whatever bytes they begin with, and FLUSHA
   t.is(await ask('dbsize'), ':0');
 });
 
-test('a command stays in its database, and answers in its protocol, when others are chosen right behind it', async (t) => {
+test('a later pipelined SELECT or HELLO does not affect an earlier command', async (t) => {
   const client = await startNodeClient(t);
   const replies = await client.send([
     ['setrange', 'key', '0', 'value'],
@@ -44,7 +44,7 @@ test('a command stays in its database, and answers in its protocol, when others 
   t.deepEqual([length, none, other, value], [':5\r\n', '$-1\r\n', '_\r\n', '$5\r\nvalue\r\n']);
 });
 
-test('MGET and MSET have one reply each, in its place, also where one of their keys is refused', async (t) => {
+test('MGET and MSET send one reply each, in order, even if one key is refused', async (t) => {
   const client = await startNodeClient(t);
   const [stored, refusedSet, refusedGet, found] = await client.send([
     ['mset', 'a', '1', 'b', '2', 'a', '3'],
@@ -58,7 +58,7 @@ test('MGET and MSET have one reply each, in its place, also where one of their k
   t.is(found, '*4\r\n$1\r\n3\r\n$-1\r\n$1\r\n2\r\n$1\r\n4\r\n');
 });
 
-test('a value may live for longer than a plain write can say', async (t) => {
+test('SET accepts an expiry beyond the largest TTL of a plain write', async (t) => {
   const client = await startNodeClient(t);
   const [stored, left] = await client.send([
     ['set', 'k', 'v', 'pxat', '9000000000000'],

@@ -42,7 +42,7 @@ const linesOf = (reply: string): string[] =>
 
 type Reason = (memdb: string, redis: string, call: string) => boolean;
 
-/** Why the lines of a call may differ. */
+/** Accepted differences between MemDB's and Redis's output for a call. */
 const ACCEPTED: Readonly<Record<string, Reason>> = {
   'rounding of the C library': (memdb, redis) => {
     const [[name, , one], [, , other]] = [memdb.split(' '), redis.split(' ')];

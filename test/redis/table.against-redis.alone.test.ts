@@ -7,10 +7,10 @@ import { startRedis, whyNoRedis } from './support/redis-process.js';
 import { firstDifference } from './support/same-reply.js';
 
 const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 2000);
-/** In a conversation, about. */
+/** The approximate number of commands in one generated sequence. */
 const COMMANDS_EACH = 35;
 
-/** Sends commands in one piece, or one after the other. */
+/** Sends commands as a pipeline, or one at a time. */
 async function ask(server: RawRedis, commands: readonly Words[], isPipelined: boolean): Promise<readonly string[]> {
   if (isPipelined) return server.send(commands);
   const replies: string[] = [];

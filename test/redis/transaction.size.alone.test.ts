@@ -48,7 +48,7 @@ test('appends, overwrites and short reads copy a long value once', (t) => {
   t.true(text(view.next?.value) === `xz${'x'.repeat(4 * MiB - 2)}${'y'.repeat(500)}`);
 });
 
-test('a write in place changes no earlier reply, and not the content that was read', async (t) => {
+test('an in-place write changes neither an earlier reply nor the original value', async (t) => {
   for (const tail of ['', '.'.repeat(10_000)]) {
     const shared = new SharedView(`abc${tail}`);
     const { view } = shared;
@@ -76,7 +76,7 @@ test('a transaction pauses for other clients between many commands, and between 
   t.is(await pausesOf('x'.repeat(4 * MiB), repeated(9, 'setrange k 0 y', 'get k')), 4);
 });
 
-test('a transaction that copies without end is refused, and leaves nothing in the view that it shares', async (t) => {
+test('a transaction that copies too much is refused, and leaves the shared view unchanged', async (t) => {
   const shared = new SharedView('x'.repeat(8 * MiB));
   await t.throwsAsync(shared.transact(repeated(1000, 'setrange k 0 y', 'get k')), { message: /nothing was changed/ });
   t.is(shared.view.next, undefined);

@@ -6,33 +6,33 @@ import { startNode, startNodeClient } from './support/node-client.js';
 const ABORTED = 'EXECABORT Transaction discarded because of previous errors.';
 const NO_NUMBER = 'ERR value is not an integer or out of range';
 
-/** What one connection says, and the last reply. Each is that of Redis 7.0.15 where no comment says more. */
+/** Command sequences of one connection, each with its last reply. Unless noted, Redis 7.0.15 replies the same. */
 const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
   ['SET a 1, MULTI, INCR a, GET a, EXEC', [2, '2']],
   ['MULTI, EXEC', []],
   ['MULTI, PING, TIME, EXEC, ECHO ok', 'ok'],
   ['EXEC', 'ERR EXEC without MULTI'],
   ['DISCARD', 'ERR DISCARD without MULTI'],
-  // What is refused before EXEC keeps all from running.
+  // A command that is refused while queueing aborts the transaction.
   ['SET a 1, MULTI, NOPE, SET a 5, EXEC', ABORTED],
   ['SET a 1, MULTI, SET a, SET a 5, EXEC, GET a', '1'],
   ['MULTI, NOPE, EXEC, MULTI, GET a, EXEC', ['1']],
-  // What fails at EXEC keeps no other from running.
+  // A command that fails during EXEC does not stop the others.
   ['SET a x, MULTI, INCR a, SET a b FOO, SET a 2, GET a, EXEC', [NO_NUMBER, 'ERR syntax error', 'OK', '2']],
-  // A MULTI or WATCH in its midst is refused, and harms nothing.
+  // A nested MULTI or WATCH is refused, but does not abort the transaction.
   ['MULTI, MULTI, SET a 1, EXEC', ['OK']],
   ['MULTI, WATCH a, SET a 1, EXEC', ['OK']],
   ['SET a 1, MULTI, SET a 5, DISCARD, GET a', '1'],
   ['MULTI, SET a 5, RESET', 'RESET'],
-  // So have commands that change nothing, which some clients add by themselves.
+  // Commands without side effects are allowed, since some clients add them automatically.
   ['MULTI, SET a 1, SELECT 0, UNWATCH, EXEC', ['OK', 'OK', 'OK']],
   ['SELECT 3, MULTI, SELECT 3, SET a 3, EXEC, SELECT 0, GET a', '1'],
   ['WATCH a, SET a 9, MULTI, UNWATCH, SET a 10, EXEC', null],
   ['MULTI, CONFIG GET databases, WAIT 0 0, INFO none, EXEC', [['databases', '16'], 0, '']],
   ['WATCH a, SELECT 1, SELECT 0, MULTI, SET a 1, EXEC', ['OK']],
-  // Not as Redis: a key of the same name in another database is a second key.
+  // Unlike Redis: a key of the same name in another database is a second key.
   ['WATCH new, SET new 1, SELECT 1, MULTI, SET new 2, EXEC', CROSS_SLOT],
-  // Not as Redis: what else is not about single keys has no place in one step.
+  // Unlike Redis: other commands without a key are refused in a transaction.
   ['MULTI, SCAN 0, EXEC', ABORTED],
   ['MULTI, SELECT 1, EXEC', ABORTED],
   // WATCH holds until EXEC, DISCARD or UNWATCH, whatever they answer.
@@ -45,16 +45,16 @@ const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
   ['WATCH a, SET a 9, UNWATCH, MULTI, SET a 10, EXEC', ['OK']],
   ['WATCH a, SET a 9, MULTI, NOPE, EXEC, MULTI, GET a, EXEC', ['9']],
   ['WATCH a, SET a 9, EXEC, MULTI, GET a, EXEC', null],
-  // An absent key has changed if it was there meanwhile, and only then.
+  // An absent key counts as changed only if it existed in between.
   ['DEL a, WATCH a, SET a 9, DEL a, MULTI, SET a 10, EXEC', null],
   ['WATCH new, SET new 9, GETDEL new, MULTI, SET new 10, EXEC', null],
   ['WATCH absent, SET absent 9 XX, DEL absent, MULTI, SET absent 10, EXEC', ['OK']],
-  // Scripts have their place among the commands.
+  // Scripts run in order with the other commands.
   ['MULTI, SET a 5, EVAL return{redis.call("incr",KEYS[1])} 1 a, GET a, EVAL return(7) 0, EXEC', ['OK', [6], '6', 7]],
   ['WATCH a, SET a 1, MULTI, EVAL return(redis.call("incr",KEYS[1])) 1 a, EXEC, GET a', '1'],
 ];
 
-test('MULTI, EXEC, WATCH and DISCARD do as in Redis', async (t) => {
+test('MULTI, EXEC, WATCH and DISCARD behave as in Redis', async (t) => {
   const url = await startNode(t);
   for (const [lines, last] of TALKS) {
     const redis = new Redis(url);
@@ -68,7 +68,7 @@ test('MULTI, EXEC, WATCH and DISCARD do as in Redis', async (t) => {
   }
 });
 
-test('keys that are only written may be many in a transaction, others are refused', async (t) => {
+test('a transaction may write several keys, but is refused if it reads across keys', async (t) => {
   const redis = new Redis(await startNode(t));
   t.teardown(() => redis.disconnect());
   const replies = (await redis.multi().set('a', 1).set('b', 2).expire('b', 100).exec()) ?? [];
@@ -82,7 +82,7 @@ test('keys that are only written may be many in a transaction, others are refuse
   t.deepEqual(await redis.mget('a', 'b'), ['1', '2']);
 });
 
-test('a WATCH that has failed makes EXEC answer nil, until another WATCH takes its place', async (t) => {
+test('a failed WATCH makes EXEC return nil, unless another WATCH replaces it', async (t) => {
   const client = await startNodeClient(t);
   const ask = async (...words: string[]): Promise<string> => (await client.send([words]))[0];
   const exec = async (): Promise<string> => (await client.send([['MULTI'], ['SET', 'a', '1'], ['EXEC']]))[2];

@@ -30,9 +30,9 @@ export interface Salvaged {
   /** Nodes whose logs are not in it. */
   readonly missing: readonly { readonly number: number; readonly address: string }[];
   readonly partitions: number;
-  /** Partitions with some copies in the backup, but no majority. Their last writes may be missing. */
+  /** Partitions with some replicas in the backup, but no majority. Their last writes may be missing. */
   readonly behind: number;
-  /** Partitions with no copy in the backup. */
+  /** Partitions with no replica in the backup. */
   readonly lost: number;
   /** The number of places in the logs that could not be read. */
   readonly damaged: number;
@@ -105,7 +105,7 @@ export function requireManifest(disk: Disk, directory: string): BackupManifest {
   throw new CliError(begun ? 'backup-incomplete' : 'no-backup', ExitCode.failed, message);
 }
 
-/** The path of a segment. Id and generation identify its contents, so no file is replaced by another segment. */
+/** The path of a segment. Id and generation identify its contents, so different segments never share a file. */
 export function segmentFile(node: string, id: number, generation: number): string {
   return `${nodeDirectory(node)}/${hex(id, 16)}-${hex(generation, 8)}.seg`;
 }

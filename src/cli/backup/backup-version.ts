@@ -3,16 +3,16 @@ import { type Holding, isFirmState, outranks } from '../../model/acceptor-rules.
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 import type { LogPurges } from './log-purges.js';
 
-/** A plain version or serial state in a backup. An opening ranks by its base, so its own stamp is not kept. */
+/** A plain version or serial state. An opening (first proposal, without Prepare) keeps only the stamp of its base. */
 export interface BackupVersion extends Holding {
   /** Number of the file, and the offset in it. */
   readonly file: number;
   readonly offset: number;
-  /** The record is a serial state, be it a bare promise. */
+  /** The record is a serial state, even if only a promise. */
   readonly isSerial: boolean;
   /** Its node may have purged serial keys before it logged this record. */
   readonly followsPurge: boolean;
-  /** A purge has passed this accepted state, so every replica has had it or a later one. */
+  /** This accepted state is below the purge watermark, so every replica has stored it or a later one. */
   readonly isBelowFloor: boolean;
 }
 
@@ -33,16 +33,17 @@ export function versionOf(record: DescribedRecord, file: number, purges: LogPurg
 }
 
 /**
- * Whether a record replaces an earlier one of its key in the same log, as at the start of a node. Once serial keys are
- * purged, only the order of the log tells a plain version that followed a serial state from one that lost to it.
+ * Whether a record replaces an earlier one of its key in the same log, as in a node's recovery. Once serial keys are
+ * purged, only log order distinguishes a plain version that followed a serial state from one that lost to it.
  */
 export function replacesInLog(later: BackupVersion, earlier: BackupVersion): boolean {
   return (later.followsPurge && (later.isSerial || earlier.isSerial)) || outranks(later, earlier);
 }
 
 /**
- * Whether the last version of a key in one log is newer than that in another: as a round would choose. But a firm state
- * below the floor was on all replicas, so one that ends with a plain version or opening above it has purged the key.
+ * Whether a key's last version in one log beats that in another, ranked as a Paxos round would. Exception: a firm
+ * (not opening) state below the purge watermark was on all replicas. A log that ends with a later plain version or
+ * opening has therefore purged that state, and wins.
  */
 export function winsAmongLogs(one: BackupVersion, other: BackupVersion): boolean {
   if (isPurgedBefore(one, other)) return false;
@@ -54,7 +55,7 @@ function isPurgedBefore(state: BackupVersion, next: BackupVersion): boolean {
   return next.stamp.counter > Math.max(state.accepted.counter, state.stamp.counter);
 }
 
-/** 0 f64 counter of the ballot · 8 f64 of the stamp · 16 u16, 18 u16 their nodes · 20 u32 file · 24 u32 offset · 28 u16 flags */
+/** 0 f64 ballot counter · 8 f64 stamp counter · 16, 18 u16 their nodes · 20 u32 file · 24 u32 offset · 28 u16 flags */
 export const VERSION_BYTES = 30;
 
 /** Bits of the flags. The lowest two are the content, and the next two that of the base. */

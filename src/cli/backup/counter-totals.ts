@@ -4,7 +4,7 @@ import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 import { latin1 } from '../../terminal/value-text.js';
 import { HASHES_END } from './newest-index.js';
 
-/** The newest state of an entry, or of a register. */
+/** The newest state of one entry of a counter, or of its serial register. */
 interface Part {
   counter: number;
   node: number;
@@ -34,7 +34,7 @@ export class CounterTotals {
     this.#bytesMax = bytesMax;
   }
 
-  /** Notes an entry of a counter, or a register; any other record is left out. */
+  /** Records a counter entry or register, and ignores any other record. */
   add({ kind, key, value, counter, node, serial }: DescribedRecord): void {
     if (kind === 'counterEntry') {
       const name = key.subarray(0, key.length - ENTRY_ID_BYTES);

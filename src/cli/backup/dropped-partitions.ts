@@ -6,14 +6,14 @@ import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 /**
  * The partitions that one node of a backup had handed over. Its log keeps their old versions until compaction, but the
  * new replicas may already have purged the deletions that hide them. So a restore ignores these versions, as the node
- * does at its start.
+ * does in recovery.
  */
 export class DroppedPartitions {
   #placement: Placement | undefined;
   /** By partition: records up to this LSN are ignored. */
   readonly #lsns: Map<number, number> = new Map();
 
-  /** Takes a meta record. All of the log's meta records must be noted before `covers` is called. */
+  /** Applies a meta record. Call it for all of the log's meta records before `covers`. */
   note({ key, value }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
     const partition = partitionOfDropMeta(name);

@@ -3,19 +3,19 @@ import { decodePlacement, PLACEMENT_META, type Placement } from '../../storage/i
 import { decodeWatermark, partitionOfWatermarkMeta, SERIAL_PURGES_META } from '../../storage/index/watermarks.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 
-/** What a backup says about purges of serial keys, for the records of one of its logs. */
+/** The purge state of serial keys that is needed to rank the records of one log in a backup. */
 export class LogPurges {
-  /** The LSN from which on this log may have purged serial keys. */
+  /** The LSN after which this log may have purged serial keys. */
   fromLsn: number = Number.POSITIVE_INFINITY;
   #placement: Placement | undefined;
   readonly #watermarks: Map<number, number>;
 
-  /** All logs share `floors`: by partition, the highest counter below which any node has purged serial keys. */
+  /** All logs share `watermarks`: by partition, the highest counter below which any node has purged serial keys. */
   constructor(watermarks: Map<number, number>) {
     this.#watermarks = watermarks;
   }
 
-  /** Takes a meta record. Those of all logs must be noted before anything is asked. */
+  /** Applies a meta record. Call it for the meta records of all logs before any query. */
   note({ key, value, lsn }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
     const partition = partitionOfWatermarkMeta(name);

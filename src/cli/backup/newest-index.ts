@@ -2,7 +2,7 @@ import { keyHash, SerialContent, viewOf } from '@memdb/protocol';
 import { sameBytes } from '../../model/same-bytes.js';
 import { type BackupVersion, replacesInLog, VERSION_BYTES, VersionList, winsAmongLogs } from './backup-version.js';
 
-/** Where the newest version of a key lies. */
+/** Where the newest version of a key is stored. */
 export type NewestEntry = Pick<BackupVersion, 'file' | 'offset'>;
 
 const SLOTS_FIRST = 1024;
@@ -32,7 +32,7 @@ export class NewestIndex {
     return this.#entries.count;
   }
 
-  /** Adds a version from the log with the number `log`. Logs come one after the other, each in its own order. */
+  /** Adds a version from the log with the number `log`. Logs must be added one after another, each in log order. */
   add(key: Uint8Array, log: number, version: BackupVersion): void {
     const hash = keyHash(key, viewOf(key), 0, key.length, 0);
     if (hash < this.low || hash >= this.high) return;

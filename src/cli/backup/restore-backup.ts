@@ -38,14 +38,14 @@ export interface RestoreResult {
   readonly kept: number;
   readonly deleted: number;
   readonly expired: number;
-  /** The counters with a value in the backup; of those, how many were written, and how many were left as they were. */
+  /** The number of non-zero counters in the backup, and how many of them were written or left unchanged. */
   readonly counters: number;
   readonly countersWritten: number;
   readonly countersKept: number;
   readonly passes: number;
 }
 
-/** A segment file of a backup, with the number of its log and what the meta records of that log say. */
+/** A segment file of a backup, with the number of its log and the state from that log's meta records. */
 interface LogFile {
   readonly segment: BackupSegment;
   readonly log: number;

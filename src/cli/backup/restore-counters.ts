@@ -3,13 +3,13 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { bringCounter, counterValue } from '../exchange/bring-counter.js';
 import type { CounterTotals } from './counter-totals.js';
 
-/** Counters that are restored at once. */
+/** How many counters are restored concurrently. */
 const IN_FLIGHT = 64;
 
 /** `refuse`: the cluster must be empty. `merge`: existing keys are kept. `overwrite`: the backup wins. */
 export type ExistingKeys = 'refuse' | 'merge' | 'overwrite';
 
-/** What became of the counters of a backup. */
+/** How many counters of a backup were found, written and left unchanged. */
 export interface CounterCounts {
   counters: number;
   countersWritten: number;

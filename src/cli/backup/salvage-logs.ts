@@ -35,7 +35,7 @@ import {
   writeManifest,
 } from './backup-manifest.js';
 
-/** The data directory of a node that does not run. */
+/** The data directory of a stopped node. */
 export interface SalvageSource {
   /** As the user named it. */
   readonly directory: string;
@@ -140,7 +140,7 @@ class Salvage {
       this.#options.onProgress(this.bytes);
     }
     target.syncDirectory(nodeDirectory(uuid));
-    // A restore needs the order of the log, which is not that of the files if its manifest was damaged.
+    // A restore needs the order of the log, which differs from file order if the log's manifest was damaged.
     const segments = taken.sort((left, right) => left.firstLsn - right.firstLsn).map(({ segment }) => segment);
     return { node: uuid, lastLsn, segments };
   }
@@ -212,7 +212,7 @@ function numberOf({ nodes, removed }: WireTopology, uuid: string): number {
   return [...nodes, ...removed].find((node) => node.uuid === uuid)?.number ?? 0;
 }
 
-/** Counts the partitions of which the `taken` nodes hold no copy, or no majority of the copies. */
+/** Counts the partitions of which the `taken` nodes hold no replica, or no majority of the replicas. */
 function whatIsLeft(topology: WireTopology, taken: ReadonlySet<number>): Omit<Salvaged, 'damaged'> {
   const { partitions, replicas, owners, nodes } = topology;
   let behind = 0;

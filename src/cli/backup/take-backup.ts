@@ -27,7 +27,7 @@ export interface BackupResult {
   readonly bytes: number;
   /** The part of `bytes` that this run read from the nodes. */
   readonly freshBytes: number;
-  /** Nodes that are not in the backup. A majority of the replicas of every partition is. */
+  /** Nodes that are not in the backup. It still covers a majority of the replicas of every partition. */
   readonly missing: readonly MissingNode[];
 }
 
@@ -39,11 +39,11 @@ export interface BackupOptions {
   readonly directory: string;
   readonly nowMs: number;
   readonly timeoutMs: number;
-  /** After each segment. */
+  /** Called after each segment. */
   readonly onProgress: (doneBytes: number, allBytes: number) => void;
 }
 
-/** The epochs of one change follow within moments. More epochs in a row than this mean many changes. */
+/** One reconfiguration has a few epochs in quick succession. More than this many mean repeated reconfigurations. */
 const OPEN_TRIES = 5;
 
 /**
@@ -117,7 +117,7 @@ function topologyOf(client: Client): TopologyDescription {
   return topology;
 }
 
-/** The snapshots of all nodes that could be asked. */
+/** The snapshots of all nodes that could be reached. */
 interface Opened {
   readonly snapshots: readonly NodeSnapshot[];
   readonly missing: readonly MissingNode[];

@@ -31,7 +31,7 @@ export function verifyBackup(disk: Disk, manifest: BackupManifest): BackupCheck 
   return { segments: segments.length, bytes, records, damage };
 }
 
-/** The bytes of a segment file as far as they belong to the backup, or where they are damaged. */
+/** Returns the part of a segment file that belongs to the backup, or the location of its damage. */
 export function readSegment(disk: Disk, segment: BackupSegment): Uint8Array | BackupDamage {
   const { file, bytes, checksum } = segment;
   if (!disk.exists(file)) return { file, offset: 0, reason: 'the file is gone' };

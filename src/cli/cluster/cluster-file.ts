@@ -58,7 +58,7 @@ export function formatClusterFile(cluster: ClusterFile): string {
   return `${JSON.stringify(cluster, null, 2)}\n`;
 }
 
-/** Undefined when `text` is no cluster file. */
+/** Undefined if `text` is not a valid cluster file. */
 export function parseClusterFile(text: string): ClusterFile | undefined {
   let value: unknown;
   try {

@@ -23,7 +23,7 @@ export interface DataOptions {
 export const URL_HELP =
   'memdb://KEYID:SECRET@host:port,... (default: MEMDB_URL, then the cluster in ./.memdb, then /etc/memdb)';
 
-/** Adds `--url` and `--timeout`, and `--consistency` if asked to. */
+/** Adds `--url` and `--timeout`, and optionally `--consistency`. */
 export function addDataOptions(command: Command, { consistency = false }: { consistency?: boolean } = {}): Command {
   command
     .option('--url <url>', URL_HELP)
@@ -144,7 +144,7 @@ export async function findCluster(option: string | undefined, io: CliIo): Promis
       roles: ['client', 'admin'],
     };
   }
-  // Loaded late, so that the other commands start without the reader of configurations.
+  // Imported lazily, so that other commands start without loading the configuration parser.
   const installed = (await import('./installed-node.js')).installedCluster(io);
   if (installed !== undefined) return { origin: 'node', urlFor: () => installed.url, roles: [installed.role] };
   throw new CliError(

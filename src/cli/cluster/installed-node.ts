@@ -17,7 +17,7 @@ export interface InstalledNode {
 
 /**
  * Reads the node's configuration and keys; undefined if this machine has no node. Throws `CliError` with advice if a file
- * cannot be read, and `ConfigError` if one is invalid. `otherwise` ends the advice with a way that needs neither file.
+ * cannot be read, and `ConfigError` if one is invalid. `otherwise` suggests an alternative that needs neither file.
  */
 export function readInstalledNode(
   io: CliIo,

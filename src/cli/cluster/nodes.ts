@@ -18,11 +18,11 @@ export interface NodeReport {
   readonly missing: readonly number[];
   readonly limits: readonly LimitReport[];
   readonly transfer: Transfer;
-  /** Changes that were requested at this node and have not begun. */
+  /** Reconfigurations that were requested at this node and have not begun. */
   readonly waiting: readonly ClusterChange[];
 }
 
-/** The progress of a change: how many partition copies are to be received, how many are complete, and their bytes. */
+/** The progress of a reconfiguration: partition replicas to receive, replicas completed, and bytes received. */
 export interface Transfer {
   readonly partitions: number;
   readonly filled: number;
@@ -34,7 +34,7 @@ export type Reports = ReadonlyMap<number, NodeReport | undefined>;
 
 export const NODE_HELP = 'its number, address, or the beginning of its id';
 
-/** Asks every node of a topology for its status; undefined for one that does not answer. */
+/** Queries the status of every node of a topology; undefined for one that does not answer. */
 export async function askNodes(
   client: Client,
   topology: ClusterTopology,
@@ -120,7 +120,7 @@ export function serverWith({ nodes }: ClusterTopology, node: number): number[] {
   return siblingsOf(nodes, nodes.find(({ number }) => number === node)?.uuid ?? '').map(({ number }) => number);
 }
 
-/** The replicas of each partition, in the order in which they are asked. */
+/** The replicas of each partition, in preference order. */
 export function preferenceLists(owners: Uint16Array, replicas: number, partitions: number): number[][] {
   return Array.from({ length: partitions }, (_, partition) => [
     ...owners.subarray(partition * replicas, (partition + 1) * replicas),

@@ -10,7 +10,7 @@ import {
   runReconfiguration,
 } from '../reconfiguration/run-reconfiguration.js';
 
-/** `memdb weigh NODE WEIGHT`: how much of the data a node takes. */
+/** `memdb weigh NODE WEIGHT`: sets a node's share of the data. */
 export function registerWeigh(program: Command, context: CliContext): void {
   const command = program
     .command('weigh')
@@ -62,7 +62,7 @@ export function registerMove(program: Command, context: CliContext): void {
   );
 }
 
-/** `memdb replicate N`: how many copies there are of each key. */
+/** `memdb replicate N`: sets the replication factor. */
 export function registerReplicate(program: Command, context: CliContext): void {
   const command = program
     .command('replicate')

@@ -12,7 +12,7 @@ interface BackupOptions extends DataOptions {
 /** A node may have to wait for its disk before it can answer. */
 const TIMEOUT_MS = 10_000;
 
-/** `memdb backup --to DIR`: the logs of all nodes, while they serve. */
+/** `memdb backup --to DIR`: copies the logs of all nodes while they serve. */
 export function registerBackup(program: Command, context: CliContext): void {
   const command = program
     .command('backup')

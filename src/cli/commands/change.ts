@@ -22,7 +22,7 @@ interface PreviewOptions extends DataOptions {
   readonly host: string;
 }
 
-/** `memdb change preview|pause|resume|abort`: what would move, and the change that is under way. */
+/** `memdb change preview|pause|resume|abort`: previews a reconfiguration, or controls the one in progress. */
 export function registerChange(program: Command, context: CliContext): void {
   const change = program
     .command('change')
@@ -72,7 +72,7 @@ export function registerChange(program: Command, context: CliContext): void {
   }
 }
 
-/** With no change under way, `abort` drops the changes that wait to begin. Returns false if it dropped none. */
+/** With no reconfiguration in progress, `abort` cancels the queued ones. Returns false if it cancelled none. */
 function forgetsWaiting(context: CliContext, options: ReconfigurationOptions): Promise<boolean> {
   return withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
@@ -84,7 +84,7 @@ function forgetsWaiting(context: CliContext, options: ReconfigurationOptions): P
   });
 }
 
-/** Whether a change that is no longer pending was completed and not aborted: the topology shows all its parts. */
+/** Whether an ended reconfiguration was completed rather than aborted: the topology shows all its parts. */
 function isDone(topology: ClusterTopology, { changes }: NonNullable<ClusterTopology['pending']>): boolean {
   const now = { ...topology, pending: undefined };
   return changes.every((part) =>

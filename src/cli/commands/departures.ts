@@ -44,7 +44,7 @@ export function registerLeave(program: Command, context: CliContext): void {
   );
 }
 
-/** `memdb remove NODE`: a dead node is forgotten; its data comes from the other replicas. */
+/** `memdb remove NODE`: removes a dead node. Its data is rebuilt from the other replicas. */
 export function registerRemove(program: Command, context: CliContext): void {
   const command = program
     .command('remove')

@@ -103,7 +103,7 @@ async function runUntilStopped(
   }
 }
 
-/** The size of an existing cluster is fixed by its founding and by `memdb dev add`; `--nodes` cannot change it. */
+/** The size of an existing cluster is fixed by its bootstrap and by `memdb dev add`; `--nodes` cannot change it. */
 function countNodes(options: DevOptions, existing: number): number {
   if (existing === 0) return options.nodes ?? nodesDefault;
   if (options.nodes !== undefined && options.nodes !== existing) {

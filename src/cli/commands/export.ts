@@ -23,7 +23,7 @@ const READS_IN_FLIGHT = 32;
 const READS_AT_FIRST = 4;
 const HELD_BYTES: number = 32 * 1024 * 1024;
 
-/** `memdb export > FILE`: a line of JSON for each key and each counter, which `memdb import` takes back. */
+/** `memdb export > FILE`: prints a line of JSON for each key and counter, in the format of `memdb import`. */
 export function registerExport(program: Command, context: CliContext): void {
   const command = program
     .command('export')

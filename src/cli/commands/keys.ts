@@ -11,7 +11,7 @@ interface KeysOptions extends DataOptions {
 /** After this many lines, waits for the reader of the output to catch up. */
 const LINES_AT_ONCE = 1000;
 
-/** `memdb keys`: one key a line, in no order, as they come. */
+/** `memdb keys`: streams the keys, one per line, in no particular order. */
 export function registerKeys(program: Command, context: CliContext): void {
   const command = program
     .command('keys')

@@ -6,7 +6,7 @@ import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../clu
 import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 
-/** A killed node is asked this often whether it still runs, with this pause and this timeout. */
+/** How many times a killed node is polled. `CHECK_MS` is both the interval and the timeout. */
 const CHECKS = 20;
 const CHECK_MS = 200;
 

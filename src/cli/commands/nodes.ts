@@ -6,7 +6,7 @@ import { addDataOptions, type DataOptions, withClient } from '../cluster/connect
 import { askNodes, type NodeReport, type Reports } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 
-/** `memdb nodes`: the nodes of the cluster and how they are. */
+/** `memdb nodes`: lists the nodes of the cluster and their state. */
 export function registerNodes(program: Command, context: CliContext): void {
   const command = program
     .command('nodes')
@@ -60,7 +60,7 @@ export function registerNodes(program: Command, context: CliContext): void {
   );
 }
 
-/** One line for nodes of one server, under the number of the first. */
+/** One table row for the nodes of one server, labelled with the number of the first. */
 function rowOf(nodes: readonly WireNode[], topology: ClusterTopology, reports: Reports): string[] {
   const [first] = nodes;
   const told = nodes.flatMap(({ number }) => reports.get(number) ?? []);

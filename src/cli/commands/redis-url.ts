@@ -22,7 +22,7 @@ interface RedisUrlOptions {
   readonly key?: string;
 }
 
-/** `memdb redis-url`: what a client of Redis needs to connect. */
+/** `memdb redis-url`: prints the connection URL for Redis clients. */
 export function registerRedisUrl(program: Command, context: CliContext): void {
   program
     .command('redis-url')
@@ -44,7 +44,7 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
     });
 }
 
-/** Undefined where no development cluster runs. */
+/** Undefined if no development cluster runs. */
 function urlOfDev(keyId: string | undefined, io: CliIo): string | undefined {
   const url = runningCluster(io)?.redisUrl;
   if (url === null) {
@@ -53,7 +53,7 @@ function urlOfDev(keyId: string | undefined, io: CliIo): string | undefined {
     throw new CliError('no-redis', ExitCode.failed, message);
   }
   if (url === undefined) return undefined;
-  // The URL has the key of the cluster's start, which may have been rotated since.
+  // The stored URL has the key from when the cluster started, which may have been rotated since.
   const { hostname: host, port } = new URL(url);
   const keys = parseKeys(devKeysFile, asText(io.readFile(devKeysFile)) ?? '');
   return redisUrl(findKey(keys, keyId), { host, port: Number(port) }, false);

@@ -19,7 +19,7 @@ const TIMEOUT_MS = 10_000;
 /** About 4 million keys of 16 bytes; more are restored in several passes over the backup. */
 const INDEX_BYTES_MAX: number = 256 * 1024 * 1024;
 
-/** `memdb restore --from DIR`: the newest version of every key, as ordinary writes. */
+/** `memdb restore --from DIR`: restores the newest version of every key, with ordinary writes. */
 export function registerRestore(program: Command, context: CliContext): void {
   const command = program
     .command('restore')

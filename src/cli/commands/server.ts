@@ -25,7 +25,7 @@ interface ServerOptions {
   readonly supervised?: boolean;
 }
 
-/** Flags with a name of their own, and the setting each stands for. */
+/** Flags with a name of their own, and the setting that each one sets. */
 const namedFlags = [
   ['data', 'node.data_dir'],
   ['listen', 'node.listen'],
@@ -36,7 +36,7 @@ const namedFlags = [
 
 type RunServer = (options: RunServerOptions) => Promise<ExitCode>;
 
-/** `memdb server`: one node, in the foreground, until SIGTERM. `run` is passed in so that it can be loaded late. */
+/** `memdb server`: one node, in the foreground, until SIGTERM. `run` is passed in so that it can be loaded lazily. */
 export function serverCommand(run: RunServer): RegisterCommand {
   return (program, context) => registerServer(program, context, run);
 }

@@ -29,7 +29,7 @@ const HELP = `commands: ${Object.keys(COMMANDS).join(', ')}
 COMMAND --help explains one; exit, quit or Ctrl-D ends the shell
 `;
 
-/** `memdb shell`: commands on data line by line, over one connection. */
+/** `memdb shell`: runs data commands line by line, over one connection. */
 export function registerShell(program: Command, context: CliContext): void {
   program
     .command('shell')

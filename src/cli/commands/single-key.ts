@@ -41,7 +41,7 @@ export function registerContains(program: Command, context: CliContext): void {
   });
 }
 
-/** `memdb delete KEY`: afterwards there is no value; it is no error when there was none. */
+/** `memdb delete KEY`: deletes a key. An absent key is not an error. */
 export function registerDelete(program: Command, context: CliContext): void {
   const command = program.command('delete').description('delete a key').argument('<key>');
   addDataOptions(command, { consistency: true }).action(async (key: string, options: DataOptions) => {
@@ -120,7 +120,7 @@ function parseTtl(text: string): number {
   return milliseconds;
 }
 
-/** No cluster takes a value beyond this (limits.max_value is at most 64 MiB), so reading more is pointless. */
+/** No cluster accepts a value beyond this (limits.max_value is at most 64 MiB), so reading more is pointless. */
 const valueBytesMax = 64 * 2 ** 20;
 
 /**

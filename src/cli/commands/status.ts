@@ -13,7 +13,7 @@ const HEALTH = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } 
 /** A node that has just started has connected to all others within this time. */
 const CONNECTING_MS = 1000;
 
-/** `memdb status`: whether all is well, and the change that is under way. */
+/** `memdb status`: prints the cluster's health, and the reconfiguration in progress. */
 export function registerStatus(program: Command, context: CliContext): void {
   const command = program.command('status').description('whether all is well, and what is changing');
   addDataOptions(command).action((options: DataOptions) =>
@@ -106,7 +106,7 @@ function statusText(status: Status): string {
 }
 
 function waitingText(waiting: readonly string[]): string {
-  // An abort does not drop joins: a joining node keeps asking until it is stopped.
+  // An abort does not drop joins: a joining node repeats its request until it is stopped.
   const isOperators = waiting.some((name) => !name.startsWith('join '));
   return `${waiting.join(', ')}${isOperators ? ' (memdb change abort forgets what was asked for)' : ''}`;
 }

@@ -24,7 +24,7 @@ export interface DevClusterOptions {
 }
 
 const tokenBytes = 32;
-/** How long the start waits for the manager to reach the nodes, so that the user's first request finds it ready. */
+/** How long startup waits for the manager to reach the nodes, so that the user's first request finds it ready. */
 const connectedMsMax = 10_000;
 
 /** The nodes and the manager of one `memdb dev`. */

@@ -142,7 +142,7 @@ export class DevFiles {
     this.#changeCluster((cluster) => cluster && change(cluster));
   }
 
-  /** Undefined stands for no file: no cluster runs. */
+  /** Updates `cluster.json` under its lock. Undefined means that the file is absent, so no cluster runs. */
   #changeCluster(change: (cluster: ClusterFile | undefined) => ClusterFile | undefined): void {
     takeTurn(join(this.directory, turnName), () => {
       const cluster = change(this.readCluster());

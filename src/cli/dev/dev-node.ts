@@ -5,7 +5,7 @@ import type { ClusterFileNode } from '../cluster/cluster-file.js';
 import type { DevNodePlan } from './dev-plan.js';
 import { DevProcess, type DevProcessOptions } from './dev-process.js';
 
-/** A start fails when the node reports no progress for this long. Recovering much data can cause that. */
+/** Startup fails when the node reports no progress for this long. Recovering much data can cause that. */
 const servingTimeoutMs = 60_000;
 /** `onWaiting` is called when the node has waited this long for the same reason. */
 const waitingToldMs = 3_000;
@@ -17,7 +17,7 @@ export interface ServingNode {
 
 export interface DevNodeOptions extends DevProcessOptions {
   readonly plan: DevNodePlan;
-  /** Tells the user what the node waits for. With it, a slow start does not time out. */
+  /** Reports what the node is waiting for. If set, a slow startup does not time out. */
   readonly onWaiting?: (reason: string) => void;
   /** The node is no longer part of its cluster, and ends. */
   readonly onDeparted: (message: string, isOrderly: boolean) => void;

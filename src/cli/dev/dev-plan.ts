@@ -55,7 +55,7 @@ export interface DevManagerPlan {
   readonly logFile: string;
 }
 
-/** Clients of gRPC connect one port above that of the dashboard. */
+/** The gRPC port is the dashboard's port plus one. */
 export function planManager(port: number, directory: string): DevManagerPlan {
   const grpc = port + 1 > portMax ? undefined : { host: loopback, port: port + 1 };
   return { port, grpc, configFile: join(directory, managerConfigName), logFile: join(directory, 'manager.log') };

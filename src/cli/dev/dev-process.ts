@@ -9,7 +9,7 @@ import { nodeEnvironment } from './dev-plan.js';
 export interface DevProcessOptions {
   readonly plan: { readonly configFile: string; readonly logFile: string };
   readonly environment: CliIo['environment'];
-  /** The process ended unasked after it was ready. `code` is its exit code, or null after a signal. */
+  /** The process exited unexpectedly after it was ready. `code` is its exit code, or null after a signal. */
   readonly onDeath: (how: string, code: number | null) => void;
 }
 

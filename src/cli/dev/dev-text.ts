@@ -9,7 +9,7 @@ export function commandName(io: CliIo): string {
   return isLocal ? 'npx memdb' : 'memdb';
 }
 
-/** What `memdb dev` needs to find that directory again. */
+/** The `--data` option for a suggested `memdb dev` command; empty for the default directory. */
 export function dataOption(directory: string): string {
   return directory === defaultDataDirectory ? '' : ` --data ${shellWord(directory)}`;
 }
@@ -50,12 +50,12 @@ Logs: ${directory}/node1/memdb.log and so on. Ctrl-C stops everything; the data 
 `;
 }
 
-/** Why clients of Redis cannot connect to a node that serves. */
+/** Explains why a running node has no Redis port. */
 export function withoutRedisText({ name, address }: DevNodePlan): string {
   return `memdb: clients of Redis cannot connect to ${name}: ${portProblem(redisPortOf(address))}`;
 }
 
-/** Why clients of gRPC cannot connect to a manager that runs. */
+/** Explains why a running manager has no gRPC port. */
 export function withoutGrpcText(managerPort: number): string {
   return `memdb: clients of gRPC cannot connect: ${portProblem(managerPort + 1)}; --manager-port chooses another one, and gRPC has the next`;
 }

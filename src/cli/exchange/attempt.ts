@@ -1,6 +1,6 @@
 import { MemDbError } from '@memdb/client';
 
-/** How often a request is tried. Within each attempt, the client itself retries until its timeout. */
+/** How many times a request is tried. Within each attempt, the client itself retries until its timeout. */
 export const ATTEMPTS = 5;
 
 /** Retries `work` after retryable errors that had no effect. */

@@ -104,7 +104,7 @@ export class BulkWriter {
     for (const { name } of batch) this.#batchOfKey.set(name, work);
   }
 
-  /** Sends only the winning value of each key. If the cluster refuses it, sends the next in line. */
+  /** Sends only the winning value of each key. If the cluster refuses it, sends the next candidate. */
   async #write(batch: readonly Item[]): Promise<void> {
     const { keepsExisting } = this.#options;
     let left = keepsExisting ? [...batch].reverse() : batch;

@@ -40,7 +40,7 @@ interface Row {
   readonly isSound: boolean;
 }
 
-/** The entries of a table with a header, as spreadsheets save it. */
+/** Reads the entries of a CSV file with a header, as spreadsheets save it. */
 export async function* readCsv(
   text: AsyncIterable<string>,
   nowMs: () => number,
@@ -52,7 +52,7 @@ export async function* readCsv(
     const message = `${file} has no header, a row with the names key and value: ${FIELDS_ADVICE}`;
     throw new CliError('no-header', ExitCode.failed, message);
   }
-  /** Where the next row begins. The parser's own count takes CRLF within a cell for two lines. */
+  /** Where the next row begins. The parser's own count treats CRLF within a cell as two lines. */
   let nextLine = header.above + 1;
   const options: Options<Row, ParsedRow> = {
     delimiter: header.isSpaced ? [`${header.separator} `, header.separator] : header.separator,

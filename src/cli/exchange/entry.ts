@@ -57,7 +57,7 @@ export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Ent
   if (fields.has('value') === fields.has('valuebase64')) return 'it needs either value or valueBase64';
   if (field.startsWith('counter')) {
     if (['expiresat', 'ttl', 'ttlms'].some((field) => fields.has(field))) return 'a counter does not expire';
-    // Tables write 42.0 or 42.00, but 42.000 may mean thousands.
+    // Spreadsheets write 42.0 or 42.00, but 42.000 may mean thousands.
     const [, digits] = /^([+-]?\d{1,64})(?:\.00?)?$/.exec(fields.get('value')?.trim() ?? '') ?? [];
     const value = digits === undefined ? undefined : BigInt(digits);
     const fits = value !== undefined && BigInt.asIntN(64, value) === value;

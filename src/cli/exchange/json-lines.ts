@@ -7,7 +7,7 @@ import { type Entry, entryOf, fieldName, type Imported } from './entry.js';
 /** The longest value, 64 MiB, with every byte written as an escape of six characters. */
 const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 
-/** One line of an export, as `readJsonLines` takes it back. */
+/** One line of an export, in the format that `readJsonLines` reads. */
 export function jsonOf(entry: Entry): JsonObject {
   if (entry.kind === 'counter') return { ...bytesField('counter', entry.name), value: `${entry.value}` };
   const { key, value, expiresAtMs } = entry;
@@ -15,7 +15,7 @@ export function jsonOf(entry: Entry): JsonObject {
   return { ...bytesField('key', key), ...bytesField('value', value), ...(expiresAt && { expiresAt }) };
 }
 
-/** The entries of a text with one JSON object a line. */
+/** Reads the entries of a JSON Lines text. */
 export async function* readJsonLines(
   text: AsyncIterable<string>,
   nowMs: () => number,
@@ -91,7 +91,7 @@ function importedOf(json: string, place: string, nowMs: number): Imported {
   return typeof entry === 'string' ? { place, reason: entry } : { place, entry };
 }
 
-/** The members of a JSON object as text, or an error message. What is no string stays as it is written. */
+/** The members of a JSON object as text, or an error message. Other values than strings keep their source text. */
 function fieldsOf(json: string): ReadonlyMap<string, string> | string {
   if (!json.startsWith('{')) return 'it is not a JSON object such as {"key":"a","value":"1"}';
   const fields = new Map<string, string>();

@@ -4,7 +4,7 @@ import { latin1 } from '../../terminal/value-text.js';
 
 /** Enough to recognize each format. */
 const START_BYTES = 32;
-/** Next to the default port of Redis, where the original may be running. */
+/** The port suggested for a temporary Redis. Not the default one, where the original may be running. */
 const PORT = 6390;
 /** Redis 7 keeps its append-only file as a folder with these parts. */
 const AOF_PART = /^(.+)\.(?:manifest|\d+\.(?:base|incr)\.(?:rdb|aof))$/;
@@ -59,7 +59,7 @@ function adviceFor(start: string, path: string): string | undefined {
   return undefined;
 }
 
-/** Redis gets a copy, because it moves and rewrites the files that it serves. */
+/** Advice to import Redis data files through a temporary Redis. It gets a copy, since it moves and rewrites them. */
 function served(path: string, name: string, options: string): string {
   return [
     'is data of Redis, which import reads from a running server. Serve a copy of it with redis-server or valkey-server:',
@@ -69,7 +69,7 @@ function served(path: string, name: string, options: string): string {
   ].join('\n');
 }
 
-/** As one word for a shell. */
+/** Quotes a word for a shell. */
 function quoted(word: string): string {
   return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

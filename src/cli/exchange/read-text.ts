@@ -43,7 +43,7 @@ export async function* readText(
   for await (const chunk of chunks) {
     let next = chunk;
     if (decoder === undefined) {
-      // A pipe may give a byte order mark in two pieces.
+      // A pipe may deliver a byte order mark in two pieces.
       next = start = Buffer.concat([start, chunk]);
       if (start.length < MARK_BYTES_MAX) continue;
       decoder = decoderOf(markedEncoding(start) ?? encoding ?? unmarkedEncoding(start));

@@ -48,12 +48,12 @@ export async function* withRedis<Item>(
   const { db, usesTls, timeoutMs, ...server } = address;
   const redis = new Redis({
     ...server,
-    // Node.js names the host to the server (SNI) only when it is told to, and an IP address is no name.
+    // Node.js sends SNI only if `servername` is set, and an IP address is not a valid server name.
     ...(usesTls ? { tls: /^[\d.]+$|:/.test(server.host) ? {} : { servername: server.host } } : {}),
     connectTimeout: timeoutMs,
     socketTimeout: timeoutMs,
     lazyConnect: true,
-    // That check needs INFO, and waits without a word.
+    // The ready check needs INFO, and waits silently.
     enableReadyCheck: false,
     // No reconnects: an interrupted run is repeated as a whole, and reconnecting would only hide the failure.
     retryStrategy: () => null,

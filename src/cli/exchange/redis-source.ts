@@ -23,9 +23,9 @@ export interface RedisSourceOptions {
 const SCAN_KEYS = 1000;
 /** Bytes of values fetched at once, unless a single value is larger. */
 const VALUES_BYTES: number = 4 * 1024 * 1024;
-/** No cluster takes a value beyond this. */
+/** No cluster accepts a longer value. */
 const VALUE_BYTES_MAX: number = 64 * 1024 * 1024;
-/** How often a server that loads its files is asked again. */
+/** The poll interval while a server loads its files. */
 const LOADING_POLL_MS = 200;
 /** The number of slots in a Redis Cluster, and the first field of a CLUSTER NODES line that lists slots. */
 const SLOTS = 16_384;
@@ -103,7 +103,7 @@ async function untilLoaded(redis: Redis, { onNote, pause }: RedisSourceOptions):
   }
 }
 
-/** The text of INFO. ACLs count that command as dangerous; a user who lacks it gets the two lines that HELLO can tell. */
+/** The text of INFO. ACLs class INFO as dangerous. If it is denied, two of its lines are derived from HELLO. */
 async function infoOf(redis: Redis): Promise<string> {
   try {
     return await redis.info();
@@ -194,8 +194,8 @@ async function* readValues(
 }
 
 /**
- * The exact deadlines of keys, which Redis tells from version 7 on. They suit far expiries; for near ones the time that
- * is left is better, since it does not depend on the clock of Redis.
+ * The absolute expiry times of keys, available from Redis 7 on. They suit distant expiries. For near ones the TTL is
+ * better, since it does not depend on the clock of Redis.
  */
 async function deadlinesOf(redis: Redis, keys: readonly Buffer[]): Promise<ReadonlyMap<Buffer, number>> {
   try {
@@ -234,7 +234,7 @@ async function mastersOf(redis: Redis, asked: RedisAddress): Promise<readonly Re
   const ranges = (await redis.cluster('SLOTS')) as unknown as SlotRange[];
   const masters = new Map<string, RedisAddress>();
   for (const [, , [name, port]] of ranges) {
-    // A node that does not know its own address leaves it out: it is the one that was asked.
+    // A node that does not know its own address leaves it out: it is the node that was queried.
     const host = name === null || name === '' ? asked.host : name;
     masters.set(`${host}:${port}`, { ...asked, host, port });
   }

@@ -8,13 +8,13 @@ import { type CliContext, confirm } from '../context/cli-context.js';
 const LOOK_MS = 500;
 const LOOKS_MAX = 20;
 
-/** The requested changes that have not begun, including joins, without duplicates. */
+/** The queued reconfigurations, including joins, without duplicates. */
 export function waitingChanges(reports: Reports): ClusterChange[] {
   const waiting = [...reports.values()].flatMap((report) => report?.waiting ?? []);
   return [...new Map(waiting.map((change) => [reconfigurationName(change), change])).values()];
 }
 
-/** Asks the user, then makes all nodes drop the changes that wait to begin. Returns their names, or '' for none. */
+/** After confirmation, cancels the queued reconfigurations on all nodes. Returns their names, or '' for none. */
 export async function forgetWaiting(
   context: CliContext,
   client: Client,
@@ -38,7 +38,7 @@ export async function forgetWaiting(
   throw new CliError('change-waits', ExitCode.failed, `${names} still waits: another client keeps requesting it`);
 }
 
-/** Sends `change` to each node that holds a conflicting waiting request, so that the latest request wins. */
+/** Sends `change` to each node that holds a conflicting queued request, so that the latest request wins. */
 export async function overrule(client: Client, topology: ClusterTopology, change: ClusterChange): Promise<void> {
   for (const [node, report] of await askNodes(client, topology)) {
     const isOverruled = report?.waiting.some(
@@ -48,7 +48,7 @@ export async function overrule(client: Client, topology: ClusterTopology, change
   }
 }
 
-/** Errors are ignored: a node that refuses the change, or has ended, holds no request to replace. */
+/** Errors are ignored: a node that refuses the request, or has exited, holds no request to replace. */
 async function askNode(client: Client, node: number, change: ClusterChange): Promise<void> {
   try {
     await client.admin.change(change, { node });
@@ -67,7 +67,7 @@ function subjectOf(change: ClusterChange): string {
     : change.kind;
 }
 
-/** A change of the cluster as it is asked for on the command line: `remove 3`. */
+/** A reconfiguration as it is written on the command line: `remove 3`. */
 export function reconfigurationName(
   change: ClusterChange | NonNullable<ClusterTopology['pending']>['changes'][number],
 ): string {

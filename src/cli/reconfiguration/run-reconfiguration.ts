@@ -14,33 +14,33 @@ export interface ReconfigurationOptions extends DataOptions {
   readonly wait: boolean;
 }
 
-/** A change of the cluster that the user asks for. */
+/** A reconfiguration that the user requests. */
 export interface AskedReconfiguration {
   readonly request: ClusterChange;
-  /** Undefined if it needs no confirmation. */
+  /** The confirmation prompt; undefined if none is needed. */
   readonly question: string | undefined;
-  /** Whether the change is complete. Asked only after it has begun. */
+  /** Whether the reconfiguration is complete. Called only after it has begun. */
   readonly isDone: (topology: ClusterTopology) => boolean;
-  /** The error message if the pending change ended before this request could affect it; otherwise undefined. */
+  /** The error message if the pending reconfiguration ended before this request could affect it, or undefined. */
   readonly tooLate?: (topology: ClusterTopology) => string | undefined;
-  /** The address of the node that the change takes out. */
+  /** The address of the node that the reconfiguration removes. */
   readonly leaves?: string;
-  /** The messages for a change that is complete, and for one that has only begun. */
+  /** The messages for a reconfiguration that is complete, and for one that has only begun. */
   readonly done: string;
   readonly begun: string;
 }
 
-/** Time between polls. Each poll repeats the request until the topology shows the change. */
+/** Time between polls. Each poll repeats the request until the topology shows the reconfiguration. */
 const LOOK_MS = 500;
 
-/** Adds the options of all commands that change the cluster. */
+/** Adds the options of all commands that reconfigure the cluster. */
 export function addReconfigurationOptions(command: Command): Command {
   return addDataOptions(command)
     .option('--yes', 'do not ask')
     .option('--no-wait', 'do not wait until it is done: only until it has begun');
 }
 
-/** Asks for a change and follows it to its end. */
+/** Requests a reconfiguration and reports its progress until it ends. */
 export async function runReconfiguration(
   context: CliContext,
   options: ReconfigurationOptions,
@@ -62,7 +62,7 @@ export async function runReconfiguration(
   });
 }
 
-/** Requests a change and polls the topology to follow it. */
+/** Requests a reconfiguration and polls the topology to follow it. */
 class ReconfigurationFollower {
   readonly #context: CliContext;
   readonly #client: Client;
@@ -75,7 +75,7 @@ class ReconfigurationFollower {
     this.#asked = asked;
   }
 
-  /** Returns the topology in which the change is complete or, without `waits`, in which it has begun. */
+  /** Returns the topology in which the reconfiguration is complete or, without `waits`, in which it has begun. */
   async follow(waits: boolean): Promise<ClusterTopology> {
     const { request, isDone, done, begun } = this.#asked;
     const { report } = this.#context;
@@ -84,7 +84,7 @@ class ReconfigurationFollower {
     if (late !== undefined) throw new CliError('no-change', ExitCode.failed, late);
     let topology = taken;
     while (waits && !isDone(topology)) {
-      // A change that is no longer pending and is not complete was aborted.
+      // A reconfiguration that is neither pending nor complete was aborted.
       if (isAborted(taken, topology, request)) {
         throw new CliError('change-aborted', ExitCode.failed, abortedText(topology, request));
       }
@@ -109,7 +109,7 @@ class ReconfigurationFollower {
         this.#context.partlyDone = 'the cluster has accepted the change; `memdb status` shows what became of it';
       } catch (error) {
         if (!(error instanceof MemDbError) || !isKept) throw error;
-        // A repeated request is refused if the change has begun meanwhile, or has become impossible.
+        // A repeated request is refused if the reconfiguration has begun meanwhile, or has become impossible.
         const now = await this.#client.admin.topology();
         if (isTakenUp(now, request)) return now;
         if (!error.retryable) throw error;
@@ -119,12 +119,12 @@ class ReconfigurationFollower {
     }
   }
 
-  /** Prints why the requested change has not begun. */
+  /** Prints why the requested reconfiguration has not begun. */
   async #sayWhyItWaits(topology: ClusterTopology): Promise<void> {
     const { request } = this.#asked;
     if (isAboutPending(request) || request.kind === 'set') return;
     const { owners, pending } = topology;
-    // A change does not wait for the node that it takes out. An earlier change does, unless the node is removed.
+    // A reconfiguration does not wait for the node that it takes out. An earlier one does, except after `remove`.
     const letsGo = request.kind === 'remove' || (pending === undefined && /^(leave|replace)$/.test(request.kind));
     const reports = await askNodes(this.#client, topology);
     const going = waitingChanges(reports).flatMap((other) => (other.kind === 'remove' ? [other.node] : []));
@@ -139,7 +139,7 @@ class ReconfigurationFollower {
     else if (request.kind === 'replace') this.#say('waiting for a new node: start one with an empty data directory');
   }
 
-  /** The newer of `last` and the topology that a node reports now. Nodes may be unreachable during a change. */
+  /** The newer of `last` and the topology that a node reports now. Nodes may be briefly unreachable meanwhile. */
   async #topology(last: ClusterTopology): Promise<ClusterTopology> {
     try {
       const topology = await this.#client.admin.topology();

@@ -18,7 +18,7 @@ export interface Assignment {
 export interface ProcessHealth {
   /** Why the process does not serve; undefined while it does. */
   readonly reason: string | undefined;
-  /** The process is no member of the cluster yet: it owns nothing, and the others serve without it. */
+  /** The process is not a cluster member yet: it has no partitions, and the others serve without it. */
   readonly isJoining: boolean;
 }
 
@@ -46,7 +46,7 @@ export interface ProcessCalls {
 
 /**
  * The configuration of process number `process`, from 1. Later processes also get the first as a seed. `known` lists
- * the processes that have data. If the first has lost its data, they become its seeds, so that it does not found a
+ * the processes that have data. If the first has lost its data, they become its seeds, so that it does not bootstrap a
  * second cluster.
  */
 export function configOfProcess(config: MemDbConfig, process: number, known: readonly number[]): MemDbConfig {

@@ -4,7 +4,7 @@ import { RemoteCalls } from '../../platform/process/remote-calls.js';
 import type { ProcessCalls, SupervisorCalls } from './assignment.js';
 
 export interface SupervisedProcessOptions extends Omit<SupervisorCalls, 'report'> {
-  /** From 1. */
+  /** The process number, counted from 1. */
   readonly number: number;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Gets each line of the process's log output, without the newline. */

@@ -38,7 +38,7 @@ export class Supervisor {
   readonly #telemetry: JsonTelemetry;
   readonly #stop: StopRequest;
   readonly #warnings: readonly string[];
-  /** The numbers of the processes whose data directory had a node identity before this start. */
+  /** The numbers of the processes whose data directory had a node identity when the supervisor started. */
   readonly #known: readonly number[];
   /** The UUID of one of those nodes, or a new one. New nodes copy the part of it that identifies the server. */
   readonly #sibling: string;
@@ -121,7 +121,7 @@ export class Supervisor {
       await each.started;
       const { failure, number } = each;
       if (failure === undefined || this.#isStopping()) return;
-      // The process has not asked to join. If its folder stayed, it would be started even with fewer configured.
+      // The process never requested to join. A leftover folder would start it even if `node.processes` is lowered.
       if (failure.code === 'cannot-listen' && !this.#known.includes(number)) this.#removePart(number);
       const where = failure.code === 'log-damaged' ? ` (${partOf(this.#config.node.dataDir, number)})` : '';
       throw new CliError(failure.code, ExitCode.failed, `process ${number}${where}: ${failure.message}`);

@@ -9,13 +9,13 @@ import { REPLY_BYTES_MAX } from './reply-size.js';
 const NO_BYTES = new Uint8Array(0);
 const CURSOR = /^\d{1,16}$/;
 const SCAN_COUNT = 10;
-/** One SCAN reads a page for each so many of its COUNT, however few keys match. */
+/** A SCAN reads at most COUNT / `COUNT_PER_PAGE` pages, however few keys match. */
 const COUNT_PER_PAGE = 250;
-/** It may always read this many pages, which cover a small cluster of 256 partitions. */
+/** A SCAN may always read this many pages, which cover a small cluster of 256 partitions. */
 const SCAN_PAGES_MIN = 4;
-/** The memory that KEYS needs for a key besides its bytes. */
+/** Memory overhead per key in a reply. */
 const LISTED_KEY_BYTES = 128;
-/** DBSIZE counts with a scan up to this many keys, unless they are among more than so many versions. */
+/** DBSIZE counts exactly, with a scan, up to this many keys and stored versions. Beyond that it estimates. */
 const COUNTED_KEYS_MAX = 10_000;
 const COUNTED_VERSIONS_MAX = 100_000;
 
@@ -77,7 +77,7 @@ class KeyList {
     return this.#bytes > REPLY_BYTES_MAX;
   }
 
-  /** Adds those that match. */
+  /** Adds the keys that match `pattern`. */
   add(keys: readonly Uint8Array[], pattern: Uint8Array | undefined): void {
     for (const key of keys) {
       if (pattern !== undefined && !matchesGlob(pattern, key)) continue;
@@ -95,12 +95,12 @@ async function countKeys(_given: Arguments, { database, estimateKeys }: ServerCo
   return count;
 }
 
-/** The commands that flush accept SYNC or ASYNC, and ignore it. Throws RedisError for anything else. */
+/** FLUSHDB, FLUSHALL and SCRIPT FLUSH accept SYNC or ASYNC, and ignore it. Throws RedisError otherwise. */
 export function checkFlushMode(given: Arguments): void {
   if (given.length > 1 || (given.length === 1 && !['SYNC', 'ASYNC'].includes(optionOf(given[0])))) syntaxError();
 }
 
-/** Deletes every key that is there when it begins. */
+/** Deletes every key that exists when the command begins. */
 async function flush(command: 'FLUSHDB' | 'FLUSHALL', given: Arguments, context: ServerContext): Promise<Reply> {
   checkFlushMode(given);
   context.onFlush(command);

@@ -13,10 +13,10 @@ import type { KeyStep } from './key-view.js';
 import { RedisError } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
-/** A cursor is a partition and a position in it, in one number. */
+/** A SCAN cursor is `partition * POSITIONS + position`. */
 const POSITIONS: number = 2 ** 32;
 
-/** The rules of a `Database` that do not depend on whether a node or a client reaches the cluster. */
+/** Key prefixes and scan cursors, shared by the `Database` of a node and that of a client. */
 export abstract class ClusterDatabase implements Database {
   abstract get(key: Uint8Array, mayBeStale?: boolean): Promise<KeyContent>;
   abstract has(key: Uint8Array, mayBeStale?: boolean): Promise<boolean>;
@@ -36,13 +36,13 @@ export abstract class ClusterDatabase implements Database {
     if (first.partition >= PARTITIONS_MAX) throw new RedisError('ERR invalid cursor');
     const stored: Uint8Array[] = [];
     let next: ScanPlace | undefined = first;
-    // A cursor has no room for a key, so it moves on only when a page reaches beyond the first position.
+    // A cursor cannot hold a key, so read pages until the position advances.
     while (next !== undefined && cursorOf(next) === cursor) {
       const page: ScanReply = await this.#page(next, prefix);
       stored.push(...page.keys);
       next = page.next;
     }
-    // The next page begins with all keys at its position. Unless hashes collide, that is only the last key of this one.
+    // The next page repeats the keys at its start position: only this page's last key, unless hashes collide.
     if (next !== undefined && Buffer.compare(stored.at(-1) ?? NO_BYTES, next.after) === 0) stored.pop();
     return { keys: this.#ownKeys(stored), next: next === undefined ? 0 : cursorOf(next) };
   }
@@ -56,7 +56,7 @@ export abstract class ClusterDatabase implements Database {
     }
   }
 
-  /** A key as it is stored. */
+  /** Adds the database prefix to a key. */
   protected prefixed(key: Uint8Array): Uint8Array {
     const { prefix = NO_BYTES } = this;
     if (prefix.length === 0) return key;
@@ -71,7 +71,7 @@ export abstract class ClusterDatabase implements Database {
     return stored.length > KEY_BYTES_HARD_MAX ? { keys: [], next: undefined } : this.storedPage(place, stored);
   }
 
-  /** A scan of database 0 finds the keys of all others too. */
+  /** Strips the database prefix. Database 0 has none, so its scan must filter out the keys of other databases. */
   #ownKeys(stored: readonly Uint8Array[]): readonly Uint8Array[] {
     const { prefix } = this;
     if (prefix === undefined) return stored;

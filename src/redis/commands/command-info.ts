@@ -4,7 +4,7 @@ import { type Command, subcommandOf } from './command.js';
 import { nameMatcher } from './glob.js';
 import { type Reply, Status } from './reply.js';
 
-/** The categories of Redis's access control that name a subject. Any other command on a key is of `string`. */
+/** The commands in each of Redis's ACL categories. Any other command on a key is in `string`. */
 const SUBJECTS: Readonly<Record<string, string>> = {
   keyspace:
     'del unlink exists touch type ttl pttl expiretime pexpiretime expire pexpire expireat pexpireat persist scan keys dbsize flushdb flushall',

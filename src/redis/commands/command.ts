@@ -5,7 +5,7 @@ import { RedisError, type Reply } from './reply.js';
 import type { Scripts } from './scripts.js';
 import type { ScriptStep, Step } from './transaction.js';
 
-/** All that a command on keys may know besides its arguments and its keys. */
+/** The only input of a key command besides its arguments and the content of its keys. */
 export interface CommandContext {
   /** Unix milliseconds, by the clock that decides when values expire. */
   readonly nowMs: number;
@@ -19,24 +19,24 @@ export interface ServerContext extends ScriptContext {
   readonly database: Database;
   /** The keys of all databases, with their database prefixes. */
   readonly allDatabases: () => Database;
-  /** Called before FLUSHDB or FLUSHALL deletes anything, so that the log says who asked. */
+  /** Called before FLUSHDB or FLUSHALL deletes anything, to log which client sent it. */
   readonly onFlush: (command: 'FLUSHDB' | 'FLUSHALL') => void;
   readonly estimateKeys: () => KeyEstimate | Promise<KeyEstimate>;
   readonly facts: () => Facts;
-  /** The settings of CONFIG GET that are not the same everywhere. */
+  /** The CONFIG GET settings that depend on the node's configuration. */
   readonly settings: () => Fields;
 }
 
 export interface KeyEstimate {
   /** The keys of the selected database. */
   readonly keys: number;
-  /** What a scan has to visit to count them. */
+  /** The number of stored versions that a scan must visit to count those keys. */
   readonly versions: number;
 }
 
 export type Fields = Readonly<Record<string, string | number>>;
 
-/** The sections of INFO. Each is computed only if it is asked for. */
+/** The sections of INFO. Each is computed only on request. */
 export type Facts = Readonly<Record<string, () => Fields>>;
 
 interface CommandHead {
@@ -114,7 +114,7 @@ export function onNoKey(
   return { kind: 'keys', name, arity, flags: ['fast'], keys: [0, 0, 0], step };
 }
 
-/** Throws RedisError where a command has too few arguments, or too many. */
+/** Throws RedisError if a command has too few arguments, or too many. */
 export function checkArity({ name, arity }: Pick<CommandHead, 'name' | 'arity'>, given: Arguments): void {
   const count = given.length + 1;
   if (arity >= 0 ? count !== arity : count < -arity) throw wrongArity(name);

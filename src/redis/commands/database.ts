@@ -8,12 +8,12 @@ export interface KeyPage {
   readonly next: number;
 }
 
-/** The keys that commands work on, reached through a node or through a client. Failures are `MemDbError`s. */
+/** The key-value store that commands run against, backed by a node or a client. Failures are `MemDbError`s. */
 export interface Database {
-  /** A quorum read. With `mayBeStale` one replica may answer, so no write may rely on the answer unchecked. */
+  /** A quorum read. With `mayBeStale` one replica may answer, so a write must not depend on the result. */
   get(key: Uint8Array, mayBeStale?: boolean): Promise<KeyContent>;
   has(key: Uint8Array, mayBeStale?: boolean): Promise<boolean>;
-  /** The arguments are those of `NextContent`. */
+  /** See `NextContent` for the arguments. */
   set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isAbsolute?: boolean): Promise<void>;
   delete(key: Uint8Array): Promise<void>;
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply>;
@@ -26,6 +26,6 @@ export interface Database {
   scan(cursor: number, prefix: Uint8Array): Promise<KeyPage>;
   /** Every key that begins with `prefix`, once. */
   pages(prefix: Uint8Array): AsyncIterable<readonly Uint8Array[]>;
-  /** Lets the process serve its other clients before long work goes on. */
+  /** Yields to the event loop, so that long work does not block other clients. */
   pause(): Promise<void>;
 }

@@ -5,7 +5,7 @@ export interface Decimal {
 }
 
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,4}))?$/;
-/** Most digits on either side of the point. Computing with more would block the node. */
+/** Maximum number of digits on either side of the point. Computing with more would block the node. */
 const DIGITS_MAX = 400;
 
 /** Parses a number; undefined if the text is not a number or has too many digits. */

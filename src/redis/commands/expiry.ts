@@ -12,7 +12,7 @@ import {
 import { DELETED, type Modified, oneIfApplied, type Plan, planChange } from './plan.js';
 import { RedisError, type Reply } from './reply.js';
 
-/** How an argument gives a deadline: in seconds or milliseconds, from now or as Unix time. */
+/** The format of an expiry argument: seconds or milliseconds, relative to now or as Unix time. */
 export interface DeadlineForm {
   readonly unitMs: bigint;
   readonly isAbsolute: boolean;
@@ -63,7 +63,7 @@ export class ExpiryOption {
   }
 }
 
-/** The deadline that an argument names, in Unix milliseconds; it may lie in the past. Throws RedisError. */
+/** Parses an expiry argument into Unix milliseconds, which may be in the past. Throws RedisError. */
 function deadlineOf(
   argument: Uint8Array | undefined,
   { unitMs, isAbsolute }: DeadlineForm,
@@ -136,7 +136,7 @@ function conditionsOf(given: Arguments): ReadonlySet<string> {
   return conditions;
 }
 
-/** PERSIST and GETEX PERSIST. A value without a deadline is not rewritten, since that would abort a WATCH on it. */
+/** PERSIST and GETEX PERSIST. A value without an expiry is not rewritten, since that would abort a WATCH on it. */
 export function planPersist(replyOf: (value: Uint8Array | undefined, isTakenOff: boolean) => Reply): Plan {
   return {
     kind: 'modify',

@@ -9,7 +9,7 @@ export function literalPrefix(pattern: Uint8Array): Uint8Array {
   return end === -1 ? pattern : pattern.subarray(0, end);
 }
 
-/** Matching may cost the length of this part of a pattern for each byte of a key. */
+/** Limit for a pattern after its literal prefix. Matching can cost that length times the length of the key. */
 const WILD_BYTES_MAX = 4096;
 
 /** Throws RedisError for a pattern whose matching could block the node. */
@@ -18,7 +18,7 @@ export function checkedPattern(pattern: Uint8Array): Uint8Array {
   throw new RedisError(`ERR a pattern has at most ${WILD_BYTES_MAX} bytes from its first special character on`);
 }
 
-/** Matches names in lower case, as those of commands and settings, whatever the case of the pattern is. */
+/** Returns a case-insensitive matcher for lower-case names, such as those of commands and settings. */
 export function nameMatcher(pattern: Uint8Array): (name: string) => boolean {
   const lowerCase = textBytes(byteText(checkedPattern(pattern)).toLowerCase());
   return (name) => matchesGlob(lowerCase, textBytes(name));
@@ -49,7 +49,7 @@ export function matchesGlob(pattern: Uint8Array, key: Uint8Array): boolean {
   return from >= pattern.length;
 }
 
-/** The position behind the pattern element at `from` if that element matches `byte`; otherwise -1. */
+/** The position after the pattern element at `from` if that element matches `byte`; otherwise -1. */
 function endOfMatch(pattern: Uint8Array, from: number, byte: number): number {
   switch (pattern[from]) {
     case QUESTION:

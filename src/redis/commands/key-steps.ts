@@ -8,13 +8,13 @@ interface Waiting {
   readonly step: KeyStep<unknown>;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
-  /** Of its last run: the result, or the error if it `hasFailed`. It is delivered once the write has succeeded. */
+  /** The result of the step's last run, or its error if `hasFailed`. Delivered once the write has succeeded. */
   outcome: unknown;
   hasFailed: boolean;
 }
 
 const TRIES_MAX = 100;
-/** Most steps that share one write. If the write fails its comparison, all of them run again. */
+/** Maximum number of steps that share one compare-and-set. If it fails, all of them run again. */
 const GROUP_MAX = 64;
 const TOO_BUSY = 'others change this key all the time; nothing was done, try again';
 
@@ -24,7 +24,7 @@ const TOO_BUSY = 'others change this key all the time; nothing was done, try aga
  */
 export class KeySteps {
   readonly #database: Pick<Database, 'get' | 'change'>;
-  /** The waiting steps of each key that has steps under way. */
+  /** The waiting steps of each key that has steps in flight. */
   readonly #waiting: Map<string, Waiting[]> = new Map();
 
   constructor(database: Pick<Database, 'get' | 'change'>) {
@@ -32,8 +32,8 @@ export class KeySteps {
   }
 
   /**
-   * Call it once the earlier writes of the step's connection have ended. `guess` is any version of the key, and saves a
-   * read if the step writes, since the write compares it.
+   * The connection's earlier writes must have completed. `guess` is a possibly stale version of the key. It saves a
+   * read if the step writes, since the compare-and-set validates it.
    */
   run<Result>(key: Uint8Array, guess: KeyContent | undefined, step: KeyStep<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
@@ -82,7 +82,7 @@ export class KeySteps {
   }
 }
 
-/** A compare-and-set that fails if the key no longer holds `content`. Unless it `isWatched`, all absences are alike. */
+/** A compare-and-set from `content` to `next`. Absent keys compare by stamp only if `isWatched`. */
 function replacing(content: KeyContent, next: NextContent, isWatched: boolean): KeyChange {
   const { value, expiresAtMs, isAbsolute = false } = next;
   const expiry: ChangeExpiry =
@@ -90,7 +90,7 @@ function replacing(content: KeyContent, next: NextContent, isWatched: boolean): 
   return {
     condition: content.value === undefined && !isWatched ? { kind: 'absent' } : { kind: 'stamp', stamp: content.stamp },
     effect: value === undefined ? { kind: 'remove' } : { kind: 'put', value },
-    // A deadline that is sent again may travel as a time to live, and would move with each write.
+    // An unchanged expiry is not resent: it may be encoded as a TTL, and would then drift with each write.
     expiry: expiresAtMs !== 0 && expiresAtMs === content.expiresAtMs ? { kind: 'keep' } : expiry,
     tells: 'nothing',
   };

@@ -16,7 +16,7 @@ export type KeyStep<Result> = (view: KeyView) => Result | Promise<Result>;
 
 /** A private copy of one key for a transaction or script. Writes change only the copy; the caller stores `next`. */
 export class KeyView {
-  /** `isAsAt` was asked, so `next` may only replace this very version. */
+  /** Set by `isAsAt`, the check for WATCH: `next` may then only replace exactly this version. */
   isWatched = false;
   readonly #editor: ValueEditor = new ValueEditor();
   #content: KeyContent | undefined;
@@ -89,7 +89,7 @@ export class KeyView {
     }
   }
 
-  /** Like `run`, but also takes scripts, which may be asynchronous. Throws, or rejects with, a RedisError. */
+  /** Like `run`, but also accepts scripts, which may be asynchronous. Throws, or rejects with, a RedisError. */
   runLater(plan: Plan | ScriptPlan): Reply | Promise<Reply> {
     if (plan.kind !== 'script') return this.run(plan);
     if (this.#content === undefined) throw new RedisError(CROSS_SLOT);
@@ -106,7 +106,7 @@ export class KeyView {
     return reply instanceof RedisError ? new ErrorAfterWrite(reply.message) : reply;
   }
 
-  /** Turns an append into a put of its result, which spares the copy. APPEND has no condition. */
+  /** Turns an append into a put of the value edited in place, which avoids a copy. APPEND has no condition. */
   #withoutAppend(change: KeyChange, { value = NO_BYTES }: KeyContent): KeyChange {
     if (change.effect.kind !== 'append') return change;
     return { ...change, effect: { kind: 'put', value: this.#editor.write(value, value.length, change.effect.value) } };

@@ -1,19 +1,19 @@
 import { MemDbError } from '@memdb/protocol';
 
-/** Most operations that the keys of one command, transaction or HTTP request have under way. */
+/** Maximum number of operations in flight for one command, transaction or HTTP request. */
 export const KEYS_AT_ONCE = 256;
 
-/** Errors that say nothing about the other keys. */
+/** Errors that affect only one key. */
 const OF_ONE_KEY: ReadonlySet<string> = new Set(['key-empty', 'key-too-large', 'value-too-large']);
 
-/** Runs an operation for each of many keys, `KEYS_AT_ONCE` at a time. The callers of one window share that number. */
+/** Runs an operation for each of many keys, `KEYS_AT_ONCE` at a time. Concurrent calls of `map` share that limit. */
 export class KeyWindow {
   #free: number = KEYS_AT_ONCE;
   readonly #waiting: (() => void)[] = [];
 
   /**
-   * After an error that may strike every key, such as a timeout, it begins no more operations. It rejects with the first
-   * error, but only when all that began have ended, so that later commands cannot overtake them.
+   * Starts no more operations after an error that may affect every key, such as a timeout. Rejects with the first
+   * error, but only once no operation is in flight, so that later commands cannot overtake them.
    */
   async map<Item, Result>(items: readonly Item[], run: (item: Item) => Promise<Result>): Promise<Result[]> {
     const results = new Array<Result>(items.length);

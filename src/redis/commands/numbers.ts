@@ -13,7 +13,7 @@ import { ExpiryOption } from './expiry.js';
 import { type Modified, type Plan, planChange } from './plan.js';
 import { Fraction, RedisError } from './reply.js';
 
-/** As in Redis. A longer value is refused unread, since a transaction may ask thousands of times. */
+/** As in Redis. A longer value is refused without parsing, since a transaction may parse it thousands of times. */
 const FRACTION_BYTES_MAX: number = 5 * 1024;
 
 export const WOULD_OVERFLOW = 'ERR increment or decrement would overflow';
@@ -73,7 +73,7 @@ interface BoundedAdd {
 
 const LEAST_ABOVE_MOST = "ERR LBOUND can't be greater than UBOUND";
 
-/** INCREX: adds within bounds and sets the deadline atomically, as rate limiters need. */
+/** INCREX: adds within bounds and sets the expiry atomically, as rate limiters need. */
 export function planBoundedAdd(given: Arguments, nowMs: number): Plan {
   const asked = boundedAdd(given);
   return asked.isFraction ? planBoundedFraction(asked, nowMs) : planBoundedInteger(asked, nowMs);

@@ -10,11 +10,11 @@ import type { ScriptView } from './scripts.js';
 
 const OTHER_KEY =
   'CROSSSLOT a script works on one key, which has to be the one that its caller names; this is another key: ';
-/** A `modify` plan may parse the value as a decimal, and compute with hundreds of digits. */
+/** The cost of a `modify` plan, which may parse the value as a decimal and compute with hundreds of digits. */
 const MODIFY_WORK: number = 32 * 1024;
 const MODIFY_WORK_PER_BYTE = 12;
 
-/** Finds a command by its name, in any case. */
+/** Finds a command by its case-insensitive name. */
 export type FindCommand = (name: Uint8Array) => Command | undefined;
 
 /** The view of a script that may use one key, or none. */
@@ -26,7 +26,7 @@ export class OneKeyView implements ScriptView {
   readonly #context: CommandContext;
   readonly #view: KeyView;
 
-  /** Time stands still at that of `context` while the script runs. */
+  /** The clock is frozen at `context.nowMs` while the script runs. */
   constructor(
     find: FindCommand,
     key: Uint8Array | undefined,
@@ -73,7 +73,7 @@ export class OneKeyView implements ScriptView {
     return command;
   }
 
-  /** Any plan may compare, parse or copy the whole value, also if it fails. */
+  /** Runs a plan and adds its cost to `work`. Even a failed plan may compare, parse or copy the whole value. */
   #run(plan: Plan): Reply {
     try {
       return this.#view.run(plan);

@@ -6,7 +6,7 @@ import type { Reply } from './reply.js';
 export interface NextContent {
   readonly value: Uint8Array | undefined;
   readonly expiresAtMs: number;
-  /** The deadline was given as a point in time, and not counted from the clock of this process. */
+  /** The client gave the expiry as a point in time, not as a TTL that was added to this process's clock. */
   readonly isAbsolute?: boolean | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface KeyPlan<Kind = Plan> {
   readonly plan: Kind;
 }
 
-/** A `change` plan. By default the change is unconditional, keeps the deadline, and returns no value. */
+/** A `change` plan. By default the change is unconditional, keeps the expiry, and returns no value. */
 export function planChange(
   change: Partial<KeyChange> & Pick<KeyChange, 'effect'>,
   reply: (changed: ChangeReply) => Reply,

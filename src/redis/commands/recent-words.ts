@@ -1,18 +1,18 @@
 const SLOTS = 256;
-/** A word's slot depends on its length and on so many of its last bytes. */
+/** A word's slot depends on its length and on this many of its last bytes. */
 const HASHED_BYTES = 8;
 /** Up to this length a loop compares faster than the runtime does. */
 const SHORT_BYTES = 64;
 
 /**
- * A small cache by the content of a word, whose lookup makes no string and no garbage. Words that share a slot displace
- * each other.
+ * A small direct-mapped cache keyed by byte strings ("words"). A lookup allocates nothing. Words that share a slot
+ * evict each other.
  */
 export class RecentWords<Value> {
   readonly #words: (Uint8Array | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #values: (Value | undefined)[] = new Array(SLOTS).fill(undefined);
 
-  /** Looks for the word `bytes[start, start + length)`. **Hot** */
+  /** Looks up the word `bytes[start, start + length)`. Hot. */
   get(bytes: Uint8Array, start = 0, length: number = bytes.length): Value | undefined {
     const slot = slotOf(bytes, start, length);
     return isWord(this.#words[slot], bytes, start, length) ? this.#values[slot] : undefined;
@@ -31,7 +31,7 @@ export class RecentWords<Value> {
   }
 }
 
-/** Whether `word` equals `bytes[start, start + length)`. **Hot** */
+/** Whether `word` equals `bytes[start, start + length)`. Hot. */
 export function isWord(
   word: Uint8Array | undefined,
   bytes: Uint8Array,

@@ -7,7 +7,7 @@ class TextReply {
   }
 }
 
-/** Replaces line breaks with spaces. In a reply that has no length, they would begin the next reply. */
+/** Replaces line breaks with spaces. In a reply without a length prefix, a line break would end the reply. */
 export function oneLine(text: string): string {
   return text.replaceAll(/[\r\n]/g, ' ');
 }
@@ -23,14 +23,14 @@ export class Report extends TextReply {}
 /** A decimal number: a double in RESP3, a bulk string in RESP2. */
 export class Fraction extends TextReply {}
 
-/** The types of RESP3 that only scripts return. RESP2 and HTTP have `plain` in their place. */
+/** The types of RESP3 that only scripts return. RESP2 and HTTP send `plain` instead. */
 export type Resp3<List> =
   | { readonly type: 'boolean'; readonly plain: number }
   | { readonly type: 'big-number'; readonly plain: string }
-  /** `format` has a character for each byte. */
+  /** `format` is Latin-1: one character per byte. */
   | { readonly type: 'verbatim'; readonly format: string; readonly plain: Uint8Array }
   | { readonly type: 'set'; readonly plain: List }
-  /** Keys and values take turns. */
+  /** Keys and values alternate. */
   | { readonly type: 'map'; readonly plain: List };
 
 export class Resp3Reply {
@@ -55,7 +55,7 @@ export class RedisError extends Error {
   override readonly name: string = 'RedisError';
 }
 
-/** The error with which a script has ended after it wrote. As in Redis, the write stays. */
+/** The error of a script that failed after a write. As in Redis, the write is not rolled back. */
 export class ErrorAfterWrite extends RedisError {
   readonly hasWritten: true = true;
 }

@@ -85,7 +85,7 @@ async function manage(given: Arguments, { scripts }: ServerContext): Promise<Rep
   }
 }
 
-/** `all` gives the commands that scripts may name. */
+/** `all` returns the command table in which `redis.call` looks up names. */
 export function scriptCommands(all: () => ReadonlyMap<string, Command>): readonly Command[] {
   const recent = new RecentWords<Command>();
   const find: FindCommand = (name) => {

@@ -17,39 +17,39 @@ export interface ScriptCall {
 export interface ScriptView {
   /**
    * Runs a command that the script passes to `redis.call`, always in the main thread. A failure is a RedisError
-   * reply. The words may be kept, but not changed. A script can make the stack overflow anywhere in here, so change
-   * nothing but the view.
+   * reply. The words may be kept, but not changed. A script can cause a stack overflow anywhere in this call, so an
+   * implementation must mutate only the view.
    */
   call(words: Arguments, isReadOnly: boolean): Reply;
   /**
-   * The work of all calls so far, in bytes that could be copied in the same time. It need not count a microsecond for
-   * each call, nor the copying of words and replies.
+   * The CPU cost of all calls so far, as the number of bytes that could be copied in the same time. It may omit a
+   * microsecond per call, and the copying of arguments and replies.
    */
   readonly work: number;
 }
 
 export interface ScriptOutcome<View> {
   readonly reply: Reply;
-  /** That of the attempt that gave the reply. */
+  /** The view of the attempt that produced the reply. */
   readonly view: View;
 }
 
-/** Keeps and runs the scripts of this node. */
+/** Caches and runs the scripts of this node. */
 export interface Scripts {
-  /** Scripts have used up this turn of the event loop, and `run` would wait for the next. */
+  /** Scripts have used up their budget for this turn of the event loop, so `run` would wait for the next. */
   readonly isPaused: boolean;
-  /** Keeps a script, so that it can be called by its SHA-1. */
+  /** Caches a script, so that it can be called by its SHA-1. */
   add(source: Uint8Array): Script;
-  /** `sha` may be in any case. */
+  /** `sha` is case-insensitive. */
   find(sha: Uint8Array): Script | undefined;
   forgetAll(): void;
-  /** Whether the script compiles. One that does not is forgotten as soon as that is known. */
+  /** Whether the script compiles. A script that fails to compile is removed from the cache. */
   isValid(script: Script): Promise<boolean>;
   /** Rejects with a RedisError if the script is not valid Lua. */
   compile(script: Script): Promise<void>;
   /**
-   * Returns the outcome itself if the script could run at once. A promise rejects with a RedisError if the script was
-   * stopped. `open` is called at the start of each attempt, and nothing may be kept of any view but the outcome's.
+   * Returns synchronously if the script could run at once. A promise rejects with a RedisError if the script was
+   * aborted. `open` creates a view for each attempt; all views but the outcome's must be discarded.
    */
   run<View extends ScriptView>(
     script: Script,

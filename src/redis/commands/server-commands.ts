@@ -11,7 +11,7 @@ export function serverCommand(name: string, arity: number, run: ServerCommand['r
   return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: false, run };
 }
 
-/** Commands that are about no single key. `commands` is the whole table. */
+/** Commands that take no key. `commands` is the whole table. */
 export function serverCommands(commands: () => ReadonlyMap<string, Command>): readonly Command[] {
   return [
     onNoKey('ping', -1, ([text, ...more]) => {
@@ -28,7 +28,7 @@ export function serverCommands(commands: () => ReadonlyMap<string, Command>): re
       integerOf(copies);
       if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)
         throw new RedisError('ERR timeout is negative');
-      // An acknowledged write is on a majority already; further copies are not counted.
+      // An acknowledged write is on a majority already; further replicas are not counted.
       return 0;
     }),
     serverCommand('info', -1, (given, context) => new Report(infoText(given, context))),

@@ -105,7 +105,7 @@ export function planGetAndDelete(): Plan {
   return planChange({ condition: { kind: 'present' }, effect: { kind: 'remove' }, tells: 'before' }, valueOrNil);
 }
 
-/** GETEX: a read, unless it names a deadline. */
+/** GETEX: a plain read, unless it has an expiry option. */
 export function planGetAndExpire(given: Arguments, nowMs: number): Plan {
   const options = new OptionReader(given, 1);
   if (options.isOver) return planGet();

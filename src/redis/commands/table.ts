@@ -58,7 +58,7 @@ function deleteMany(name: string): KeyCommand {
   };
 }
 
-/** MEMORY USAGE, which tools ask for each key that they show. */
+/** MEMORY USAGE, which tools call for each key that they display. */
 const MEMORY: KeyCommand = {
   kind: 'keys',
   name: 'memory',

@@ -26,7 +26,7 @@ interface Watched {
   readonly content: KeyContent;
 }
 
-/** Work is counted in bytes that could be copied in the same time. Between two pauses it takes some milliseconds. */
+/** A few milliseconds of CPU time, expressed as the number of bytes that could be copied in that time. */
 const WORK_BETWEEN_PAUSES: number = 8 * 1024 * 1024;
 const RUN_WORK: number = 16 * 1024;
 const TOO_MUCH_COPIED = `ERR this transaction needs more than ${REPLY_BYTES_MAX / 2 ** 20} MiB for copies of values, and nothing was changed; split it, or read less in it`;
@@ -64,7 +64,7 @@ export async function transact(
   watched: Watched | undefined,
 ): Promise<readonly Reply[] | typeof NO_LIST> {
   const keys = keysOf(steps, watched?.key);
-  // Deadlines count from the start of a turn, and parsing a long transaction may have taken much of this one.
+  // Request deadlines count from the start of the event loop turn, and parsing a long transaction may take long.
   if (steps.length > KEYS_AT_ONCE) await database.pause();
   const written = watched === undefined ? await writeBlindly(database, steps, keys) : undefined;
   if (written !== undefined) return written;
@@ -72,7 +72,7 @@ export async function transact(
   const [key] = keys;
   return database.step(key, async (view) => {
     if (watched !== undefined && !view.isAsAt(watched.content)) return NO_LIST;
-    // Other clients' steps share `view`. With a view of its own, a transaction that gives up leaves nothing there.
+    // Other clients' steps share `view`. A private view keeps the writes of an aborted transaction out of it.
     const modify = async (content: KeyContent): Promise<Modified> => {
       const own = new KeyView(content);
       const reply = await runSteps(database, steps, () => own);
@@ -101,12 +101,12 @@ async function writeBlindly(
   return replies;
 }
 
-/** All that DEL and EXISTS need of a key. The values of many keys might not fit into memory together. */
+/** Reads only whether a key exists, which suffices for DEL and EXISTS. Many values might not fit into memory. */
 async function presenceOf(database: Database, key: Uint8Array): Promise<KeyContent> {
   return (await database.has(key)) ? PRESENT : ABSENT;
 }
 
-/** Whether a command needs the content of a key that no earlier one has written. */
+/** Whether a command needs the content of a key that no earlier command has written. */
 function readsFirst(steps: readonly ScriptStep[]): boolean {
   const written = new Set<string>();
   for (const { plans } of steps) {
@@ -125,7 +125,7 @@ function countsOnly(steps: readonly ScriptStep[]): boolean {
   return kinds.size > 0 && [...kinds].every((kind) => kind === 'delete' || kind === 'exists');
 }
 
-/** A command that fails does not keep the others from running. Throws RedisError if they copy too much together. */
+/** A failed command does not stop the others. Throws RedisError if all together copy too many bytes. */
 async function runSteps(
   database: Database,
   steps: readonly ScriptStep[],

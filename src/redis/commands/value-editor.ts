@@ -2,9 +2,9 @@ import { ownCopy } from '@memdb/protocol';
 import { RedisError, type Reply } from './reply.js';
 import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
 
-/** A copy has so much more room than its value needs, for the appends that follow. */
+/** A copy is over-allocated by this factor, for later appends. */
 const GROWTH = 1.25;
-/** A reply up to this size is copied, so that the value can go on changing in place. */
+/** A reply up to this size is copied, so that the value can still be edited in place. */
 const COPIED_REPLY_BYTES_MAX = 4096;
 
 /** Writes into a value. It copies the value once, and then changes that copy in place while nothing else refers to it. */
@@ -36,7 +36,7 @@ export class ValueEditor {
     return reply;
   }
 
-  /** Others refer to the value from now on, so the next write copies it. */
+  /** Marks the value as shared, so that the next write copies it. */
   release(): void {
     this.#own = undefined;
   }

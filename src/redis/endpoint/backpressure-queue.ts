@@ -11,15 +11,15 @@ export interface QueuedCall {
 const LOOK_AGAIN_MS = 2;
 
 /**
- * A queue of operations that wait until the node has room. MemDB's own client retries what a busy node refuses. Most
- * Redis clients do not, and expect to be slowed down instead.
+ * Queues operations while the node is overloaded. MemDB's own client retries requests that a busy node refuses. Most
+ * Redis clients do not, and expect backpressure instead.
  */
 export class BackpressureQueue {
   readonly #timers: Timers;
   readonly #turn: Turn;
   readonly #deadline: () => number;
   readonly #calls: QueuedCall[] = [];
-  /** If the node still has no room at this time, the operations begin anyway, and it refuses them. */
+  /** If the node is still overloaded at this time, the operations begin anyway, and it refuses them. */
   #untilMs = 0;
 
   /** `deadline` returns the deadline that a request would get if it arrived now. */

@@ -8,13 +8,13 @@ interface Use {
 }
 
 interface Held {
-  /** Commands under way. */
+  /** Commands in flight. */
   count: number;
   /** The commands use `Database.step`, which keeps their order, so another such command need not wait. */
   readonly areSteps: boolean;
 }
 
-/** The keys on which one connection has a read-then-write command under way. Later commands on them must wait. */
+/** The keys on which one connection has a read-then-write command in flight. Later commands on them must wait. */
 export class BusyKeys {
   readonly #held: Map<string, Held> = new Map();
 

@@ -1,7 +1,7 @@
 import { type Arguments, integerOf, optionOf, shownOf, syntaxError } from '../commands/arguments.js';
 import { RedisError } from '../commands/reply.js';
 
-/** What a client has chosen for its connection. */
+/** The settings of one client connection. */
 interface ClientSettings {
   readonly id: number;
   readonly remote: string;
@@ -14,7 +14,7 @@ interface ClientSettings {
   readonly libraryVersion: string;
 }
 
-/** What CLIENT LIST and CLIENT INFO tell about a connection. */
+/** What CLIENT LIST and CLIENT INFO report about a connection. */
 export interface ClientFacts {
   readonly state: ClientSettings;
   readonly ageMs: number;
@@ -52,7 +52,7 @@ function isSubscriber({ channels, patterns }: ClientFacts): boolean {
   return channels + patterns > 0;
 }
 
-/** Clients convert most of these fields without a test, so buffers that MemDB does not have are listed as empty. */
+/** Clients expect most of these fields to exist, so buffers that MemDB does not have are listed as empty. */
 function clientLine(client: ClientFacts): string {
   const { state, queued, inputBytes, outputBytes } = client;
   const flags = `${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${state.isReadOnly ? 'r' : ''}`;

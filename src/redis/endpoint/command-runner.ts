@@ -32,7 +32,7 @@ export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 
   readonly telemetry: Telemetry;
 }
 
-/** The command has to wait for earlier ones. The caller offers it again later. */
+/** The command has to wait for earlier ones. The caller retries it later. */
 export const LATER: unique symbol = Symbol('later');
 /** The line is part of an HTTP request. The connection must close, or a web page could send commands in the body. */
 export const HTTP: unique symbol = Symbol('http');
@@ -64,10 +64,10 @@ export class CommandRunner {
   readonly #queue: TransactionQueue;
   readonly #subscriptions: Subscriptions;
   readonly #busy: BusyKeys = new BusyKeys();
-  /** A command about all or very many keys, or one that subscribes, is under way. */
+  /** An exclusive command is in flight: one on all or very many keys, or a subscription. */
   #isAlone = false;
   #gatheredBytes = 0;
-  /** The name of the last command that was known. */
+  /** The name of the last recognized command. */
   lastCommand = 'NULL';
 
   constructor(context: RunnerContext, session: LocalSession & Subscriber, state: ConnectionState) {
@@ -95,12 +95,12 @@ export class CommandRunner {
     return !this.#busy.isEmpty;
   }
 
-  /** Whether there is one on the first argument of this command. Hot while there is none. */
+  /** Whether a read-then-write command is in flight on this command's key. Hot while `isBusy` is false. */
   isBusyWith(command: RespRequest): boolean {
     return this.isBusy && this.#busy.blocks([{ key: command.argument(1) }]);
   }
 
-  /** Values that were read for replies which are not complete yet. Hot. */
+  /** Bytes of values that are buffered for incomplete replies. Hot. */
   get heldBytes(): number {
     return this.#gatheredBytes + this.#database.replyBytes;
   }
@@ -159,7 +159,7 @@ export class CommandRunner {
       case 'keys':
         return this.#runOnKeys(command, given);
       case 'script':
-        // A script that waits in the connection's input costs less than one that waits as objects.
+        // A waiting script is cheaper as bytes in the input buffer than as parsed objects.
         return pending > 0 && this.#context.scripts.isPaused ? LATER : this.#runOnKeys(command, given);
       case 'server': {
         if (!command.isAboutAllKeys) return command.run(given, this.#serverContext());
@@ -180,10 +180,10 @@ export class CommandRunner {
         ? this.#context.lookups.read(this.#database, plan, this.#state.isReadOnly)
         : execute(this.#database, plan);
     const { plans, join } = step;
-    // Some keys begin only when others have ended, and a later command must not overtake them.
+    // Operations on some of the keys start late, and a later command must not overtake them.
     if (plans.length > KEYS_AT_ONCE) {
       return this.#alone(async () => {
-        // Deadlines count from the start of a turn, and parsing this command may have taken much of this one.
+        // Request deadlines count from the start of the event loop turn, and parsing this command may take long.
         await this.#database.pause();
         return join(await this.#gather(plans, run));
       });
@@ -193,7 +193,7 @@ export class CommandRunner {
     return this.#busy.hold(plans, command.kind === 'script' ? reply : reply.then((only) => join([only])));
   }
 
-  /** Runs the plans of one command, and counts the bytes of their replies until all are there. */
+  /** Runs the plans of one command, and counts the bytes of their replies until all have arrived. */
   #gather<Plan>(plans: readonly Plan[], run: (plan: Plan) => Promise<Reply>): Promise<Reply[]> {
     let bytes = 0;
     const count = (reply: Reply): Reply => {
@@ -266,7 +266,7 @@ export class CommandRunner {
   };
 }
 
-/** A transaction may read one long value many times. */
+/** Replaces oversized replies with an error: a transaction may read one long value many times. */
 function withinLimit(replies: Reply): Reply {
   if (bytesIn(replies) <= REPLY_BYTES_MAX) return replies;
   return new RedisError(

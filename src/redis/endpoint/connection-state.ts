@@ -21,9 +21,9 @@ const NAME = /^[!-~]*$/;
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const LOGIN_FIRST =
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
-/** Each with its arity. */
+/** The arity of each CLIENT subcommand. */
 const CLIENT_SUBCOMMANDS = { ID: 2, GETNAME: 2, SETNAME: 3, SETINFO: 4, INFO: 2, LIST: -2 };
-/** The user name that stands for a password sent without one. */
+/** The user name that is assumed when AUTH has only a password. */
 const ANY_USER = 'default';
 
 /** The settings of one connection, and the commands that change them. */
@@ -62,7 +62,7 @@ export class ConnectionState {
     return this.#key;
   }
 
-  /** Runs a command that is about the connection alone. */
+  /** Runs a command that affects only the connection. */
   run(name: string, given: Arguments): Reply {
     switch (name) {
       case 'auth':

@@ -9,7 +9,7 @@ const WORDS: Partial<Record<ErrorCodeName, string>> = {
   'storage-full': 'OOM',
   'not-permitted': 'NOPERM',
   aborted: 'TRYAGAIN',
-  // The node has chosen the id, and gives the next attempt a new one.
+  // The node chose the operation id, and a retry gets a new one.
   'operation-forgotten': 'TRYAGAIN',
 };
 

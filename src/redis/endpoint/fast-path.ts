@@ -31,7 +31,7 @@ import { ReplyForm, serialCommandOf } from './serial-command.js';
 
 /** The parts of a connection that its fast path uses. */
 export interface FastConnection {
-  /** Gets the reply frames. */
+  /** Receives the reply frames. */
   readonly target: ReplyTarget;
   readonly order: ReplyOrder;
   readonly state: ConnectionState;
@@ -41,7 +41,7 @@ export interface FastConnection {
 
 const OK_LINE = '+OK\r\n';
 const NUMBER_MASK: number = 2 ** NUMBER_BITS - 1;
-/** In the reply to a change: whether it was applied, whether a value follows, and the value. */
+/** Offsets in the reply to a change: whether it was applied, whether a value follows, and the value. */
 const APPLIED_AT: number = STAMP_BYTES;
 const HAS_VALUE_AT: number = STAMP_BYTES + 1;
 const VALUE_AT: number = STAMP_BYTES + 12;
@@ -49,7 +49,7 @@ const VALUE_AT: number = STAMP_BYTES + 12;
 const OPERATION = new SerialOperation();
 
 /**
- * The everyday commands of a connection. Each becomes an operation of this node at once, and its reply frame is
+ * Runs the most common commands. Each becomes a native operation of this node at once, and its reply frame is
  * translated to RESP; MGET and MSET become one operation per key. Hot: nothing is allocated for a command on one key.
  */
 export class FastPath {
@@ -64,7 +64,7 @@ export class FastPath {
     this.gathered = new GatheredReplies(connection.reply);
   }
 
-  /** False if the command needs the slow path, or has to wait for the node to have room. `bytes` is its length. */
+  /** False if the command needs the slow path, or is throttled. `bytes` is its length. */
   run(command: RespRequest, bytes: number): boolean {
     const { operations } = this.#context;
     const { runner, order, target } = this.#connection;
@@ -130,7 +130,7 @@ export class FastPath {
     request.correlation = correlation;
     request.ttlMs = ttlMs;
     request.deadlineMs = operations.deadlineOf(0);
-    // Redis clients send no token, so assume that the client has seen every stamp that this node has.
+    // Redis clients send no causal token, so assume that the client has seen every stamp that this node has.
     request.token = lamport.current;
     return request;
   }

@@ -1,7 +1,7 @@
 import { OK, RedisError, type Reply } from '../commands/reply.js';
 import { bytesIn } from '../commands/reply-size.js';
 
-/** This bit marks the correlation of a part. The numbers of a `ReplyOrder` never have it. */
+/** Set in the correlation id of a part: one key of an MGET or MSET. Never set in the numbers of a `ReplyOrder`. */
 const PART: number = 2 ** 30;
 
 interface Gathering {
@@ -17,7 +17,7 @@ export class GatheredReplies {
   readonly #byPart: Map<number, Gathering> = new Map();
   readonly #onWhole: (number: number, reply: Reply) => void;
   #next = 0;
-  /** The values among the parts that wait for others. */
+  /** Bytes of values that are buffered for incomplete replies. */
   bytes = 0;
 
   constructor(onWhole: (number: number, reply: Reply) => void) {
@@ -28,7 +28,7 @@ export class GatheredReplies {
     return correlation >= PART;
   }
 
-  /** Returns the correlation of the first of `count` parts. The other parts use the following numbers. */
+  /** Returns the correlation id of the first of `count` parts. The other parts use the following numbers. */
   begin(number: number, count: number): number {
     if (this.#next >= PART) this.#next = 0;
     const first = PART + this.#next;

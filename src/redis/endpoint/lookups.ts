@@ -4,7 +4,7 @@ import { execute } from '../commands/execute.js';
 import type { KeyPlan, Plan, ScriptPlan } from '../commands/plan.js';
 import type { Reply } from '../commands/reply.js';
 
-/** Counts the keys that commands which only read have found, and have not. */
+/** Counts the keyspace hits and misses of read-only commands. */
 export class Lookups {
   hits = 0;
   misses = 0;
@@ -15,7 +15,7 @@ export class Lookups {
     else this.misses++;
   }
 
-  /** Runs a plan of such a command, and counts its key. */
+  /** Runs the plan of a read-only command, and counts a hit or a miss. */
   async read(database: Database, { key, plan }: KeyPlan<Plan | ScriptPlan>, mayBeStale: boolean): Promise<Reply> {
     if (plan.kind === 'read') {
       const reply = (content: KeyContent): Reply => {

@@ -31,13 +31,13 @@ export interface NodeDatabaseOptions {
   readonly steps: () => KeySteps;
 }
 
-/** What SELECT changes. It is read anew for each call. */
+/** The database chosen with SELECT. It is read again for each call. */
 export interface DatabaseSelection {
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   readonly prefix: Uint8Array | undefined;
 }
 
-/** Makes a promise only if the result has not arrived when `outcome` is called. */
+/** Allocates a promise only if the result has not arrived when `outcome` is called. */
 class EarlyReceiver<Result> implements Receiver<Result> {
   #outcome: Result | Promise<Result> | undefined;
   #late: Receiver<Result> | undefined;
@@ -75,17 +75,17 @@ export class NodeDatabase extends ClusterDatabase {
     super();
     this.#options = options;
     this.#selection = selection;
-    // Redis clients send no token, so assume that the client has seen every stamp that this node has.
+    // Redis clients send no causal token, so assume that the client has seen every stamp that this node has.
     this.#client = new LocalClient(options.operations, session, () => options.lamport.current);
     this.#held = new BackpressureQueue(options.timers, options.turn, () => options.operations.deadlineOf(0));
   }
 
-  /** Whether operations wait for the node to have room. */
+  /** Whether operations are queued because of backpressure. */
   get isThrottled(): boolean {
     return !this.#held.isEmpty;
   }
 
-  /** Replies that have arrived in this turn. Hot. */
+  /** Bytes of the replies that have arrived in this turn of the event loop. Hot. */
   get replyBytes(): number {
     return this.#client.out.end;
   }
@@ -108,7 +108,7 @@ export class NodeDatabase extends ClusterDatabase {
         this.#client.set(stored, value, expiresAtMs, receiver),
       );
     }
-    // Programs write 2147483647 seconds for "never". Only a change carries such a deadline to an older release.
+    // Programs write 2147483647 seconds for "never". Only a `change` can send such an expiry to an older release.
     const expiry = { kind: 'at', ms: expiresAtMs, unlessSet: false } as const;
     await this.change(key, { condition: { kind: 'none' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' });
   }
@@ -125,7 +125,7 @@ export class NodeDatabase extends ClusterDatabase {
     return this.#call(bytes, (receiver) => this.#client.change(stored, change, receiver));
   }
 
-  /** The read orders the step behind the connection's earlier commands, and gives it a first guess of the key. */
+  /** Reads the key first. That orders the step after the connection's earlier commands, and provides its `guess`. */
   step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
     const stored = this.prefixed(key);
     const steps = this.#options.steps();
@@ -163,7 +163,7 @@ export class NodeDatabase extends ClusterDatabase {
     return new Promise((resolve, reject) => this.#begin(written, () => run({ resolve, reject })));
   }
 
-  /** Queues the call while the node has no room, or earlier calls wait. `written`: bytes, or undefined for a read. */
+  /** Queues the call during backpressure, or behind earlier calls. `written`: bytes, or undefined for a read. */
   #begin(written: number | undefined, begin: () => void): void {
     if (this.#held.isEmpty && !this.#mustWait(written)) begin();
     else this.#held.add({ isThrottled: () => this.#mustWait(written), begin });

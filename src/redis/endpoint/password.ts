@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { isSameSecret } from '../../model/same-secret.js';
 
-/** A client key as the endpoint needs it. */
+/** A shared authentication key of role `client`. */
 export interface ClientKey {
   readonly id: string;
   readonly secret: Uint8Array;

@@ -28,7 +28,7 @@ export function argumentsPerKey(request: RespRequest): number {
   return isWord(request, 0, 'mset') && request.count % 2 === 1 ? 2 : NOT_PLAIN;
 }
 
-/** Whether the argument is `word`, which has only small letters, in any case. Hot. */
+/** Whether the argument equals `word`, ignoring case. `word` must consist of lower-case letters. Hot. */
 export function isWord({ bytes, starts, lengths }: RespRequest, index: number, word: string): boolean {
   if (lengths[index] !== word.length) return false;
   const start = starts[index];
@@ -36,7 +36,7 @@ export function isWord({ bytes, starts, lengths }: RespRequest, index: number, w
   return true;
 }
 
-/** The milliseconds that the option EX or PX counts in; `NOT_PLAIN` for any other argument. Hot. */
+/** The unit of the option EX or PX in milliseconds; `NOT_PLAIN` for any other argument. Hot. */
 export function unitMsAt(request: RespRequest, index: number): number {
   return isWord(request, index, 'px') ? 1 : isWord(request, index, 'ex') ? 1000 : NOT_PLAIN;
 }

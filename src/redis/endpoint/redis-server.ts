@@ -36,7 +36,7 @@ export class RedisServer {
   /** The port that it listens on. */
   port = 0;
   readonly #options: RedisServerOptions;
-  /** Each with the time when it was accepted, or last seen authenticated. */
+  /** Maps each session to the time when it was accepted, or last seen authenticated. */
   readonly #sessions: Map<RedisSession, number> = new Map();
   readonly #context: RedisSessionContext;
   readonly #refused: Counter;
@@ -94,7 +94,7 @@ export class RedisServer {
     return [...this.#sessions.keys()].reduce((sum, { pending }) => sum + pending, 0);
   }
 
-  /** Starts to accept; `ready` gets the bound address, or why the address cannot be used. */
+  /** Starts to accept connections. `ready` gets the bound address, or the error. */
   listen(address: Address, ready: (error: Error | undefined, bound: Address) => void): void {
     this.#listener = this.#options.transport.listen(
       address,
@@ -107,7 +107,7 @@ export class RedisServer {
     this.#sweep();
   }
 
-  /** Keeps a script that a client loaded into another process behind the same port. */
+  /** Caches a script that a client loaded into another process behind the same port. */
   addScript(source: Uint8Array): void {
     this.#context.scripts.add(source);
   }
@@ -117,7 +117,7 @@ export class RedisServer {
     this.#listener = undefined;
   }
 
-  /** Closes each connection once its commands under way are answered, and calls `done` after the last. */
+  /** Closes each connection once its commands in flight are answered, and calls `done` after the last. */
   finish(done: () => void): void {
     this.stopAccepting();
     for (const session of this.#sessions.keys()) session.finish();

@@ -18,7 +18,7 @@ import { RespError, type RespLimits, RespReader, type RespRequest } from './resp
 import { writeReply } from './resp-writer.js';
 
 export interface RedisSessionContext extends RunnerContext, ConnectionContext {
-  /** Most unanswered requests of one connection. */
+  /** Maximum number of unanswered requests per connection. */
   readonly inflightMax: () => number;
   readonly onClosed: (session: RedisSession) => void;
 }
@@ -33,8 +33,8 @@ const UNAUTHENTICATED_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax:
 const WINDOW_BYTES: number = 256 * 1024;
 const COMMAND_BYTES_MIN = 512;
 /**
- * While the node has this many serial operations under way, a connection may have only `OWN_COMMANDS`. With many
- * more, rounds would run into their deadlines, and the replica of a busy key would refuse requests (`SERIAL_WAITING_MAX`).
+ * While the node has this many serial operations in flight, each connection is limited to `OWN_COMMANDS`. With many
+ * more, Paxos rounds would time out, and the replica of a hot key would refuse requests (`SERIAL_WAITING_MAX`).
  */
 const SERIAL_MAX = 1024;
 const OWN_COMMANDS = 2;
@@ -44,7 +44,7 @@ const INPUT_PAUSE_BYTES: number = MiB;
 const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
 
 /**
- * One connection that speaks the Redis protocol. Everyday commands take its `FastPath`, and all others go through a
+ * One connection that speaks the Redis protocol. Common commands take its `FastPath`, and all others go through a
  * `CommandRunner`.
  *
  * Commands begin in order. A command that depends on an unfinished one waits, and so do all commands behind it.
@@ -73,7 +73,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /** The next command has arrived completely, but cannot begin yet. */
   #isWaiting = false;
   #isReceiving = true;
-  /** No more requests are taken, and the connection closes once all replies have left. */
+  /** No more requests are accepted, and the connection closes once all replies are sent. */
   #isEnding = false;
   #hasLostKey = false;
   /** Why the client's side of the connection has ended; undefined while it is open. */
@@ -189,7 +189,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#flushSoon();
   }
 
-  /** If its key is not among `keys`, the connection takes no more commands. The next call closes it at the latest. */
+  /** Drains the connection if its authentication key is not among `keys`. The next call closes it if still open. */
   checkKey(keys: readonly ClientKey[]): void {
     const { key } = this.#state;
     if (this.#hasLostKey) this.close('debug', 'its key was removed');

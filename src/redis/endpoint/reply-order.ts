@@ -1,24 +1,24 @@
 import { OutgoingBuffer } from '@memdb/protocol';
 
-/** Request numbers share the 32-bit correlation of a frame with a few other bits, so they wrap around. */
+/** Request numbers share the 32-bit correlation id of a frame with a few other bits, so they wrap around. */
 export const NUMBER_BITS = 26;
 const NUMBER_MASK: number = 2 ** NUMBER_BITS - 1;
-/** Early replies are moved together when this many more bytes of their buffer are in use than they take. */
+/** The buffer of early replies is compacted when its dead bytes exceed its live bytes by this many. */
 const WASTED_BYTES_MAX = 16_384;
 const NONE = -1;
 
 /**
  * Puts replies into the order of their requests, since quorums answer in any order. The reply that is next goes
- * straight into `out`; an early one is kept until its turn.
+ * straight into `out`; an early one is buffered until all before it are written.
  */
 export class ReplyOrder {
   /** The replies that are ready to be sent. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
-  /** The early replies, and by the low bits of each one's number where it begins and ends. */
+  /** The early replies. `#places` holds the start and end of each, indexed by the low bits of its number. */
   readonly #early: OutgoingBuffer = new OutgoingBuffer();
   #places: Int32Array = new Int32Array(0);
   #earlyCount = 0;
-  /** Where the early reply begins that is being written. */
+  /** The start offset of the early reply that is being written. */
   #start = 0;
   /** The number of the request whose reply is next. */
   #due: number;
@@ -36,7 +36,7 @@ export class ReplyOrder {
     return this.#begun;
   }
 
-  /** Requests that were not answered. */
+  /** The number of unanswered requests. */
   get pending(): number {
     return (this.#begun - this.#due) & NUMBER_MASK;
   }
@@ -46,7 +46,7 @@ export class ReplyOrder {
     return this.#earlyBytes;
   }
 
-  /** The number of the next request. Hot. */
+  /** Assigns a number to the next request. Hot. */
   begin(): number {
     return this.#begun++ & NUMBER_MASK;
   }

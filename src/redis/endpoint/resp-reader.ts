@@ -21,7 +21,7 @@ export class RespRequest {
     this.lengths[this.count++] = length;
   }
 
-  /** All words, as parts of one copy. Unless they are `kept` for long, that copy shares its memory with others. */
+  /** The name and arguments, as views of one copy. It uses pooled memory, unless the words `areKept` for long. */
   words(areKept: boolean): Uint8Array[] {
     const { count, starts, lengths } = this;
     const first = starts[0];
@@ -54,13 +54,13 @@ export interface RespLimits {
 
 export interface RespReaderOptions {
   readonly limits: () => RespLimits;
-  /** Returns false to put a request off. `resume` then offers it again, before any later request. */
+  /** Returns false to defer a request. `resume` then offers it again, before any later request. */
   readonly onRequest: (request: RespRequest) => boolean;
 }
 
 const [ARRAY, BULK, CR, LF, MINUS, ZERO, SPACE] = Buffer.from('*$\r\n-0 ');
 const INLINE_BYTES_MAX = 65_536;
-/** Digits of a length. */
+/** Maximum number of digits in a length prefix. */
 const DIGITS_MAX = 10;
 const KEPT_BYTES_MIN = 4096;
 const INCOMPLETE = -1;
@@ -84,12 +84,12 @@ export class RespReader {
     this.#options = options;
   }
 
-  /** Buffered bytes: an incomplete request, or requests that were put off. */
+  /** Buffered bytes: an incomplete request, or requests that were deferred. */
   get waiting(): number {
     return this.#keptEnd - this.#keptStart;
   }
 
-  /** Takes what arrived. Throws RespError. */
+  /** Parses newly received bytes. Throws RespError. */
   push(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.#isStopped) return;
     if (this.waiting === 0) {
@@ -135,7 +135,7 @@ export class RespReader {
     this.#keptEnd += length;
   }
 
-  /** Delivers the requests in `bytes[start, end)`. Returns the offset of the first one that was not taken. */
+  /** Delivers the requests in `bytes[start, end)`. Returns the offset of the first one that was not consumed. */
   #read(bytes: Uint8Array, view: DataView, start: number, end: number): number {
     const request = this.#request;
     this.#isReading = true;
@@ -203,7 +203,7 @@ export class RespReader {
   }
 }
 
-/** The offset behind the CRLF that ends the number at `start`, or `INCOMPLETE`. */
+/** The offset after the CRLF that ends the number at `start`, or `INCOMPLETE`. */
 function endOfNumber(bytes: Uint8Array, start: number, end: number): number {
   const last = Math.min(end, start + DIGITS_MAX + 2);
   for (let at = start; at < last; at++) {

@@ -3,10 +3,10 @@ import { type Change, Condition, Effect, Expiry, Returns } from '../../model/cha
 import { isWord, NOT_PLAIN, positiveAt, unitMsAt } from './plain-command.js';
 import type { RespRequest } from './resp-reader.js';
 
-/** How the reply to a change becomes that of its command. */
+/** How the result of a `change` operation is translated into the command's Redis reply. */
 export const ReplyForm = { sum: 1, okIfApplied: 2, oneIfApplied: 3, value: 4 } as const;
 
-/** A command that the fast path turns into one change, in its usual spellings. `commands/` has the whole command. */
+/** A command whose common forms the fast path turns into one `change`. `commands/` has the full implementation. */
 export interface SerialCommand {
   readonly name: string;
   /** A `ReplyForm`. */
@@ -59,7 +59,7 @@ function fillPut(change: Change, { bytes, view, starts, lengths }: RespRequest, 
   return true;
 }
 
-/** SET with NX or XX, and maybe EX or PX before or behind it. */
+/** SET with NX or XX, and maybe EX or PX before or after it. */
 function fillSet(change: Change, request: RespRequest, nowMs: number): boolean {
   const { count } = request;
   if (count !== 4 && count !== 6) return false;

@@ -7,7 +7,7 @@ import { Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { errorText } from './error-text.js';
 import type { NodeDatabase } from './node-database.js';
 
-/** The connection, as its subscriptions need it. */
+/** The parts of a connection that its subscriptions use. */
 export interface Subscriber {
   readonly closed: boolean;
   /** Sends messages. Resolves once the client has read enough of its output, or is gone. */
@@ -59,7 +59,7 @@ export class Subscriptions {
     return this.#channels.size + this.#patterns.size;
   }
 
-  /** Answers once the watches have begun, so that the client hears of every write that follows. Throws RedisError. */
+  /** Replies once the watches are active, so that the client is notified of every later write. Throws RedisError. */
   async subscribe(names: Arguments, isPattern: boolean): Promise<Reply> {
     if (this.count + names.length > SUBSCRIPTIONS_MAX) {
       throw new RedisError(

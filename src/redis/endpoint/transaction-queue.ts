@@ -6,7 +6,7 @@ import { CROSS_SLOT } from '../commands/key-view.js';
 import { NO_LIST, OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
 import { type ScriptStep, transact, watchedVersion } from '../commands/transaction.js';
 
-/** Parses a command of a transaction, when EXEC comes. Throws RedisError. */
+/** Parses a queued command at EXEC. Throws RedisError. */
 type Queued = (context: ServerContext) => ScriptStep;
 
 /** Limit for all arguments of one transaction together. */
@@ -45,7 +45,7 @@ export class TransactionQueue {
     return this.#queued && { commands: this.#queued.length, bytes: this.#queuedBytes };
   }
 
-  /** Whether SELECT has left the database of the watched key, so that the same name is another key. */
+  /** Whether SELECT has switched away from the watched key's database, so that its name now means another key. */
   get #watchesElsewhere(): boolean {
     return this.#watch !== undefined && this.#watchedDatabase !== this.#selected();
   }
@@ -90,13 +90,13 @@ export class TransactionQueue {
 
   watch(keys: Arguments): Reply | Promise<Reply> {
     if (this.isOpen) return new RedisError('ERR WATCH inside MULTI is not allowed');
-    // Its client was told so, and begins again. Clients send no UNWATCH after an error.
+    // The client got the error of the earlier WATCH and is retrying. Clients send no UNWATCH after an error.
     if (this.#watch?.hasFailed === true) this.unwatch();
     if (this.#watchesElsewhere) throw new RedisError(CROSS_SLOT);
     this.#watchedDatabase = this.#selected();
     const [key] = keys;
     const watched = this.#watch?.key ?? key;
-    // A transaction that reads has one key.
+    // A transaction that reads is limited to one key.
     if (keys.some((one) => Buffer.compare(one, watched) !== 0)) throw new RedisError(CROSS_SLOT);
     this.#watch ??= { key, content: watchedVersion(this.#database, key), hasFailed: false };
     const watch = this.#watch;
@@ -130,15 +130,15 @@ export class TransactionQueue {
     const watch = this.#watch;
     this.close();
     if (watch === undefined) return transact(this.#database, steps, undefined);
-    // WATCH has answered with its error. Nothing shows that the key is unchanged.
+    // If WATCH failed, the client already has its error. The key may have changed, so EXEC aborts.
     const content = await watch.content.catch(() => undefined);
     return content === undefined ? NO_LIST : transact(this.#database, steps, { key: watch.key, content });
   }
 }
 
 /**
- * Besides commands on keys, a transaction takes those that change nothing. Any other would not run at its place in the
- * order. Throws RedisError.
+ * Besides commands on keys, a transaction accepts those without side effects. Any other would run out of order.
+ * Throws RedisError.
  */
 function queuedOf(command: Command, given: Arguments, selected: number): Queued {
   const { name } = command;
@@ -146,7 +146,7 @@ function queuedOf(command: Command, given: Arguments, selected: number): Queued 
   if (command.kind === 'server' && !command.isAboutAllKeys && name !== 'script') {
     return (context) => ({ plans: [], join: () => command.run(given, context) });
   }
-  // EXEC has checked the watched key before it comes to an UNWATCH.
+  // EXEC has checked the watched key before it reaches an UNWATCH.
   if (name === 'unwatch' || (name === 'select' && integerOf(given[0]) === BigInt(selected))) {
     return () => ({ plans: [], join: () => OK });
   }

@@ -40,7 +40,7 @@ export function printInteger({ flags, width, precision, conversion }: Directive,
   const isSigned = conversion === 'd' || conversion === 'i';
   const whole = isSigned ? toLong(value) : toUnsigned(value);
   const magnitude = whole < 0n ? -whole : whole;
-  // Zero has no digits but those that the precision asks for.
+  // Zero is printed only as padding up to the precision.
   let digits = (whole === 0n ? '' : magnitude.toString(INTEGER_BASES.get(conversion))).padStart(precision ?? 1, '0');
   let prefix = '';
   if (isSigned) prefix = whole < 0n ? '-' : (['+', ' '].find((sign) => flags.includes(sign)) ?? '');

@@ -10,10 +10,10 @@ const WRONG_WORD = { err: 'ERR Lua redis lib command arguments must be strings o
 
 /** Reads the arguments of `redis.call`. */
 export class CallWords {
-  /** Names of commands, options and keys come again and again, and need not be copied each time. */
+  /** Caches recurring command names, options and keys, to avoid copying them each time. */
   readonly #recent: RecentWords<Uint8Array> = new RecentWords();
 
-  /** The running function has `string.format` as its upvalue. Later calls may return the same words: change none. */
+  /** The running function must have `string.format` as its upvalue. The returned words are shared: do not mutate. */
   read(stack: LuaStack): Uint8Array[] | { readonly err: string } {
     const { size } = stack;
     if (size === 0) return NO_WORDS;
@@ -29,7 +29,7 @@ export class CallWords {
   }
 }
 
-/** A number with all its digits, where Lua's own conversion has 14. */
+/** Formats a number with full precision. Lua's own conversion keeps only 14 digits. */
 function wordOf(number: number, stack: LuaStack): Uint8Array {
   if (Number.isSafeInteger(number) && !Object.is(number, -0)) return Buffer.from(`${number}`, 'latin1');
   stack.lua.lua_pushvalue(stack.state, UPVALUE);

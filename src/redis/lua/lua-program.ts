@@ -98,7 +98,7 @@ interface WebAssemblyNames {
 }
 
 const PAGE_BYTES: number = 64 * 1024;
-/** The variables that have a first value follow the constants, and end with that of `sbrk`. They take less than this. */
+/** Upper bound for the size of the initialized variables, which follow the constants and end with `sbrk`'s pointer. */
 const INITIALIZED_BYTES_MAX = 1024;
 const LONG_JUMP: unique symbol = Symbol('longjmp');
 
@@ -132,10 +132,10 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
       throw new Error(`Lua asked for ${name}, which it is not given`);
     };
   }
-  /** Reading the function table takes longer than most calls. */
+  /** Caches the function table, since reading it takes longer than most calls. */
   const functions: ((...given: number[]) => number)[] = [];
   let nesting = 0;
-  /** The steps of protected calls that have failed. An error in an enclosing one does not pay for them again. */
+  /** The steps of protected calls that have failed. An error in an enclosing call is not charged for them again. */
   let unwound = 0;
   Object.assign(imports.env, {
     // Lua raises errors with longjmp. The first function emulates it by throwing, and the second catches.
@@ -145,14 +145,14 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
     invoke_vii: (index: number, first: number, second: number) => {
       lua.spend(STEPS.crossing);
       const stack = lua.stackSave();
-      // The error that ends a script comes only once, and need not be counted.
+      // An error in the outermost call ends the script, so it need not be charged.
       const before = nesting++ === 0 ? undefined : lua.stepsLeft() + unwound;
       if (before === undefined) unwound = 0;
       try {
         functions[index] ??= table.get(index);
         functions[index](first, second);
       } catch (error) {
-        // Everything else passes `pcall` and coroutines, and ends the script.
+        // Any other exception bypasses `pcall` and coroutines, and ends the script.
         if (error !== LONG_JUMP) throw error;
         lua.stackRestore(stack);
         lua.setThrew(1, 0);
@@ -170,7 +170,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
       lua.bytes.copyWithin(to, from, from + bytes);
     },
     emscripten_resize_heap: (bytes: number) => {
-      // It comes as a signed number.
+      // WebAssembly passes the size as a signed number.
       const wanted = bytes >>> 0;
       if (!mayGrowTo(wanted)) return 0;
       lua.memory.grow(Math.ceil((wanted - lua.bytes.length) / PAGE_BYTES));
@@ -207,7 +207,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
     constantsEnd: 4 * heapEndWord - INITIALIZED_BYTES_MAX,
     heapEnd: () => lua.words[heapEndWord],
   };
-  // V8 keeps so many properties in a dictionary, unless they are those of a prototype.
+  // V8 puts an object with this many properties into slow dictionary mode, unless it is a prototype.
   const lua: Internals = Object.setPrototypeOf(own, { ...exported });
   lua.__wasm_call_ctors();
   return lua;

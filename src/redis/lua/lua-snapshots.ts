@@ -4,7 +4,7 @@ import { STEPS } from './steps.js';
 
 /**
  * Saves and restores Lua's state. Its memory has four parts: constants, variables, the C stack, and the heap. The stack
- * is empty between two calls, so a snapshot holds the variables and what is in use of the heap.
+ * is empty between two calls, so a snapshot holds the variables and the used part of the heap.
  */
 export class LuaSnapshots {
   readonly #lua: LuaProgram;
@@ -34,7 +34,7 @@ export class LuaSnapshots {
     };
   }
 
-  /** Also takes the snapshot of another instance that was set up alike. */
+  /** Also accepts a snapshot of another instance that was set up identically. */
   restore({ variables, heap }: Snapshot): void {
     const lua = this.#lua;
     lua.spend((variables.length + heap.length) * STEPS.restoredByte);
@@ -42,7 +42,7 @@ export class LuaSnapshots {
     lua.bytes.set(heap, this.#heapStart);
   }
 
-  /** After a trap the C stack is not empty, and may have overflowed into the constants. */
+  /** Resets the C stack after a trap, and restores the constants, into which it may have overflowed. */
   repair(): void {
     this.#lua.bytes.set(this.#constants);
     this.#lua.stackRestore(this.#stack);

@@ -10,7 +10,7 @@ const SCRATCH_BYTES: number = 64 * 1024;
 const SHORT_BYTES = 64;
 const ASCII_MAX = 0x7f;
 const DIGIT_0 = 0x30;
-/** A double holds every integer of so many digits. */
+/** A double holds every integer of this many digits. */
 const EXACT_DIGITS_MAX = 15;
 
 /** Moves values between JavaScript and the stack of a running Lua function. Failures are raised as Lua errors. */
@@ -32,7 +32,7 @@ export class LuaStack {
     return this.lua.lua_gettop(this.state);
   }
 
-  /** A function begins with room for 20 values. For more, call `makeRoom` first. */
+  /** A function begins with 20 free stack slots. For more, call `makeRoom` first. */
   push(value: CallValue): void {
     const { lua, state } = this;
     if (value instanceof Uint8Array) this.#pushBytes(value);
@@ -54,7 +54,7 @@ export class LuaStack {
 
   /**
    * Pushes a function for Lua. `run` finds the arguments on its stack, pushes the results, and returns their number. The
-   * function takes `upvalues` values from the top of the stack with it.
+   * function pops `upvalues` values from the stack and captures them.
    */
   pushFunction(run: (stack: LuaStack) => number, upvalues = 0): void {
     const { lua } = this;
@@ -65,7 +65,7 @@ export class LuaStack {
     lua.lua_pushcclosure(this.state, callback, upvalues);
   }
 
-  /** Compiles code and pushes it as a function. If that fails, it raises no error but returns why. */
+  /** Compiles code and pushes it as a function. On failure, returns the message instead of raising an error. */
   load(code: Uint8Array, name: Pointer): string | undefined {
     const { lua } = this;
     // Short code stays out of the heap, whose snapshot would keep the gap.
@@ -85,7 +85,7 @@ export class LuaStack {
     return this.typeAt(-1);
   }
 
-  /** Puts `run` in the place of a C function of a global table. `original` calls that function on the same stack. */
+  /** Replaces a C function of a global table with `run`. `original` calls that function on the same stack. */
   replaceFunction(table: string, name: string, run: (stack: LuaStack, original: () => number) => number): void {
     const { lua, state } = this;
     this.push(table);
@@ -123,7 +123,7 @@ export class LuaStack {
     return this.typeAt(index) === LuaType.string;
   }
 
-  /** Whether the value is a number, or a string that Lua takes for one. */
+  /** Whether the value is a number, or a string that Lua can convert to one. */
   isNumberAt(index: number): boolean {
     return this.lua.lua_isnumber(this.state, index) !== 0;
   }
@@ -154,7 +154,7 @@ export class LuaStack {
     const { bytes, words } = this.lua;
     const length = words[this.#scratch / 4];
     this.take(length);
-    // Only a bug in Lua leads here, but the copy would then hand out memory of the node.
+    // Only a bug in Lua leads here, but the copy would then expose memory of the node.
     if (at < 0 || at + length > bytes.length) throw new RangeError("a string lies outside of Lua's memory");
     const known = length <= SHORT_BYTES ? recent?.get(bytes, at, length) : undefined;
     if (known !== undefined) return known;
@@ -167,7 +167,7 @@ export class LuaStack {
     return copy;
   }
 
-  /** Like `bytesAt`, with a character for each byte unless another encoding is named. */
+  /** Like `bytesAt`, but decodes the bytes, by default as Latin-1. */
   textAt(index: number, encoding: 'latin1' | 'utf8' = 'latin1'): string {
     const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
     const length = this.lua.words[this.#scratch / 4];
@@ -182,7 +182,7 @@ export class LuaStack {
     if (this.#takenBytes > TAKEN_BYTES_MAX) this.raise('ERR this value is too long');
   }
 
-  /** Fails as a command does. */
+  /** Raises a Lua error in the form of a command's error: `{err = ...}`. */
   raise(err: string): never {
     this.push({ err });
     return this.lua.lua_error(this.state);

@@ -2,9 +2,9 @@ const MULTIPLIER = 0x5deece66dn;
 const INCREMENT = 0xbn;
 const OUTPUT_MAX: number = 2 ** 31 - 1;
 
-/** POSIX's `lrand48`, which Redis has behind `math.random`. So `math.randomseed` gives the same sequence as there. */
+/** POSIX's `lrand48`, which Redis uses for `math.random`, so that a seed gives the same sequence as in Redis. */
 export class Rand48 {
-  /** A number until the first draw, since most scripts make none. */
+  /** Converted to a `bigint` only at the first use, since most scripts need no random numbers. */
   #state: bigint | number = 0;
 
   /** Sets all 48 bits of the state. */

@@ -5,7 +5,7 @@ import type { ScriptValue } from './script.js';
 import { STEPS } from './steps.js';
 
 /**
- * Limit for tables within tables. Everything that handles a reply later is recursive: the copy between threads, the
+ * Nesting limit for tables. Everything that handles a reply later is recursive: the copy between threads, the
  * writers of RESP and JSON, and most clients. The first of them overflows its stack at about twice this depth.
  */
 export const DEPTH_MAX = 1000;
@@ -23,7 +23,7 @@ export class ReplyReader {
     this.#version = version;
   }
 
-  /** Takes the value at the top off the stack. `depth` tables enclose it. */
+  /** Pops and converts the top value. `depth` is the number of tables that enclose it. */
   pop(depth = 0): ScriptValue {
     this.#stack.take(VALUE_BYTES);
     if (depth > 0) this.#stack.lua.spend(STEPS.replyItem);
@@ -55,7 +55,7 @@ export class ReplyReader {
     }
   }
 
-  /** Most tables are lists, and this is much faster than to look for each field that names a type. */
+  /** Most tables are lists, and this check is much faster than looking up each field that names a type. */
   #hasStringKey(): boolean {
     const stack = this.#stack;
     stack.push(null);
@@ -68,7 +68,7 @@ export class ReplyReader {
     return false;
   }
 
-  /** A table with a field that names a type, such as `{ok = 'fine'}`. Of several such fields the first here counts. */
+  /** A table with a field that names a type, such as `{ok = 'fine'}`. With several, the first in this order wins. */
   #typed(depth: number): ScriptValue | undefined {
     const stack = this.#stack;
     stack.lua.spend(STEPS.typedReply);

@@ -17,7 +17,7 @@ const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
 const NO_VIEW: ScriptView = { call: () => null, work: 0 };
 
 export interface LibraryOptions extends RunnerOptions {
-  /** Passes a loaded script to the other processes behind the port, since its client may reach any next. */
+  /** Passes a loaded script to the other processes behind the port, since the client may reach any of them. */
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
 }
 
@@ -27,10 +27,10 @@ export class ScriptLibrary implements Scripts {
   readonly #runner: ScriptRunner;
   /** In order of use, most recent last. */
   readonly #kept: Map<string, Script> = new Map();
-  /** Shortcuts to some of them. Many clients send the source with each call, and its SHA-1 takes as long as the run. */
+  /** Fast lookup of recent scripts. Many clients resend the source, and hashing it takes as long as running it. */
   readonly #bySource: RecentWords<Script> = new RecentWords();
   readonly #bySha: RecentWords<Script> = new RecentWords();
-  /** Whether a script compiles, once that was tried. */
+  /** Caches whether each script compiles. */
   readonly #validity: WeakMap<Script, boolean> = new WeakMap();
   #lastUsed: Script | undefined;
   #keptBytes = 0;

@@ -48,7 +48,7 @@ interface Running {
   readonly call: ScriptCall;
   readonly isReadOnly: boolean;
   readonly command: RunCommand;
-  /** Of RESP. */
+  /** The RESP version. */
   version: number;
 }
 
@@ -59,9 +59,9 @@ export class ScriptMachine {
   readonly #state: Pointer;
   /** Strings for C. */
   readonly #names: Readonly<Record<'keys' | 'arguments' | 'chunk', Pointer>>;
-  /** The deep end of the C stack, which Lua is far from whenever it calls JavaScript. */
+  /** Scratch memory at the far end of the C stack, which is unused whenever Lua calls JavaScript. */
   readonly #scratch: Pointer;
-  /** Lua with its libraries and the prelude. */
+  /** The initial snapshot: Lua with its libraries and the prelude. */
   readonly #start: Snapshot;
   readonly #random: Rand48 = new Rand48();
   readonly #words: CallWords = new CallWords();
@@ -94,7 +94,7 @@ export class ScriptMachine {
     return this.#lua.bytes.length;
   }
 
-  /** What the last run has left of its steps. */
+  /** The unused step budget of the last run. */
   get stepsLeft(): number {
     return this.#lua.stepsLeft();
   }
@@ -154,12 +154,12 @@ export class ScriptMachine {
 
   #saved(sha: string, writes: boolean | undefined): CompiledScript | undefined {
     if (this.#snapshots.heapBytes > COMPILED_BYTES_MAX) return undefined;
-    // Otherwise each run might begin just before the same collection.
+    // Otherwise each run might begin just before the same garbage collection.
     this.#lua.lua_gc(this.#state, COLLECT, 0);
     return { sha, writes, snapshot: this.#snapshots.take() };
   }
 
-  /** For the callbacks, which only a running script calls. */
+  /** The running script. Only for callbacks, which run only while there is one. */
   get #now(): Running {
     return this.#running as Running;
   }
@@ -194,7 +194,7 @@ export class ScriptMachine {
     lua.lua_gc(main.state, COLLECT, 0);
   }
 
-  /** Takes the compiled script. All that can raise an error in Lua happens here, within `lua_pcall`. */
+  /** Runs the compiled script, its argument. Everything that can raise a Lua error is here, within `lua_pcall`. */
   readonly #enter = (stack: LuaStack): number => {
     const { lua, state } = stack;
     const { call } = this.#now;

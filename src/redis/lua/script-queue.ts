@@ -10,8 +10,8 @@ import { type CallValue, type Lua, type RedisCall, type ScriptRequest, type Scri
 /** Interval of the watchdog. A script that is running at two consecutive checks has taken too long. */
 const LOOK_MS = 1000;
 /**
- * A command takes as long as the main thread is busy, which is not the script's fault. So for each so many commands a
- * script may run for one more check, up to a limit.
+ * A `redis.call` waits while the main thread is busy, which is not the script's fault. So a script gets one more
+ * watchdog interval per `COMMANDS_PER_LOOK` calls, up to a limit.
  */
 const [COMMANDS_PER_LOOK, MORE_LOOKS_MAX] = [100, 4];
 /** The thread ends after this many consecutive checks without a script. */
@@ -19,7 +19,7 @@ const IDLE_LOOKS_MAX = 60;
 /** Limit for the reply to one `redis.call`. Lua's memory could not hold much more. */
 const CALL_BYTES_MAX: number = 2 * STRING_BYTES_MAX;
 
-/** What a script has given, and the view that it ran on. */
+/** The result of a script, and the view that it ran on. */
 export interface Attempt<View> {
   readonly result: ScriptResult;
   readonly view: View;
@@ -33,19 +33,19 @@ interface Waiting {
 }
 
 /**
- * The queue of the thread that runs slow scripts, which starts with the first of them. If a script crashes the thread or
+ * Queues slow scripts for a worker thread, which is started on demand. If a script crashes the thread or
  * runs too long, only that script fails; the ones behind it go to a new thread.
  */
 export class ScriptQueue {
   readonly #lua: Lua;
   readonly #timers: Timers;
-  /** The first one is under way. The thread has no other, so its commands are that script's. */
+  /** The first script is running. The thread runs one at a time, so all its commands belong to that script. */
   #waiting: Waiting[] = [];
   #view: ScriptView | undefined;
   #thread: Thread<ScriptRequest> | undefined;
   #isReady = false;
   #timer: Timer | undefined;
-  /** The checks that have found the first script running, and its commands so far. */
+  /** How many watchdog checks have seen the current script, and how many commands it has run. */
   #looks = 0;
   #commands = 0;
   #idleLooks = 0;
@@ -78,7 +78,7 @@ export class ScriptQueue {
       this.#thread ??= this.#start();
       this.#thread.post(first.request);
     } catch (error) {
-      // Not at once, since all that wait may fail alike.
+      // Deferred to avoid deep recursion, since all queued scripts may fail in the same way.
       this.#timers.endOfTurn(() => this.#waiting[0] === first && this.#fail(error as Error));
     }
   }
@@ -142,7 +142,7 @@ export class ScriptQueue {
   }
 }
 
-/** A message to a thread copies the whole buffer of which a value is a part, however small the part. */
+/** Copies values that are small views of a large buffer, since posting a view to a thread clones its whole buffer. */
 function compact(reply: Reply): Reply {
   if (Array.isArray(reply)) return reply.map(compact);
   const isSmallPart = reply instanceof Uint8Array && reply.length < reply.buffer.byteLength / 2;

@@ -10,7 +10,7 @@ import { STEPS, STEPS_AT_ONCE } from './steps.js';
 
 /** Limit for all compiled scripts together. A short one takes 40 kB. */
 const COMPILED_BYTES_MAX: number = 16 * 1024 * 1024;
-/** The most calls of a slow script that go straight to the thread before it is tried at once again. */
+/** Maximum number of calls that send a slow script straight to the worker before the main thread tries it again. */
 const SKIPS_MAX = 256;
 
 export interface RunnerOptions {
@@ -20,25 +20,25 @@ export interface RunnerOptions {
   readonly telemetry: Telemetry;
 }
 
-/** Of a script whose last attempt in the main thread was abandoned. */
+/** Backoff state of a script whose last attempt in the main thread was abandoned. */
 interface Slowness {
-  /** The calls that are still to go straight to the thread. */
+  /** How many more calls go straight to the worker thread. */
   skipsLeft: number;
-  /** Their number after the next abandoned attempt. */
+  /** The value of `skipsLeft` after the next abandoned attempt. */
   readonly skipsNext: number;
 }
 
-/** The machine of the main thread. A script leaves nothing in it, so all nodes of a process share it. */
+/** The machine of the main thread. A script leaves no state in it, so all nodes of a process share it. */
 let machine: ScriptMachine | undefined;
 
-/** The memory that Lua starts with is all that the main thread gives it. */
+/** In the main thread, Lua's memory may not grow beyond its initial size. */
 function refuseGrowth(): never {
   throw new RangeError('the script needs more memory');
 }
 
 /**
  * Decides where and when a script runs. It is first tried at once, in the main thread, with a budget of steps. If it
- * needs more, or fails in any way but a Lua error, that attempt is abandoned and the script begins anew in a thread.
+ * needs more, or fails in any way but a Lua error, that attempt is abandoned and the script restarts in a worker.
  */
 export class ScriptRunner {
   readonly #options: RunnerOptions;
@@ -74,7 +74,7 @@ export class ScriptRunner {
     const { random } = this.#options;
     const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
     const compiled = this.#compiled.get(script.sha);
-    // Some programs write their data into each script, and never send one twice.
+    // Cache the compiled script only from its second call: some programs inline their data and never repeat one.
     const wantsCompiled = compiled === undefined && (call === undefined || this.#called.has(script));
     if (compiled === undefined) this.#called.add(script);
     const request = { script: compiled ?? script, call, seed, wantsCompiled };
@@ -119,7 +119,7 @@ export class ScriptRunner {
       this.#count(allowed - running.stepsLeft);
       return { result, view };
     } catch {
-      // If the cause is not the budget, the thread meets it too, and reports it.
+      // If the cause is not the budget, the worker thread hits the same error and reports it.
       this.#count(allowed);
       return undefined;
     }
@@ -132,7 +132,7 @@ export class ScriptRunner {
     return attempt;
   }
 
-  /** Many scripts in one pipeline or transaction must not hold up the node any more than one does. */
+  /** Charges steps to this turn's budget, so that many scripts in a row block the node no longer than one does. */
   #count(steps: number): void {
     this.#steps += steps;
     if (this.#steps >= STEPS_AT_ONCE) this.#options.timers.endOfTurn(this.#endPause);

@@ -28,14 +28,14 @@ export type CallValue =
 
 /** What the platform provides for scripts. */
 export interface Lua extends LuaPort<ScriptRequest, ScriptResult, RedisCall, CallValue> {
-  /** In place of `STEPS_AT_ONCE`. */
+  /** Overrides `STEPS_AT_ONCE`. */
   readonly stepsAtOnce?: number;
 }
 
-/** Lua's memory when it has compiled a script. Each run of the script begins with a copy, in any thread. */
+/** A snapshot of Lua's memory after compiling a script. Each run of the script begins with a copy, in any thread. */
 export interface CompiledScript {
   readonly sha: string;
-  /** What the first line declares; undefined for a script without `#!lua`. */
+  /** Whether the `#!lua` line allows writes; undefined for a script without that line. */
   readonly writes: boolean | undefined;
   readonly snapshot: Snapshot;
 }
@@ -51,9 +51,9 @@ export interface ScriptRequest {
   readonly script: Script | CompiledScript;
   /** Undefined if the script is only to be compiled. */
   readonly call: ScriptCall | undefined;
-  /** The first state of `math.random`: 48 random bits. */
+  /** The initial state of `math.random`: 48 random bits. */
   readonly seed: number;
-  /** Whether the result should have the compiled script. */
+  /** Whether the result should include the compiled script. */
   readonly wantsCompiled: boolean;
 }
 
@@ -62,7 +62,7 @@ export interface ScriptResult {
   readonly logs: readonly ScriptLog[];
   /** Whether the script has compiled. If not, `reply` says why. */
   readonly isValid: boolean;
-  /** Set if it was wanted, unless the request had it already or it is too large to keep. */
+  /** Set if `wantsCompiled`, unless the request had it already or it is too large to keep. */
   readonly compiled: CompiledScript | undefined;
 }
 
@@ -70,7 +70,7 @@ export interface ScriptResult {
 export interface RedisCall {
   readonly words: Arguments;
   readonly isReadOnly: boolean;
-  /** The one that the script has chosen with `redis.setresp`. */
+  /** The RESP version that the script has chosen with `redis.setresp`. */
   readonly version: number;
 }
 
@@ -111,7 +111,7 @@ export function fromScript(value: ScriptValue): Reply {
   }
 }
 
-/** The shortest text that reads as the same number, with the words of RESP3 for those that are not finite. */
+/** The shortest text that round-trips. Numbers that are not finite are spelled as in RESP3. */
 function doubleText(value: number): string {
   return Object.is(value, -0) ? '-0' : `${value}`.replace('Infinity', 'inf').toLowerCase();
 }

@@ -8,11 +8,11 @@ const LINE_BYTES_MAX = 1024;
 export interface ScriptParts {
   /** The Lua code, with the line numbers of the whole script. */
   readonly code: Uint8Array;
-  /** What the first line declares; undefined for a script without `#!lua`. */
+  /** Whether the `#!lua` line allows writes; undefined for a script without that line. */
   readonly writes: boolean | undefined;
 }
 
-/** Reads a first line such as `#!lua flags=no-writes`. Other flags mean nothing here. */
+/** Reads a first line such as `#!lua flags=no-writes`. Other flags are ignored. */
 export function splitShebang(source: Uint8Array): ScriptParts | RedisError {
   if (source[0] !== HASH || source[1] !== BANG) return { code: source, writes: undefined };
   const end = source.subarray(0, LINE_BYTES_MAX).indexOf(LF);

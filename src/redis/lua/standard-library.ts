@@ -11,7 +11,7 @@ import { STEPS } from './steps.js';
 type Adapter = (stack: LuaStack, original: () => number) => number;
 
 const INT_MAX: number = 2 ** 31 - 1;
-/** A directive as Lua reads it. Lua refuses one with more flags or digits. */
+/** A `string.format` directive. Lua refuses one that exceeds `FLAGS_MAX` or `DIGITS_MAX`. */
 const DIRECTIVE = /%(?:%|([-+ #0]*)(\d*)(?:\.(\d*))?(.?))/gs;
 /** This C library reads a prefix without digits as 0. */
 const NO_DIGITS = /^\s*[+-]?0x\s*$/i;
@@ -29,7 +29,7 @@ export function openLibraries(lua: LuaProgram, main: LuaStack, random: Rand48): 
     '_G.unpack': ints(2, 3),
     'math.frexp': (stack, original) => {
       const results = original();
-      // This C library leaves the exponent undefined then.
+      // This C library leaves the exponent undefined for infinity and NaN.
       if (!Number.isFinite(stack.numberAt(1))) stack.replace(stack.size, 0);
       return results;
     },
@@ -82,7 +82,7 @@ function ints(...indexes: number[]): Adapter {
   return narrowing(indexes, toInt);
 }
 
-/** For positions in a string, which Lua keeps as a `ptrdiff_t`. All beyond one end of the string mean the same. */
+/** For positions in a string, which Lua keeps as a `ptrdiff_t`. Positions out of range can be clamped. */
 function positions(...indexes: number[]): Adapter {
   return narrowing(indexes, (value) => (toLong(value) < 0n ? -INT_MAX : INT_MAX));
 }
@@ -106,7 +106,7 @@ function toNumber(stack: LuaStack, original: () => number): number {
   return results;
 }
 
-/** Prints the integers here, and has the original insert them with `%s`. */
+/** `string.format` with 64-bit integers: formats them in JavaScript, and passes them to the original as `%s`. */
 function format(stack: LuaStack, original: () => number): number {
   let isNarrow = true;
   for (let index = stack.size; index > 1 && isNarrow; index--) {

@@ -3,15 +3,15 @@
  * counts its own (src/platform/wasm-meter.ts). A step takes about 5 ns.
  */
 
-/** What one script may take in the main thread, its compilation included. */
+/** The step budget of one script in the main thread, including its compilation. */
 export const STEPS_AT_ONCE = 400_000;
 export const STEPS_UNLIMITED: number = Number.MAX_SAFE_INTEGER;
 
-/** The steps for what JavaScript does on behalf of a script. `bench/micro/script-stalls.ts` shows whether they suffice. */
+/** The cost in steps of JavaScript's work for a script. `bench/micro/script-stalls.ts` shows whether it suffices. */
 export const STEPS = {
   /** A call between Lua and JavaScript. */
   crossing: 15,
-  /** Copying is faster than that, but not into memory that was never used. */
+  /** Priced for a copy into untouched memory, which is the slow case. */
   copiedByte: (1 / 8) as number,
   /** Restoring a snapshot. */
   restoredByte: (1 / 64) as number,
@@ -25,7 +25,7 @@ export const STEPS = {
   failedCommand: 2500,
   /** An error that the script catches. */
   error: 500,
-  /** Such an error takes long for each call that it ends, and almost any step since the `pcall` may have begun one. */
+  /** Per step since the `pcall` that catches an error: unwinding a call is slow, and almost any step may begin one. */
   unwoundStep: 25,
   replyItem: 40,
   typedReply: 1000,

@@ -6,12 +6,12 @@ import { clientAt, nativeClientAt } from './node-client.js';
 import { partsOf, type Words } from './raw-redis.js';
 import { scriptLibrary } from './script-library.js';
 
-/** Runs a command. In the reply, bytes are text with a character for each, a status is `+text` and an error `-text`. */
+/** Runs a command. In the reply, bytes are Latin-1 text, a status is `+text` and an error `-text`. */
 export type Door = (command: Words) => Promise<unknown>;
 
 const UNBOUNDED = { admitRead: () => {}, admitWrite: () => {} };
 
-/** The Redis port of a node. */
+/** Sends commands to the Redis port of a node. */
 export async function portDoor(t: Teardown, node: RealNode): Promise<Door> {
   const client = await clientAt(t, node.redisPort);
   return async (command) => fromResp((await client.send([command]))[0]);
@@ -24,7 +24,7 @@ export function realScripts(t: Teardown): ScriptLibrary {
   return scripts;
 }
 
-/** What runs the commands that a manager gets over HTTP. */
+/** Runs commands through the manager's code for HTTP requests. */
 export async function httpDoor(t: Teardown, node: RealNode, nowMs: () => number = Date.now): Promise<Door> {
   const commands = new HttpCommands(await nativeClientAt(t, node), {
     nowMs,

@@ -1,11 +1,11 @@
-/** Repeats a statement for ever, also if it raises an error. */
+/** Repeats a statement forever, even if it raises an error. */
 const always = (statement: string, before = ''): string =>
   `${before} while true do pcall(function() while true do ${statement} end end) end`;
 const text = (kilobytes: number, letter = 'a'): string =>
   `local s = ('${letter}'):rep(256) while #s < ${kilobytes} * 1024 do s = s .. s end`;
 const keys = (count: number): string => `local t = {} for i = 1, ${count} do t[i] = KEYS[1] end`;
 
-/** Scripts on one key that take long in as many ways as we know. None of them may finish in the main thread. */
+/** Scripts on one key that are expensive in every known way. None of them may finish in the main thread. */
 export const GREEDY_SCRIPTS: Readonly<Record<string, string>> = {
   'a loop': 'while true do end',
   'a loop in pcall': always(''),
@@ -67,5 +67,5 @@ export const GREEDY_SCRIPTS: Readonly<Record<string, string>> = {
   'a source that compiles slowly': `local x return ${'x or '.repeat(5000)} 1`,
 };
 
-/** For those of them that take arguments. */
+/** For the scripts that take arguments. */
 export const GREEDY_ARGUMENTS: readonly string[] = ['a'.repeat(1e5), 'a?'.repeat(1e5)];

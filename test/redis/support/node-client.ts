@@ -15,7 +15,7 @@ import { RawRedis } from './raw-redis.js';
 
 export const PASSWORD: string = redisPassword(TEST_KEYS.client.secret);
 
-/** A node with a log; the URL that clients of Redis take. */
+/** Starts a durable node, and returns its Redis URL. */
 export async function startNode(t: Teardown): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'memdb-redis-'));
   const node = await RealNode.start({}, new TcpTransport(), { disk: new FileDisk(directory) });
@@ -35,7 +35,7 @@ export async function startCluster(t: Teardown, size: number): Promise<RealNode[
   return nodes;
 }
 
-/** A client of Redis that has given its password. It ends with the test. */
+/** An authenticated Redis client, closed at the end of the test. */
 export async function clientAt(t: Teardown, port: number): Promise<RawRedis> {
   const client = await RawRedis.connect({ host: '127.0.0.1', port });
   t.teardown(() => client.close());
@@ -51,7 +51,7 @@ export async function nativeClientAt(t: Teardown, node: RealNode): Promise<Clien
   return client;
 }
 
-/** A client of Redis at a node of its own; both end with the test. */
+/** Starts a node and connects a Redis client. Both end with the test. */
 export async function startNodeClient(t: Teardown): Promise<RawRedis> {
   return clientAt(t, Number(new URL(await startNode(t)).port));
 }

@@ -21,10 +21,10 @@ const VALUES = fc.oneof(
   FRACTIONS,
   fc.constantFrom('hello world', '\x00\xff\r\n', 'x'.repeat(70), 'x'.repeat(3000)),
 );
-/** Small enough to be a place in a value. */
+/** Offsets into a value: small numbers, and some invalid ones. */
 const PLACES = fc.constantFrom('0', '1', '2', '5', '-1', '-2', '-5', '100', '-100', 'x', '', '1.5');
 
-/** Lifetimes that end long after the test, have ended, or are none. */
+/** Expiry arguments that are far in the future, in the past, or invalid. */
 function deadlines(far: string): Text {
   const odd = ['0', '-1', '-9223372036854775808', '9223372036854775808', 'x', '', '1.5', '007'];
   return fc.oneof(fc.constant(far), fc.constantFrom(...odd));
@@ -49,13 +49,13 @@ const ODD_WORDS = fc.constantFrom(
   'MATCH',
 );
 
-/** As people write it: in small letters, in capitals, or mixed. */
+/** A word in lower, upper or mixed case. */
 function word(text: string): Text {
   const mixed = [...text].map((letter, at) => (at % 2 === 0 ? letter.toUpperCase() : letter)).join('');
   return fc.constantFrom(text, text, text.toUpperCase(), mixed);
 }
 
-/** Words in a row. */
+/** Concatenates generators into one list of words. */
 function row(...parts: readonly (Text | Texts)[]): Texts {
   return fc.tuple(...parts).map((words) => words.flat());
 }
@@ -76,10 +76,10 @@ const CALM_SET_OPTION = fc.oneof(
 );
 const SET_OPTION = fc.oneof(CALM_SET_OPTION, ...['nx', 'xx'].map((option) => row(word(option))));
 const CONDITIONS = some(fc.oneof(...['nx', 'xx', 'gt', 'lt'].map(word)));
-/** Two deadlines that are counted from now differ by the moment between them. */
+/** Without GT and LT, whose result for two relative expiries depends on timing. */
 const EASY_CONDITIONS = some(fc.oneof(...['nx', 'xx'].map(word)));
 
-/** Commands that the server has which MemDB is compared with, by their names in small letters. */
+/** The lower-case names of the commands that the reference server supports. */
 export type Known = ReadonlySet<string>;
 
 /** Commands that came after Redis 7.0; the same versions brought conditions of SET. */
@@ -167,7 +167,7 @@ const OTHER_COMMANDS: readonly Texts[] = [
   row(fc.constantFrom(['nonsense', 'x'], ['client', 'nonsense'], ['client', 'getname', 'x'], ['config', 'get'])),
 ];
 
-/** Some lack a word, or have one too many, or a wrong one. */
+/** Sometimes corrupts a command by dropping, adding or replacing a word. */
 function spoilt(command: Texts, odd: Text): Texts {
   const places = fc.nat({ max: 9 });
   return fc.oneof(
@@ -184,7 +184,7 @@ function spoilt(command: Texts, odd: Text): Texts {
   );
 }
 
-/** Commands about one key between MULTI and EXEC, which another one may have disturbed. */
+/** A transaction on one key, optionally preceded by WATCH and a command that may abort it. */
 function transaction(name: string, known: Known): fc.Arbitrary<readonly Words[]> {
   const key = fc.constant(name);
   const command = spoilt(fc.oneof(...keyCommands(key, known)), key);
@@ -206,16 +206,16 @@ function transaction(name: string, known: Known): fc.Arbitrary<readonly Words[]>
     .map(([first, before, inside, end]) => [...first, ...before, ['multi'], ...inside, [end]]);
 }
 
-/** Passes on a command that it is called with. */
+/** Runs its arguments as a command. */
 const SCRIPT = 'return redis.pcall(unpack(ARGV))';
 
-/** A command on one key, by a script. */
+/** A command on one key, wrapped in a script. */
 function scripted(name: string, known: Known): Texts {
   const command = spoilt(fc.oneof(...keyCommands(fc.constant(name), known)), fc.constant(name));
   return command.map((words) => ['eval', SCRIPT, '1', name, ...words]);
 }
 
-/** What a script is to do; all other commands as they are. */
+/** Unwraps a command that is wrapped in `SCRIPT`. Returns other commands unchanged. */
 export function meantBy(command: Words): Words {
   return command[1] === SCRIPT ? command.slice(4) : command;
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 
 type Code = fc.Arbitrary<string>;
 
-/** One of the pieces of Lua that two spaces separate. */
+/** Picks one of several Lua snippets, which are separated by two spaces. */
 const among = (pieces: string): Code => fc.constantFrom(...pieces.trim().split(/\s{2,}/));
 const joined = (piece: Code, maxLength: number, between = ''): Code =>
   fc.array(piece, { maxLength, size: 'max' }).map((pieces) => pieces.join(between));
@@ -109,7 +109,7 @@ const FUNCTIONS: readonly [name: string, given: Code[]][] = [
 /** The functions that `libraryScripts` calls. */
 export const CALLED: ReadonlySet<string> = new Set(FUNCTIONS.map(([name]) => name));
 
-/** Mostly with all arguments. Sometimes the last ones are missing, or one has another type. */
+/** A call, usually with all arguments. Sometimes the last ones are missing, or one has another type. */
 function callOf(name: string, given: Code[]): Code {
   const kept = fc.nat(2 * given.length + 3);
   const spoilt = fc.nat(12 * given.length);
@@ -127,7 +127,7 @@ const operation = fc.oneof(
   code`try('method', function() return (${text}):${among('sub  byte')}(${position}, ${position}) end)`,
 );
 
-/** `try` notes a line for a call: its name, whether it succeeded, and all that it returned, with every digit. */
+/** `try` records a line per call: its name, whether it succeeded, and all that it returned, with every digit. */
 const BEGIN = `local lines = {}
 local function show(value)
   if type(value) == 'number' then return value ~= value and 'nan' or string.format('%.17g', value) end
@@ -155,7 +155,7 @@ note('t', #t, unpack(t, -4, 14)) return lines`;
 export const isInexact = (name: string): boolean => INEXACT.some(([inexact]) => inexact === name);
 
 const line = code`'a${joined(among(String.raw`b  -  \32  \r  \n  \r\n+`), 4)}c'`;
-/** Redis 7.0 prints a double with 17 digits, and later versions with as few as needed. For these it is the same. */
+/** Redis 7.0 prints a double with 17 digits, and later versions with as few as needed. These print the same in both. */
 const double = among('0  3  3.5  -0.25  1e15  2^53  math.huge  -math.huge');
 const { value } = fc.letrec<{ value: string }>((tie) => ({
   value: fc.oneof(

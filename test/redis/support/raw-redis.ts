@@ -1,13 +1,13 @@
 import { connect, type NetConnectOpts, type Socket } from 'node:net';
 
-/** The words of a command, a character for each byte. */
+/** The words of a command, as Latin-1 text. */
 export type Words = readonly string[];
 
 const LINE_END = '\r\n';
 const COUNTED = '*~>%|';
 const BULKS = '$=!';
 
-/** A connection that speaks the Redis protocol and keeps each reply as the bytes that came. */
+/** A connection that speaks the Redis protocol and keeps each reply as raw bytes. */
 export class RawRedis {
   /** Resolves when the connection has closed. */
   readonly closed: Promise<unknown>;
@@ -40,7 +40,7 @@ export class RawRedis {
     });
   }
 
-  /** Sends commands in one piece; the reply to each. */
+  /** Pipelines the commands, and resolves with their replies. */
   send(commands: readonly Words[]): Promise<readonly string[]> {
     return new Promise((resolve, reject) => {
       const closed = (): void => reject(new Error('the connection was closed'));
@@ -64,7 +64,7 @@ export function encoded(words: Words): string {
   return `*${words.length}${LINE_END}${words.map((word) => `$${word.length}${LINE_END}${word}${LINE_END}`).join('')}`;
 }
 
-/** Behind the reply that begins at `start`; -1 where it has not come whole. */
+/** The offset after the reply that begins at `start`; -1 if it is incomplete. */
 export function endOfReply(text: string, start: number): number {
   const line = text.indexOf(LINE_END, start);
   if (line === -1) return -1;
@@ -81,7 +81,7 @@ export function endOfReply(text: string, start: number): number {
   return at;
 }
 
-/** The replies inside one that is an array, a set or a map. */
+/** The elements of an array, set or map reply. */
 export function partsOf(reply: string): readonly string[] {
   if (!COUNTED.includes(reply[0])) return [];
   const parts: string[] = [];

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { temporaryDirectory } from '../../system/e2e/memdb-process.js';
 import type { Teardown } from '../../system/e2e/teardown.js';
 
-/** Any server of the kind can be named; without a path it is the one that the system has. */
+/** `REDIS_SERVER` can name any compatible server. The default is the installed Redis. */
 const PROGRAM = process.env.REDIS_SERVER ?? 'redis-server';
 
-/** Why no Redis can run here; undefined: one can. */
+/** Why Redis cannot run on this machine; undefined if it can. */
 export function whyNoRedis(): string | undefined {
   return spawnSync(PROGRAM, ['--version']).status === 0 ? undefined : `${PROGRAM} is not installed`;
 }
 
-/** Starts a Redis that keeps nothing; the path of its socket. It ends with the test. */
+/** Starts a Redis without persistence, and returns the path of its socket. It ends with the test. */
 export async function startRedis(t: Teardown, password: string): Promise<string> {
   const path = join(temporaryDirectory(t), 'redis.sock');
   const words = ['--port', '0', '--unixsocket', path, '--save', '', '--requirepass', password];

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import type { Redis } from 'ioredis';
 
 export interface Lock {
-  /** Unix milliseconds up to which it is surely held. */
+  /** Unix milliseconds until which the lock is guaranteed to be held. */
   readonly expiration: number;
   extend(ttlMs: number): Promise<Lock>;
   unlock(): Promise<void>;

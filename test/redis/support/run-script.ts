@@ -13,7 +13,7 @@ const machine = new ScriptMachine(compileLua(readLua()));
 
 export interface ScriptSetting {
   readonly key?: string;
-  /** What the key holds; nothing when left out. */
+  /** The initial value of the key; absent by default. */
   readonly value?: string;
   readonly arguments?: readonly string[];
   readonly isReadOnly?: boolean;
@@ -23,7 +23,7 @@ export interface ScriptSetting {
 export interface ScriptOutcome {
   /** Bytes are text here, a status `+text` and an error `-text`. */
   readonly reply: unknown;
-  /** What the key is to hold then: undefined where it stays as it is, null where it has no value. */
+  /** The new value of the key: undefined if unchanged, null if deleted. */
   readonly next: string | null | undefined;
 }
 

@@ -2,7 +2,7 @@ import { meantBy } from './random-commands.js';
 import { partsOf, type Words } from './raw-redis.js';
 import { isWanted } from './wanted-differences.js';
 
-/** Between the two servers' looks at their clocks. */
+/** Tolerance for the time between the two servers' clock readings. */
 const APART_MS = 20_000;
 
 /** How replies to some commands are compared; all others have to be the same, byte for byte. */
@@ -38,7 +38,7 @@ export interface Answers {
   readonly redis: string;
 }
 
-/** Each command with its answers; an EXEC stands for the commands that it ran. */
+/** Pairs each command with both replies. An EXEC is expanded into the commands that it ran. */
 function answersTo(commands: readonly Words[], ours: readonly string[], theirs: readonly string[]): readonly Answers[] {
   let queued: Words[] = [];
   return commands.flatMap((sent, at) => {
@@ -56,8 +56,8 @@ function answersTo(commands: readonly Words[], ours: readonly string[], theirs: 
 }
 
 /**
- * The first command that two servers answered differently, unless that is wanted; undefined: there is none. `isNewer`: the
- * other server is newer than Redis 7.0.
+ * The first unintended difference between the replies of two servers, if any. `isNewer`: the reference server is
+ * newer than Redis 7.0.
  */
 export function firstDifference(
   commands: readonly Words[],

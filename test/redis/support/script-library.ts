@@ -14,7 +14,7 @@ export function scriptLibrary(options: Partial<LibraryOptions> = {}): ScriptLibr
   return new ScriptLibrary({ lua: systemLua(), ...ports, ...options });
 }
 
-/** EVAL on one key that holds `value`, up to the point where the result would be stored. */
+/** Runs EVAL on one key that holds `value`, without storing the result. */
 export function evaluate(
   scripts: Scripts,
   source: string | Uint8Array,

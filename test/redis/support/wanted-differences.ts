@@ -5,38 +5,38 @@ interface WantedDifference {
   readonly isMeant: (answers: Answers, isNewer: boolean) => boolean;
 }
 
-/** What stands for bytes that are no text, in UTF-8. */
+/** The Unicode replacement character, in UTF-8. */
 const NO_TEXT = '\xef\xbf\xbd';
 
-/** Where MemDB answers otherwise than Redis on purpose. */
+/** Intentional differences between the replies of MemDB and Redis. */
 const WANTED: readonly WantedDifference[] = [
   {
     why: 'a key has at least one byte',
     isMeant: ({ memdb }) => memdb === '-ERR a key has at least 1 byte\r\n',
   },
   {
-    why: 'sums of fractions are exact; Redis computes with binary fractions',
+    why: 'decimal sums are exact; Redis uses binary floating point',
     isMeant: ({ command: [name], memdb, redis }) =>
       ['incrbyfloat', 'increx'].includes(name.toLowerCase()) && areNear(numbersIn(memdb), numbersIn(redis)),
   },
   {
-    why: 'GETEX and DELEX refuse wrong arguments whether the key is there or not',
+    why: 'GETEX and DELEX refuse invalid arguments even if the key is absent',
     isMeant: ({ command: [name], memdb, redis }) =>
       ['getex', 'delex'].includes(name.toLowerCase()) &&
       memdb.startsWith('-ERR') &&
       ['$-1\r\n', '_\r\n', ':0\r\n'].includes(redis),
   },
   {
-    why: 'a fraction has decimal digits; Redis knows hexadecimal ones and infinity too',
+    why: 'floats must be decimal; Redis also accepts hexadecimal and infinity',
     isMeant: ({ command: [name], memdb }) =>
       ['incrbyfloat', 'increx'].includes(name.toLowerCase()) && memdb.endsWith('is not a valid float\r\n'),
   },
   {
-    why: 'the cursor of SCAN is a number; Redis takes no text for 0, and -1 for a large one',
+    why: 'a SCAN cursor must be digits; Redis reads an empty one as 0, and -1 as a large number',
     isMeant: ({ memdb }) => memdb === '-ERR invalid cursor\r\n',
   },
   {
-    why: 'an error shows only the text in what was sent',
+    why: 'an error message replaces quoted bytes that are not UTF-8',
     isMeant: ({ memdb, redis }) => memdb.startsWith('-ERR') && memdb.includes(NO_TEXT) && redis.startsWith('-ERR'),
   },
   {
@@ -50,34 +50,34 @@ const WANTED: readonly WantedDifference[] = [
       isNewer && name.toLowerCase() === 'set' && memdb === '-ERR syntax error\r\n',
   },
   {
-    why: 'INCREX takes a deadline twice, as SET does',
+    why: 'INCREX accepts a repeated expiry option, as SET does',
     isMeant: ({ command: [name], redis }) => name.toLowerCase() === 'increx' && redis === '-ERR syntax error\r\n',
   },
   {
-    why: 'a transaction goes on after a MULTI or WATCH inside it, as with Redis; newer versions of Valkey run none of it',
+    why: 'as in Redis, a nested MULTI or WATCH does not abort a transaction; in newer Valkey versions it does',
     isMeant: ({ command: [name], redis }, isNewer) =>
       isNewer && name.toLowerCase() === 'exec' && redis.startsWith('-EXECABORT'),
   },
   {
-    why: 'newer versions word some errors otherwise, and judge arguments in another order',
+    why: 'newer versions word some errors differently, and validate arguments in another order',
     isMeant: ({ memdb, redis }, isNewer) => isNewer && memdb.startsWith('-') && redis.startsWith('-'),
   },
   {
-    why: 'a wrong number of arguments is called so in scripts too',
+    why: 'an arity error has the same text inside and outside scripts',
     isMeant: ({ redis }) => redis === '-ERR Wrong number of args calling Redis command from script\r\n',
   },
   {
-    why: 'HELLO tells the version and the number of the connection',
+    why: 'HELLO returns the server version and the connection id',
     isMeant: ({ command: [name], redis }) => name.toLowerCase() === 'hello' && /^[*%]/.test(redis),
   },
 ];
 
-/** `isNewer`: the other server is newer than Redis 7.0, whose words MemDB uses. */
+/** `isNewer`: the other server is newer than Redis 7.0, whose messages MemDB uses. */
 export function isWanted(answers: Answers, isNewer: boolean): boolean {
   return WANTED.some(({ isMeant }) => isMeant(answers, isNewer));
 }
 
-/** What a reply says, without how long it is. */
+/** The numbers in a reply, without its length prefixes. */
 function numbersIn(reply: string): readonly number[] {
   return (reply.replaceAll(/\$\d+\r\n/g, '').match(/-?[\d.]+/g) ?? []).map(Number);
 }
