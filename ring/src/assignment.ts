@@ -3,7 +3,7 @@ import { membersOf } from './groups.js';
 import type { NamedPlacement } from './topology.js';
 
 /**
- * A table in the making. Every slot always has an owner; one that no node owns belongs to a placeholder:
+ * A placement table under construction. Every slot always has an owner; an unassigned slot belongs to a placeholder:
  *
  * - `nodes` itself stands for "nobody", and is on no host;
  * - `nodes + 1 + host` stands for "some node of this host", and holds the slots that the host must have at least.
@@ -70,7 +70,7 @@ export function emptyAssignment(
   };
 }
 
-/** The owners before, as indexes into `ids`; -1 where the owner is not among them. */
+/** The previous table's owners as indexes into `ids`; -1 for a node that is not in `ids`. */
 export function formerOwners(previous: NamedPlacement, ids: readonly string[]): Int32Array {
   const indexOf = new Map(ids.map((id, index) => [id, index]));
   const translated = Int32Array.from(previous.ids, (id) => indexOf.get(id) ?? -1);
@@ -84,7 +84,7 @@ export function formerLoads(former: Int32Array, nodes: number): Int32Array {
   return loads;
 }
 
-/** Whether the owner held a copy of the partition before, so that none has to be made. */
+/** Whether the node already stored the partition, so that no data has to be copied to it. */
 export function ownedBefore(assignment: Assignment, partition: number, owner: number): boolean {
   const { former, formerReplicas } = assignment;
   const start = partition * formerReplicas;
@@ -104,8 +104,8 @@ export function mayLeaveHost(assignment: Assignment, slot: number): boolean {
 }
 
 /**
- * Whether `node` may take over `slot`: it does not hold the partition yet, its host and zone have room, and the current
- * owner's host keeps its minimum of replicas.
+ * Whether `node` may take over `slot`: it does not hold the partition yet, its host and zone are below their caps, and
+ * the current owner's host keeps its minimum of replicas.
  */
 export function mayTake(assignment: Assignment, slot: number, node: number): boolean {
   const { owners, replicas, domains, hostOf, zoneOf } = assignment;

@@ -4,10 +4,10 @@ import { membersOf } from './groups.js';
 /**
  * Brings every node to exactly its quota by chains of moves: a node above its quota gives a slot to another, which
  * gives one of its own to a third, and so on until a node below its quota. Each chain is a cheapest augmenting path
- * of the flow partition → zone → host → node (Ford and Fulkerson; the cost of a step is 1 when a copy that exists is
- * given up, else 0), so the loop ends, and ends with every quota met, whenever a table with these loads exists.
+ * of the flow partition → zone → host → node (Ford and Fulkerson; a step costs 1 when it gives up an existing replica,
+ * else 0), so the loop ends, and ends with every quota met, whenever a table with these loads exists.
  *
- * quotas.ts only sets quotas for which it does.
+ * quotas.ts only sets quotas for which such a table exists.
  */
 export function augment(assignment: Assignment): void {
   while (assignment.load.some((held, owner) => held > assignment.quotas[owner])) {
@@ -18,12 +18,12 @@ export function augment(assignment: Assignment): void {
 }
 
 /**
- * Breadth-first search with costs of 0 and 1 (a list per cost) from all nodes above their quota at once.
+ * 0-1 breadth-first search (one list per cost), starting from all nodes above their quota at once.
  *
- * The vertices are nodes and *opened slots*: slots whose owner would be taken out. What an opened slot offers
- * depends only on whether its partition, its owner's zone within it or its owner's host within it is where the new
- * owner comes in, and each of these is worth entering once. That makes the chain a simple path of the flow network,
- * so all its steps are allowed together although each was only checked by itself.
+ * The vertices are nodes and *opened slots*: slots whose owner would be removed. The nodes that may take an opened slot
+ * depend only on where the new owner enters the flow network: at the partition, at the old owner's zone, or at its
+ * host. Each of these is entered at most once. That makes the chain a simple path of the flow network, so its steps are
+ * valid together although each was checked separately.
  */
 function cheapestPath(assignment: Assignment): Step[] | undefined {
   const { owners, replicas, nodes, load, quotas, hostOf, zoneOf, domains } = assignment;
@@ -34,7 +34,7 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
   const nodesOfZone = membersOf(domains.zoneOf, domains.zones);
   const everyNode = Array.from({ length: nodes }, (_, node) => node);
 
-  /** Owners as they are, slots as ~slot. */
+  /** The vertices at the current cost. An owner is stored as its index, a slot as ~slot. */
   let level: number[] = [];
   for (let owner = 0; owner < load.length; owner++) {
     if (load[owner] <= quotas[owner]) continue;

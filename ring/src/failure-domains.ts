@@ -23,10 +23,10 @@ export interface FailureDomains {
 }
 
 /**
- * Groups nodes by host and zone and finds the caps for `replicas` copies.
+ * Groups nodes by host and zone, and finds the caps for the replication factor `replicas`.
  *
- * A host is in one zone. When its nodes name different ones, the first node (by id) decides, because two replicas on
- * one machine would be the worse mistake.
+ * A host is in one zone. If its nodes name different zones, the first node (by id) decides: a wrong zone is less
+ * harmful than two replicas on one machine.
  *
  * @param nodes in canonical order
  * @param replicas at most `nodes.length`
@@ -39,7 +39,7 @@ export function failureDomains(nodes: readonly RingNode[], replicas: number): Fa
   const hostOf = new Uint16Array(nodes.length);
   const zoneOf = new Uint16Array(nodes.length);
   for (const [index, node] of nodes.entries()) {
-    // The prefix keeps a node without a host apart from a host that has its name.
+    // The prefix keeps the id of a node without a host from colliding with a host name.
     const hostName = node.host === '' ? `node ${node.id}` : `host ${node.host}`;
     let host = hostIndex.get(hostName);
     if (host === undefined) {
@@ -66,7 +66,7 @@ export function failureDomains(nodes: readonly RingNode[], replicas: number): Fa
   return { hostOf, zoneOf, hostZone, hosts: hostIndex.size, zones, hostCap, zoneCap, hostFloor, hostRoom };
 }
 
-/** The smallest number of replicas per group with which `replicas` fit into groups of the given room. */
+/** The smallest per-group cap with which `replicas` fit into groups of the given capacities. */
 function smallestCap(rooms: readonly number[], replicas: number): number {
   let cap = 1;
   while (rooms.reduce((sum, room) => sum + Math.min(cap, room), 0) < replicas) cap++;

@@ -8,7 +8,7 @@ import type { RingNode } from './topology.js';
  * Bertsekas and Gallager, Data Networks, section 6.5.2).
  *
  * @param nodes in any order
- * @param replicas how many copies of each partition are placed
+ * @param replicas the replication factor
  * @returns for each node, in the order given, a number in (0, 1]: the part of all partitions of which it holds a
  *   replica. The sum is the number of replicas. Multiply by the number of partitions for slots.
  * @example
@@ -20,9 +20,9 @@ export function fairShares(nodes: readonly RingNode[], replicas: number): Float6
 }
 
 /**
- * The shares are a water level: at level λ a node of weight w has min(1, λ·w), a host the sum of its nodes within its
- * bounds, a zone the sum of its hosts within its own. One level fills all zones to `copies`; a zone at its bound has
- * a level of its own, and so has a host at one of its bounds.
+ * Computes the shares by water-filling: at level λ a node of weight w gets min(1, λ·w), a host the sum of its nodes and
+ * a zone the sum of its hosts, each clamped to its bounds. One common level fills all zones to the replication factor;
+ * a zone or host that hits a bound gets its own level.
  */
 export function nestedShares(nodes: readonly RingNode[], domains: FailureDomains, copies: number): Float64Array {
   const { hostOf, hostZone, hosts, zones, hostFloor, hostRoom, zoneCap } = domains;
@@ -53,8 +53,8 @@ export function nestedShares(nodes: readonly RingNode[], domains: FailureDomains
 }
 
 /**
- * For each of several independent vessels the lowest level from 0 to `highest` at which it holds `targets`, by
- * halving all their intervals at once until no double lies between the ends.
+ * For each of `count` independent groups, finds the lowest level from 0 to `highest` at which it reaches its target.
+ * Bisects all their intervals at once.
  *
  * @param fill how much each holds at given levels; never falls as a level rises
  */
@@ -70,7 +70,7 @@ function levelsFor(
     const middle = low.map((level, vessel) => (level + high[vessel]) / 2);
     const held = fill(middle);
     for (let vessel = 0; vessel < count; vessel++) {
-      // A target that rounding puts a hair above what fits would be missed for ever without the tolerance.
+      // Without the tolerance, a target that rounding puts just above the capacity would never be reached.
       if (held[vessel] >= targets[vessel] - tolerance) high[vessel] = middle[vessel];
       else low[vessel] = middle[vessel];
     }
@@ -81,5 +81,5 @@ function levelsFor(
 /** 64 halvings leave 2^-64 of the highest level: below a millionth of a slot for any weights that differ by < 10^9. */
 const halvings = 64;
 
-/** Sums of up to 65,535 doubles below 1 are good to about 10^-12 of a share. */
+/** Sums of up to 65,535 doubles below 1 are accurate to about 10^-12 of a share. */
 const tolerance = 1e-12;

@@ -4,8 +4,8 @@ import { type Assignment, formerLoads, mayTake, swap } from './assignment.js';
  * Gives each partition back to its former owners, as far as the placement rules allow. At the start, placeholders hold
  * all slots (see `Assignment`).
  *
- * Where they do not (a partition now has fewer replicas, or its owners now share a domain), the owners with the
- * largest surplus over their quota give way: they have to give up slots in any case.
+ * Where the rules do not allow it (the partition now has fewer replicas, or its owners now share a failure domain), the
+ * owners furthest above their quota lose the slot: they have to give up slots in any case.
  */
 export function keepFormerOwners(assignment: Assignment): void {
   const { partitions, replicas, nodes, owners, quotas, former, formerReplicas } = assignment;

@@ -1,15 +1,15 @@
 import { checkTable, type Placement } from './topology.js';
 
-/** What a change of owners costs, in replica slots. */
+/** The cost of going from one placement to another, in replica slots. */
 export interface Movement {
-  /** Slots whose owner did not hold the partition before: each is one copy of a partition that has to be made. */
+  /** Slots whose owner did not hold the partition before. Each requires copying one partition. */
   readonly moved: number;
   /** The fewest slots that any table with these loads would move: the sum of the nodes' gains. */
   readonly necessary: number;
 }
 
 /**
- * Counts the copies that going from one table to another takes. Order within a preference list is no copy.
+ * Counts the partition transfers needed to go from one table to another. Reordering a preference list costs none.
  *
  * @param beforeIds the ids of the nodes in the order in which they were given to `place` for `before`
  * @param afterIds likewise for `after`

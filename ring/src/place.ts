@@ -11,13 +11,13 @@ import { tokenRing } from './token-ring.js';
 import { checkInput, type Placement, type PlacementInput } from './topology.js';
 
 /**
- * Makes the table of owners: a pure function of its input, the same on every machine and for every order of nodes.
+ * Computes the placement table. A pure function: the same on every machine and for every order of nodes.
  *
  * - Every node holds its fair share ({@link fairShares}) of the slots, rounded down or up, and comes first, second,
  *   … in the preference lists in proportion.
  * - No partition has two replicas in one zone where there are as many zones as replicas, nor on one host where there
  *   are as many hosts; where there are fewer, the replicas are spread over them as evenly as they can be.
- * - With `previous`, what may stay stays: a join copies the slots of the node that joined, a leave those of the node
+ * - With `previous`, movement is minimal: a join copies the slots of the node that joined, a leave those of the node
  *   that left, and no table with the same loads copies less.
  *
  * Time grows with partitions × replicas and the number of tokens; 4,096 partitions on 1,000 nodes take well below
@@ -37,7 +37,7 @@ export function place(input: PlacementInput): Placement {
   checkInput(input);
   const { partitions, previous } = input;
   const replicas = Math.min(input.replicas, input.nodes.length);
-  // Everything below works on nodes in the order of their ids; `given` leads back to the caller's order.
+  // Everything below works on nodes sorted by id; `given` maps back to the caller's order.
   const given = [...input.nodes.keys()].sort((a, b) => (input.nodes[a].id < input.nodes[b].id ? -1 : 1));
   const nodes = given.map((index) => input.nodes[index]);
   const ids = nodes.map((node) => node.id);

@@ -1,13 +1,13 @@
 import type { Assignment } from './assignment.js';
 
 /**
- * Orders the owners of each partition so that every node comes first, second, and so on equally often for the slots
- * it holds: the first owner coordinates, the second steps in when the first is down.
+ * Orders each preference list so that every node is first, second, and so on equally often among the slots it holds.
+ * The first owner coordinates, and the second takes over when the first is down.
  *
- * Rank by rank: a node with `open` slots in ranks not yet settled should get `open / ranks left` of this one, rounded
- * down or up. Giving each owner of a partition an equal part of the rank is a fractional solution, so a whole one
- * exists, and chains of exchanges within partitions reach it. Exchanges copy no data. Owners keep the order they are
- * in as far as that allows.
+ * Works rank by rank: a node with `open` slots in the remaining ranks should get `open / ranks left` of this one,
+ * rounded down or up. Giving each owner of a partition an equal part of the rank is a fractional solution, so an
+ * integral one exists, and chains of exchanges within partitions reach it. Exchanges copy no data. The existing order
+ * is kept where possible.
  */
 export function balancePreference(assignment: Assignment): void {
   const { replicas, nodes, load } = assignment;

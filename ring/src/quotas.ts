@@ -1,10 +1,10 @@
 import type { FailureDomains } from './failure-domains.js';
 import { membersOf, sumBy } from './groups.js';
 
-/** A share that is a whole number of slots but for rounding is taken as that number. */
+/** A share within this distance of a whole number of slots counts as that number. */
 const tolerance = 1e-6;
 
-/** Slots that belong together: the zones of a ring, the hosts of a zone, the nodes of a host. */
+/** One level of the hierarchy: all zones, all hosts or all nodes. The arrays are indexed by member. */
 interface Level {
   /** Slots that each member should have. */
   readonly shares: Float64Array;
@@ -13,15 +13,15 @@ interface Level {
   /** The fewest and the most slots that it can have. */
   readonly least: (member: number) => number;
   readonly most: (member: number) => number;
-  /** The outcome. */
+  /** Output: the slots assigned to each member. */
   readonly quotas: Int32Array;
 }
 
 /**
  * Turns shares into whole slots: each node, and the nodes of each host and of each zone together, get their share
- * rounded down or up. Zones are rounded first, then the hosts within each, then the nodes, so that the sums agree;
- * a table with exactly these loads always exists (a flow with whole bounds that has a fractional solution, here each
- * partition with a node's part of the slots, has a whole one).
+ * rounded down or up. Zones are rounded first, then the hosts within each, then the nodes, so that the sums agree. A
+ * table with exactly these loads always exists: a flow with integral bounds that has a fractional solution (here: every
+ * partition split in proportion to the quotas) also has an integral one.
  *
  * Members that already hold more than their share are rounded up first, which keeps data where it is.
  *

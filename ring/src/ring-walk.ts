@@ -7,9 +7,9 @@ interface Walk {
   readonly ring: TokenRing;
   /** First token of each partition. */
   readonly starts: Uint32Array;
-  /** For each token, a later token to jump to; the nodes in between have their quota. Jumps lengthen with use. */
+  /** For each token, a later token to skip to; the nodes in between are at their quota. Skips lengthen with use. */
   readonly skip: Uint32Array;
-  /** The partition whose walk met the node last. */
+  /** By node: the last partition whose walk visited it. */
   readonly metBy: Int32Array;
   /** Nodes below their quota. */
   wanting: number;
@@ -42,7 +42,7 @@ export function walkRing(assignment: Assignment, ring: TokenRing): void {
   }
 }
 
-/** Walks from a partition's start until its slots are settled or `reach` nodes were met. */
+/** Walks clockwise from a partition's start until it has no slot to give away, or `reach` nodes were visited. */
 function walkFrom(walk: Walk, partition: number, reach: number): void {
   const { assignment, ring, metBy } = walk;
   const { load, quotas } = assignment;

@@ -1,11 +1,11 @@
 import { type Assignment, mayTake, ownedBefore, type Step, slotsByOwner, swap } from './assignment.js';
 
 /**
- * Avoids unnecessary copies. The earlier steps place one slot at a time and never undo that, so a slot may cost a copy
- * that an exchange among several nodes would have saved.
+ * Minimises data movement. The earlier steps place one slot at a time and never undo that, so a slot may cost a
+ * transfer that an exchange among several nodes would have saved.
  *
- * Such an exchange is a cycle in which each node gives a slot to the next, and more copies are saved than made. When
- * there is none, no table with these loads copies less (Klein's theorem on flows of minimum cost).
+ * Such an exchange is a cycle in which each node gives a slot to the next, and more transfers are saved than added.
+ * When there is none, no table with these loads moves less (Klein's theorem on minimum-cost flows).
  */
 export function saveCopies(assignment: Assignment): void {
   for (let cycle = sparingCycle(assignment); cycle.length > 0; cycle = sparingCycle(assignment)) {
@@ -14,19 +14,19 @@ export function saveCopies(assignment: Assignment): void {
 }
 
 /**
- * The search of Bellman and Ford for a negative cycle, from all nodes at once: a step costs 1 when it takes a slot from
- * a former owner, and spares 1 when it gives one back to a former owner.
+ * Bellman-Ford search for a negative cycle, from all nodes at once: a step costs 1 when it takes a slot from a former
+ * owner, and saves 1 when it gives one back to a former owner.
  *
- * Steps are checked one by one, and yet all those of a cycle are allowed together: two that need the same room on a
+ * Steps are checked separately, yet all steps of a cycle are valid together: two steps that need the same capacity on a
  * host or in a zone could each lead to either node, and then the cheaper one leads to both.
  */
 function sparingCycle(assignment: Assignment): Step[] {
   const { owners, replicas, nodes, former, formerReplicas } = assignment;
   const slotsOf = slotsByOwner(assignment);
-  /** The cheapest way found to each node; a way of no steps costs nothing. */
+  /** The cost of the cheapest path found to each node; the empty path costs 0. */
   const costs = new Int32Array(nodes);
   const reachedBy = new Int32Array(nodes).fill(-1);
-  // The set grows while it is walked, and a node that was taken out may come again.
+  // The set grows during iteration, and a node that was removed may be added again.
   const open = new Set(slotsOf.keys());
   for (const node of open) {
     open.delete(node);
@@ -44,7 +44,7 @@ function sparingCycle(assignment: Assignment): Step[] {
   }
   return [];
 
-  /** Notes a cheaper way to a node. Returns whether it closes a cycle. */
+  /** Records a cheaper path to a node. Returns whether it closes a cycle. */
   function reach(node: number, slot: number, cost: number): boolean {
     if (cost >= costs[node] || !mayTake(assignment, slot, node)) return false;
     costs[node] = cost;

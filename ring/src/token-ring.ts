@@ -1,6 +1,6 @@
 import type { RingNode } from './topology.js';
 
-/** Tokens of a node of weight 1. The load is held by quotas, so tokens need only mix the neighbours well. */
+/** Tokens of a node of weight 1. Quotas balance the load, so tokens only have to mix the neighbours well. */
 const tokensPerWeight = 32;
 
 /** Bounds the ring: 1,000 nodes of any weight have at most 1,024,000 tokens (8 MiB while sorting). */
@@ -16,8 +16,8 @@ export interface TokenRing {
 }
 
 /**
- * Gives every node its tokens: as many as its weight asks for, at places that follow from its id alone, so that
- * they stay where they are when other nodes come or go (Karger et al. 1997; virtual nodes as in Dynamo, section 4.2).
+ * Gives every node tokens in proportion to its weight. Their positions depend only on its id, so they do not move when
+ * other nodes join or leave (Karger et al. 1997; virtual nodes as in Dynamo, section 4.2).
  *
  * @param nodes in canonical order; the ring names them by index
  */

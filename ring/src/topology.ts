@@ -14,7 +14,7 @@ export interface RingNode {
 export interface Placement {
   /** How many partitions the ring is cut into. */
   readonly partitions: number;
-  /** Owners per partition: what was asked for, or the number of nodes when there are fewer. */
+  /** Owners per partition: the requested replication factor, or the number of nodes when there are fewer. */
   readonly replicas: number;
   /**
    * `partitions × replicas` indexes into the nodes **as they were given**; partition `p` owns
@@ -38,8 +38,8 @@ export interface PlacementInput {
   /** How many owners each partition should have, 1 or more. */
   readonly replicas: number;
   /**
-   * The table in force, when there is one: the new table is the balanced one that copies the least from it.
-   * Without it the table is made from the nodes alone.
+   * The current table, if any. The new table is the balanced one that moves the least data from it. Without it the
+   * table is computed from the nodes alone.
    */
   readonly previous?: NamedPlacement;
 }
@@ -47,11 +47,11 @@ export interface PlacementInput {
 /** Uint16 indexes, and one value beyond the last node stands for "nobody". */
 const nodesMax = 65_535;
 
-/** The longest ring; with it a table of 3 replicas is 384 KiB. */
+/** Maximum number of partitions; a table of 3 replicas is then 384 KiB. */
 const partitionsMax = 65_536;
 
 /**
- * Refuses an input that no table exists for.
+ * Rejects an input for which no table exists.
  *
  * @throws RangeError that names what is wrong.
  */
@@ -84,7 +84,7 @@ export function checkInput(input: PlacementInput): void {
 }
 
 /**
- * Refuses a table whose size or indexes do not fit its names.
+ * Rejects a table whose size or indexes do not match `ids`.
  *
  * @throws RangeError that names what is wrong.
  */

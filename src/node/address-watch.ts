@@ -2,7 +2,7 @@ import { formatAddress } from '../ports/address.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { NodeState } from './status.js';
 
-/** A member that runs dials at least every four seconds. */
+/** Failed checks in a row before the problem is reported. A running member dials at least every four seconds. */
 const CHECKS_MIN = 6;
 
 /**
@@ -14,7 +14,7 @@ export class AddressWatch {
   problem: string | undefined;
   readonly #node: NodeState;
   readonly #telemetry: Telemetry;
-  /** By number of such a member: in how many checks in a row it had no connection to this node. */
+  /** By reachable member: for how many checks in a row it has had no connection to this node. */
   #absent: ReadonlyMap<number, number> = new Map();
 
   constructor(node: NodeState, telemetry: Telemetry) {

@@ -44,13 +44,13 @@ export interface ClusterOptions {
   readonly describe: () => Omit<SelfDescription, 'epoch' | 'logEnd'>;
   readonly link: PeerLinkContext;
   readonly operations: Operations;
-  /** Called when an epoch comes into force, before any of these components hears of it. */
+  /** Called when an epoch comes into force, before any of these components is notified. */
   readonly onEpoch: (topology: WireTopology) => void;
   /** See `MembershipOptions`. */
   readonly onOtherStart: () => void;
 }
 
-/** Number of the member with that UUID; 0 for a stranger, and before founding. */
+/** Number of the member with that UUID; 0 for a non-member, and before bootstrap. */
 export function memberNumber(topology: WireTopology | undefined, uuid: string): number {
   return topology?.nodes.find((node) => node.uuid === uuid)?.number ?? 0;
 }

@@ -14,7 +14,7 @@ import type { Identity } from './identity.js';
 import { type NodeKeys, type NodeOptions, offeredFormat } from './options.js';
 import type { NodeState } from './status.js';
 
-/** How the node introduces itself to a peer that it dials. Throws when there is no key for that. */
+/** Handshake options for dialing a peer. Throws if there is no key of role `node`. */
 export function dialingHandshake(node: NodeState, identity: Identity, options: NodeOptions): ClientHandshakeOptions {
   const key = options.keys.preferred('node');
   if (key === undefined) {
@@ -31,10 +31,10 @@ export function dialingHandshake(node: NodeState, identity: Identity, options: N
 
 /** Long enough for a link to be up again before the next one goes down. */
 const REDIAL_PAUSE_MS = 200;
-/** The pauses of all links together. It is less than the time for which peers keep a connection whose key is gone. */
+/** Limit on the sum of all redial pauses. Below the time for which peers keep a connection whose key was removed. */
 const REDIALS_MS = 2000;
 
-/** Dials again the links that were made with a key that is gone, one at a time, so that the node keeps its quorum. */
+/** Redials the links whose key was removed, one at a time, so that the node keeps its quorum. */
 export function redialWithCurrentKey(links: ReadonlySet<PeerLink>, options: NodeOptions): void {
   const link = [...links].find(({ state, dialledWith }) => {
     if (dialledWith === undefined || (state.kind !== 'up' && state.kind !== 'handshaking')) return false;
@@ -45,7 +45,7 @@ export function redialWithCurrentKey(links: ReadonlySet<PeerLink>, options: Node
   options.timers.start(Math.min(REDIAL_PAUSE_MS, REDIALS_MS / links.size), () => redialWithCurrentKey(links, options));
 }
 
-/** How the node introduces itself to a node or client that dialed it. */
+/** Handshake options for accepting a connection from a node or client. */
 export function acceptingHandshake(node: NodeState, identity: Identity, options: NodeOptions): ServerHandshakeOptions {
   const { keys } = options;
   return {
@@ -58,11 +58,11 @@ export function acceptingHandshake(node: NodeState, identity: Identity, options:
 }
 
 /**
- * Why this node has no connection with an authenticated peer, in either direction: a later start of the peer is known,
- * or the peer is a member and lacks the cluster's format. Undefined if the peer is welcome.
+ * Why this node refuses connections with an authenticated peer, in either direction: a later run of the peer is known,
+ * or the peer is a member and lacks the cluster's format. Undefined if the peer is accepted.
  *
- * A stranger that lacks the format is refused only when it asks to join. If it could not see the cluster, it might
- * found another one.
+ * A non-member that lacks the format is refused only when it asks to join. If it could not see the cluster, it might
+ * bootstrap another one.
  */
 export function peerRefusal(
   { membership, topology }: NodeState,

@@ -6,15 +6,15 @@ import { IDENTITY_FILE, readIdentity } from '../storage/recovery/identity-file.j
 /** A node's identity is created with its data directory, so a node that lost its directory is a new node. */
 export interface Identity {
   readonly uuid: string;
-  /** How often the directory was started, this start included. */
+  /** Restart count: the number of runs on this directory, including this one. */
   readonly generation: number;
-  /** Fresh at every start: tells two processes on copies of one directory apart. */
+  /** Random for each run. Distinguishes two processes on copies of one directory. */
   readonly bootNonce: Uint8Array;
 }
 
 /**
- * Reads the identity of a data directory, or makes it, and counts the start; durable on return. Without a disk every
- * start is a new node. Throws when the file is damaged: a guess could impersonate another start of this node.
+ * Reads or creates the identity of a data directory, and durably increments its restart count. Without a disk every run
+ * is a new node. Throws when the file is damaged: a guess could impersonate another run of this node.
  */
 export function takeIdentity(disk: Disk | undefined, random: Random, part?: ServerPart): Identity {
   const bootNonce = new Uint8Array(8);

@@ -3,7 +3,7 @@ import type { KeyEstimate } from '../redis/commands/command.js';
 import type { DatabaseCount } from '../storage/index/key-census.js';
 import type { Store } from '../storage/store.js';
 
-/** The keys of the whole cluster. */
+/** Estimated key counts of the whole cluster. */
 export interface Keyspace {
   /** By the number of the Redis database. */
   readonly databases: readonly DatabaseCount[];

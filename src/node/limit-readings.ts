@@ -7,12 +7,12 @@ import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 
-/** One limit at this moment. `LimitWatch` adds what happened before. */
+/** The current usage of one limit. `LimitWatch` adds the history. */
 export interface Reading extends Pick<LimitReport, 'name' | 'unit' | 'used' | 'max' | 'evicts'> {
   /** The limit, as the subject of a sentence. */
   readonly subject: string;
   readonly remedy: string;
-  /** An ordinary request would find no room now. */
+  /** An ordinary request would be refused now. */
   readonly isFull: boolean;
   /** The error code of refused writes, if this limit can be their cause now. */
   readonly refusal?: 'memory-full' | 'storage-full' | undefined;
@@ -31,7 +31,7 @@ export interface Limited {
   readonly connectionsMax: () => number;
 }
 
-/** Other programs may fill a disk quickly, and compaction needs space for its copies. */
+/** Other programs may fill a disk quickly, and compaction needs space for its output. */
 const DISK_LEFT_BYTES_MIN = 1e9;
 const NOT_EVICTED =
   'eviction frees too little, since counters and deletions that a dead node has not confirmed stay, and serial keys unless storage.eviction = "allkeys-lru"';
@@ -42,7 +42,7 @@ export function readLimits(node: Limited): Reading[] {
   return readings.filter((reading) => reading !== undefined);
 }
 
-/** Undefined if the file system does not say. A write to that disk then fails, and says why. */
+/** Free disk space; undefined if the file system cannot report it. A write to that disk then fails with the reason. */
 export function freeBytesOf(disk: Disk): number | undefined {
   try {
     return disk.freeBytes();
@@ -118,7 +118,7 @@ function container({ process }: Limited): Reading | undefined {
   };
 }
 
-/** The native port and the Redis port each admit that many. */
+/** The limit applies to the native port and the Redis port separately. */
 function connections({ server, redis, connectionsMax }: Limited): Reading {
   const clients = server.clientSessions.filter(({ role }) => role === Role.client).length;
   const used = Math.max(clients, redis()?.connections ?? 0);

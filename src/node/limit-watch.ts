@@ -6,7 +6,7 @@ import { type Limited, type Reading, readLimits } from './limit-readings.js';
 
 type State = LimitReport['state'];
 
-/** A limit is near from the first fraction on, until its use falls below the second. */
+/** A limit becomes `near` at the first fraction, and stays so until its use falls below the second. */
 const NEAR_PART = 0.8;
 const CLEAR_PART = 0.75;
 /** A refused write counts for this many checks, so that the state does not change with every request. */
@@ -14,7 +14,7 @@ const REFUSAL_CHECKS = 10;
 const STATES: readonly State[] = ['ok', 'near', 'reached'];
 const LEVELS = { ok: 'info', near: 'warn', reached: 'error' } as const;
 
-/** Tells which limits of a node are near or reached: in its status, its log and its metrics. */
+/** Reports which limits of a node are near or reached: in its status, its log and its metrics. */
 export class LimitWatch {
   readonly #node: Limited;
   readonly #failures: FailureCounts;

@@ -62,17 +62,17 @@ export class Node {
   /** The wall clock for expiry and for times shown to operators. */
   readonly #clock: MajorityClock;
   readonly #turn: Turn;
-  /** All outgoing links: to members, seeds and founders. */
+  /** All outgoing links: to members, seeds and initial members. */
   readonly #openLinks: Set<PeerLink> = new Set();
   #phase: Phase = 'new';
   /** Undefined until the data directory is recovered. */
   #components: NodeComponents | undefined;
   #serving: Serving | undefined;
-  /** Undefined where no client of Redis can connect. */
+  /** Undefined if the Redis endpoint is off. */
   #redis: RedisServer | undefined;
   #checks: SelfChecks | undefined;
   #bootstrap: Bootstrap | undefined;
-  /** Undefined until the cluster is founded. */
+  /** Undefined until the cluster is bootstrapped. */
   #cluster: ClusterComponents | undefined;
   #topology: WireTopology | undefined;
   #number = 0;
@@ -101,7 +101,7 @@ export class Node {
     return this.#components?.identity.uuid ?? '';
   }
 
-  /** Number in the topology; 0 before the cluster is founded. */
+  /** Number in the topology; 0 before bootstrap. */
   get number(): number {
     return this.#number;
   }
@@ -170,14 +170,14 @@ export class Node {
     return this.#config;
   }
 
-  /** Where the node is reached; known exactly once it listens. */
+  /** The advertised address; its port is final once the node listens. */
   get address(): Address {
     return this.#address;
   }
 
   /**
-   * Takes the data directory, recovers, listens, and joins its cluster. `done` is called when connections are accepted;
-   * the cluster may form later (`ready`). The error says what a person can do.
+   * Locks the data directory, recovers, listens, and joins its cluster. `done` is called when connections are accepted;
+   * the cluster may form later (`ready`). An error's message says what the operator can do.
    */
   start(done: (error?: Error) => void): void {
     try {
@@ -191,7 +191,7 @@ export class Node {
     this.#turn.wake();
   }
 
-  /** Calls `begin` once the node can issue stamps and the log has room, or the disk is full and it can only read. */
+  /** Calls `begin` once the node can issue stamps and the log is writable, or the disk is full and it can only read. */
   #whenStarted(begin: () => void): void {
     const { lamport, store } = this.#recovered();
     let hasStamps = false;
@@ -238,7 +238,7 @@ export class Node {
 
   /**
    * Refuses new requests, waits until those accepted are answered, syncs and closes everything. Clients close first: a
-   * request on its way to a connection that this node closed would have an unknown outcome.
+   * request in flight on a connection that this node closed would have an unknown outcome.
    */
   drain(done: (error?: Error) => void): void {
     if (this.#phase !== 'running') {
@@ -488,7 +488,7 @@ export class Node {
 
   /** Ends this node, because the cluster no longer lists it. */
   #depart(last: WireTopology | undefined): void {
-    // Until its log is closed the node may hear of later epochs, which do not list it either.
+    // Until its log is closed the node may learn of later epochs, which do not list it either.
     if (this.#hasDeparted) return;
     this.#hasDeparted = true;
     const departure = departureOf(this.#number, last, this.#recovered().store.partitionVersions.isEmpty);

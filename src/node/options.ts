@@ -24,7 +24,7 @@ export interface NodeConfig {
   readonly limits: MemDbConfig['limits'] & {
     /** Most operations that a serial key remembers, 63 to 1023. Not a setting; the simulator lowers it. */
     readonly serialOperationsMax?: number;
-    /** Not settings either. */
+    /** Like `serialOperationsMax`, not configurable by users. */
     readonly watch?: WatchLimits;
     readonly purge?: PurgePace;
   };
@@ -38,11 +38,13 @@ export function offeredFormat({ cluster: { format = 'auto' } }: NodeConfig): num
 /** The shared keys. They may change at any time, so they are looked up for each handshake. */
 export interface NodeKeys {
   secret(role: KeyRole, id: string): Uint8Array | undefined;
-  /** The key with which this node introduces itself in a role. */
+  /** The key with which this node authenticates in a role. */
   preferred(role: KeyRole): { readonly id: string; readonly secret: Uint8Array } | undefined;
 }
 
-/** The outside world of a node (docs/design/life-of-a-write.md#the-outside-world-comes-in-through-ports). */
+/**
+ * The node's interfaces to the outside world (docs/design/life-of-a-write.md#the-outside-world-comes-in-through-ports).
+ */
 export interface NodePorts {
   readonly clock: Clock;
   readonly timers: Timers;
@@ -75,13 +77,13 @@ export interface NodeOptions extends NodePorts {
   readonly onDeparted?: (departure: Departure) => void;
   /** Called with the cluster-wide settings of each new epoch. The node applies the limits among them itself. */
   readonly onAgreed?: (settings: ClusterSettings) => void;
-  /** How handshakes agree on keys; default: in JavaScript. */
+  /** The key agreement for handshakes; default: the JavaScript implementation. */
   readonly keyAgreement?: KeyAgreement;
   /** The protocol versions that the node speaks; default: only that of this program. */
   readonly protocolVersions?: { readonly min: number; readonly max: number };
   /** Bits of `Feature` that it offers to nodes and clients; default: all that this program knows. */
   readonly features?: number;
-  /** Undefined: no client of Redis can connect. */
+  /** Undefined turns the Redis endpoint off. */
   readonly redis?: RedisOptions | undefined;
   /**
    * Which process of a multi-process server this node is; undefined if it runs alone. The configured limits on memory,

@@ -3,7 +3,7 @@ import { previewReconfiguration, type ReconfigurationPreview } from '../cluster/
 import type { Random } from '../ports/random.js';
 import type { NodeState } from './status.js';
 
-/** What a change would move, as far as this node can tell. Throws RangeError with a sentence when it is refused. */
+/** Estimates what a reconfiguration would move. Throws RangeError with a message when it is refused. */
 export function previewOf(
   { topology, store, membership }: Pick<NodeState, 'topology' | 'store' | 'membership'>,
   random: Random,

@@ -2,17 +2,17 @@ import type { PurgeBlock } from '@memdb/protocol';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Reading } from './limit-readings.js';
 
-/** A block counts from this many checks on, since every restart and move causes a short one. */
+/** Purging is reported as blocked only after this many checks, since every restart and transfer blocks it briefly. */
 const CHECKS_MIN = 5;
-/** The growth of memory is that over so many checks. */
+/** Memory growth is measured over at most this many checks. */
 const CHECKS_MAX = 60;
 const MEMORY_LIMITS: readonly string[] = ['max_memory', 'log', 'container'];
 
-/** Tells how long the memory lasts while deleted and expired keys cannot be purged. */
+/** Estimates how long the memory lasts while deleted and expired keys cannot be purged. */
 export class PurgeOutlook {
-  /** Undefined while purges go on. */
+  /** Undefined while purging is not blocked. */
   block: PurgeBlock | undefined;
-  /** The limits on memory at the last checks of this block, oldest first. */
+  /** The memory readings of the last checks since purging became blocked, oldest first. */
   #history: (readonly Reading[])[] = [];
 
   constructor(telemetry: Telemetry) {

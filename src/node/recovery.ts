@@ -24,7 +24,7 @@ export interface NodeComponents {
 
 /** Callbacks from those components to the node. */
 export interface RecoveryWiring {
-  /** The epoch every reply carries; 0 before founding. */
+  /** The epoch every reply carries; 0 before bootstrap. */
   readonly epoch: () => number;
   readonly number: () => number;
   /** The lowest LSN that is still read from the log. */
@@ -35,8 +35,8 @@ export interface RecoveryWiring {
 }
 
 /**
- * Locks the data directory, counts the start, and recovers log and clock. Throws when the directory is in use, or
- * damaged where it was proven durable; the error names the file.
+ * Locks the data directory, increments the restart count, and recovers log and clock. Throws when the directory is in
+ * use, or data known to be durable is damaged; the error names the file.
  */
 export function recoverComponents(options: NodeOptions, turn: Turn, wiring: RecoveryWiring): NodeComponents {
   const { disk, random, telemetry, timers, clock, onFatal } = options;

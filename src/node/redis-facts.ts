@@ -40,7 +40,7 @@ export function factsOf(sources: FactSources): Facts {
   };
 }
 
-/** The settings that CONFIG GET has from the configuration of the node. */
+/** The CONFIG GET settings that come from the node's configuration. */
 export function settingsOf(sources: FactSources): Fields {
   const { server, ports, limits } = sources;
   return {
@@ -76,12 +76,12 @@ function memoryLimit({ node }: FactSources): number {
   return node.store?.bounds.memoryBytesMax ?? 0;
 }
 
-/** The nearest name that Redis has. */
+/** The closest of Redis's eviction policies. */
 function evictionPolicy({ ports }: FactSources): string {
   return ports.config.storage.eviction === 'reject' ? 'noeviction' : 'allkeys-lru';
 }
 
-/** A size, and the same for people, as in `1.50M`. */
+/** An INFO field in bytes, and its human-readable twin, as in `1.50M`. */
 function inBytes(name: string, bytes: number): Fields {
   const power = [1, 2, 3, 4].filter((one) => bytes >= 1024 ** one).length;
   const human = power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${'BKMGT'[power]}`;

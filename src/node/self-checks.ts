@@ -9,7 +9,7 @@ import type { NodeState } from './status.js';
 
 const CHECK_MS = 1000;
 
-/** What a node checks about itself once a second, to warn its operator. */
+/** Checks that a node runs on itself once a second, to warn its operator. */
 export class SelfChecks {
   readonly limits: LimitWatch;
   readonly address: AddressWatch;

@@ -27,7 +27,7 @@ export interface ServingOptions {
   readonly limits: () => NodeConfig['limits'];
   /** Why no request is accepted any more; undefined while the node serves. */
   readonly closing: () => ReplyError | undefined;
-  /** Undefined until the cluster is founded. */
+  /** Undefined until the cluster is bootstrapped. */
   readonly cluster: () => ClusterComponents | undefined;
 }
 
@@ -43,7 +43,7 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
   const { ports, turn, components, bootstrap, handshake, limits, closing, cluster } = options;
   const { transport, timers, telemetry, random, clock, process } = ports;
   const { identity, store, lamport, replies, held, operationLog } = components;
-  /** No data is served before a majority has admitted this start (`AdmissionClient`). Hot. */
+  /** No data is served before a majority has admitted this run (`AdmissionClient`). Hot. */
   const admitted = (): ClusterComponents | undefined => {
     const joined = cluster();
     return joined?.membership.admitted === true ? joined : undefined;

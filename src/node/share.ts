@@ -8,7 +8,7 @@ import type { NodeConfig } from './options.js';
 const STEP_MS = 1000;
 /** Each step lowers the memory limit to no less than this fraction, since compaction frees handed-over data late. */
 const FALLS_TO = 0.97;
-/** That slow descent keeps the limit at most this factor above the memory in use. */
+/** While the limit is being lowered step by step, it stays at most this factor above the memory in use. */
 const SPARE = 1.5;
 
 export interface StorageShareOptions {

@@ -7,7 +7,7 @@ export const CURSOR_SAVE_INTERVAL_MS = 1000;
 
 const PREFIX = 'cursor/';
 
-/** The durable side of the streams: for each peer the LSN up to which it has acknowledged everything. */
+/** The persisted replication cursors: for each peer the LSN up to which it has acknowledged everything. */
 export class Cursors {
   readonly #store: Store;
   readonly #saved = new Map<number, number>();
@@ -27,7 +27,7 @@ export class Cursors {
     return this.#saved.get(peer) ?? 0;
   }
 
-  /** A node becomes a member: nothing that stands in the log up to `lsn` was coordinated for it. */
+  /** Starts a new member's cursor at `lsn`: no record up to there was coordinated for it. */
   begin(peer: number, lsn: number): void {
     if (!this.#saved.has(peer)) this.#put(peer, lsn);
   }

@@ -24,7 +24,7 @@ import { StorageError } from '../storage/log/storage-error.js';
 import type { Store } from '../storage/store.js';
 
 const TWO_32 = 4294967296;
-/** Traced records that are awaited at once; one record in 64 is traced. */
+/** Most traced records that are awaited at once; one record in 64 is traced. */
 const FOLLOWED_MAX = 64;
 
 /** A refused record, by its LSN at the sender, and the stamp of the newer version that is held here. */
@@ -36,9 +36,9 @@ interface Refusal {
 }
 
 /**
- * The receiving end of one peer's stream. It stores each run (a frame of consecutive records), and acknowledges it once
- * it is durable here, or with a proposal in it synced. A record is refused if a newer version is held; the acknowledgement names it, once that newer
- * version is durable too.
+ * The receiving end of one peer's replication stream. It stores each run (a frame of consecutive records), and
+ * acknowledges it once it is durable here; a run with a Paxos proposal must also be synced. A record is refused if a
+ * newer version is held; the acknowledgement names it, once that newer version is durable too.
  */
 export class IncomingStream {
   readonly #store: Store;
@@ -48,7 +48,7 @@ export class IncomingStream {
   /** For each unacknowledged run: the local LSN that must be durable, and the sender's LSN to acknowledge then. */
   readonly #ownLsns: number[] = [];
   readonly #senderLsns: number[] = [];
-  /** Whether it must be synced too. */
+  /** For each unacknowledged run: whether it must also be synced. */
   readonly #needsSync: boolean[] = [];
   readonly #refusals: Refusal[] = [];
   /** Traced records that were announced and have not arrived yet. */
@@ -64,12 +64,12 @@ export class IncomingStream {
     this.#target = target;
   }
 
-  /** A streamRun frame. Throws `ProtocolError` when it is malformed or its checksums do not match. */
+  /** Handles a streamRun frame. Throws `ProtocolError` when it is malformed or its checksums do not match. */
   onRun(epoch: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     if (end - body < STREAM_RUN_HEADER_BYTES) throw new ProtocolError('bad-request', start, 'streamRun is cut');
     const streamId = runStreamId(view, body);
-    // A run behind a refused one must not be acknowledged: the acknowledgement would cover the refused one.
+    // A run after a refused one must not be acknowledged: the acknowledgement would cover the refused one.
     if (streamId === this.#refusedStreamId) return;
     if (streamId !== this.#streamId) this.#begin(streamId);
     if (frameEpoch(view, start) !== epoch) {
@@ -91,7 +91,7 @@ export class IncomingStream {
     if (this.#store.lastLsn <= this.#store.durableLsn) this.onDurable(this.#store.durableLsn);
   }
 
-  /** The sender traces the record whose LSN in its log is `trace.place`. */
+  /** Registers a trace for the record whose LSN in the sender's log is `trace.place`. */
   follow(trace: WireTrace, arrivedMs: number, traces: Traces): void {
     if (trace.place <= this.#lastLsn) {
       traces.awaitDurable(trace, arrivedMs);
@@ -109,7 +109,7 @@ export class IncomingStream {
     this.#followed = this.#followed.filter(({ trace }) => trace.place > lastLsn);
   }
 
-  /** False when there is no room. */
+  /** False when the store is full. */
   #ingest(bytes: Uint8Array, view: DataView, body: number, end: number): boolean {
     try {
       return this.#store.ingestRun(
@@ -126,7 +126,7 @@ export class IncomingStream {
         this.#onRefused,
       );
     } catch (error) {
-      // Damaged on the way, or in the sender's memory: this connection ends, nothing of the run was stored.
+      // Corrupted in transit, or in the sender's memory. The connection ends; nothing of the run was stored.
       if (error instanceof StorageError && error.code === 'bad-run') {
         throw new ProtocolError('bad-request', body, error.message);
       }
@@ -134,7 +134,7 @@ export class IncomingStream {
     }
   }
 
-  /** The log of this node is durable up to `lsn`. */
+  /** Acknowledges the runs that are durable, now that this node's log is durable up to `lsn`. */
   onDurable(lsn: number): void {
     let count = 0;
     const { syncedLsn } = this.#store;

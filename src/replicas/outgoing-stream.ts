@@ -23,7 +23,6 @@ import type { LogCursor } from '../storage/log/log-cursor.js';
 import type { Segment } from '../storage/log/segment.js';
 import type { Store } from '../storage/store.js';
 
-/** Where the stream to one peer stands. */
 type StreamState =
   | { readonly kind: 'down' }
   /** The peer lacks records that this node coordinated; they are read from the log. */
@@ -52,14 +51,14 @@ export interface OutgoingStreamOptions {
 }
 
 /**
- * The stream of the records that this node coordinates to one peer. They travel as runs, which are verbatim pieces of
- * the log, and are acknowledged by LSN (docs/design/replication.md#streams). Live records and catch-up are the same stream;
- * only the source of the next run differs.
+ * The replication stream to one peer: the records that this node coordinates. They travel as runs, which are verbatim
+ * pieces of the log, and are acknowledged by LSN (docs/design/replication.md#streams). Live records and catch-up are
+ * the same stream; only the source of the next run differs.
  *
  * Invariant: `acknowledgedLsn` is below every LSN coordinated for the peer that it has not acknowledged.
  */
 export class OutgoingStream {
-  /** Everything coordinated for the peer up to here is acknowledged. Read on every release: hot. */
+  /** Everything coordinated for the peer up to here is acknowledged. Read whenever writes are released. Hot. */
   acknowledgedLsn: number;
   readonly #peer: number;
   readonly #options: OutgoingStreamOptions;
@@ -92,7 +91,7 @@ export class OutgoingStream {
     return this.#state.kind;
   }
 
-  /** How many records this node appended since the last one the peer acknowledged: the lag, an upper bound. */
+  /** An upper bound of the lag: the records appended here since the last one that the peer acknowledged. */
   get lagRecords(): number {
     return this.idle ? 0 : this.#options.store.lastLsn - this.acknowledgedLsn;
   }
@@ -140,7 +139,7 @@ export class OutgoingStream {
     this.#forgetSent();
   }
 
-  /** A record for this peer was appended (`bytes` with its padding). It leaves at the end of the turn. Hot. */
+  /** Queues an appended record (`bytes` includes its padding), to be sent at the end of the turn. Hot. */
   enqueue(segment: Segment, offset: number, bytes: number, lsn: number): void {
     if (this.#state.kind !== 'live') return;
     const end = offset + bytes;
@@ -184,7 +183,7 @@ export class OutgoingStream {
     else if (this.#state.kind === 'catching-up') this.#flushCatchUp(this.#state.cursor);
   }
 
-  /** A streamAck of the peer: everything up to an LSN is durable there, or refused by name. */
+  /** Handles a streamAck: every record up to an LSN is durable at the peer, or listed as refused. */
   onAcknowledged(view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     if (end - body < STREAM_ACK_HEADER_BYTES) throw new ProtocolError('bad-request', start, 'streamAck is cut');
@@ -218,8 +217,8 @@ export class OutgoingStream {
   }
 
   /**
-   * The peer refused a run, and drops the rest of this stream. It starts again with a small window, so that little is
-   * sent in vain while the peer is short of room.
+   * The peer refused a run, and drops the rest of this stream. The stream restarts with a small window, so that little
+   * is wasted while the peer is short of space.
    */
   onStreamRefused(streamId: number): void {
     if (streamId !== this.#streamId || this.#state.kind === 'down' || this.#state.kind === 'refused') return;
@@ -255,8 +254,8 @@ export class OutgoingStream {
   #flushLive(): void {
     const link = this.#link;
     if (link === undefined || this.#runSegments.length === 0) return;
-    // While a few frames are on their way, small runs wait for an acknowledgement and leave together: the peer's
-    // group commit would not be faster for getting them one by one.
+    // While a few frames are in flight, small runs wait for an acknowledgement and are sent together: sending them one
+    // by one would not speed up the peer's group commit.
     if (this.#sentLastLsns.length >= STREAM_FRAMES_EAGER && this.#queuedBytes < STREAM_RUN_BYTES_MAX) return;
     let sent = 0;
     const { syncedLsn } = this.#options.store;
@@ -284,7 +283,7 @@ export class OutgoingStream {
     this.#runEnds.splice(0, sent);
     this.#runLastLsns.splice(0, sent);
     this.#runSyncLsns.splice(0, sent);
-    // A peer that does not keep up is caught up from the log: nothing is queued for it without bound.
+    // A peer that does not keep up is caught up from the log, which keeps the queue bounded.
     if (this.#queuedBytes > STREAM_WINDOW_BYTES) this.#fallBehind();
   }
 
@@ -298,7 +297,7 @@ export class OutgoingStream {
     if (link === undefined) return;
     let found: Found = 'more';
     while (found === 'more' && this.#unacknowledgedBytes < this.#windowBytes) found = this.#sendGathered(link, cursor);
-    // The cursor stands at the end of the log in this very turn: the next record appended is the first live one.
+    // The cursor reached the end of the log in this turn, so the next record appended is the first live one.
     if (found === 'end') this.#state = { kind: 'live' };
   }
 
@@ -327,7 +326,7 @@ export class OutgoingStream {
       }
       const at = link.out.reserve(cursor.bytes);
       link.out.bytes.set(segment.bytes.subarray(cursor.offset, cursor.offset + cursor.bytes), at);
-      // Its LSN travels with it, so the salts differ by where it stands only.
+      // The record keeps its LSN, so its checksum salt changes only by its position.
       const moved = recordSalt(0, bytes, 0) - recordSalt(segment.generation, cursor.offset, 0);
       link.out.view.setUint32(at + 4, recordChecksum(link.out.view, at) + moved, true);
       bytes += cursor.bytes;

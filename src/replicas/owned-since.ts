@@ -40,9 +40,9 @@ export class OwnedSince {
   }
 
   /**
-   * An epoch is about to be logged after `lsn`: notes that LSN for each replica that `next` adds. Writes under way need
-   * the new replicas too, so a partition in `oldest` (its lowest unanswered LSN) begins before that write. Entries up to
-   * `passed(node)` are dropped, since the stream to that node is beyond them.
+   * Called before an epoch is logged after `lsn`: records that LSN for each replica that `next` adds. Writes in flight
+   * need the new replicas too, so a partition in `oldest` (its lowest unanswered LSN) begins before that write. Entries
+   * up to `passed(node)` are dropped, since the stream to that node is beyond them.
    */
   onLogging(
     current: WireTopology,
@@ -79,7 +79,7 @@ export class OwnedSince {
   }
 }
 
-/** The replicas of a partition, and those after a pending change. */
+/** The current and next replicas of a partition. */
 function replicasIn({ owners, replicas, pending }: WireTopology, partition: number): Set<number> {
   const nodes = new Set(rowOf(owners, replicas, partition));
   if (pending !== undefined) for (const node of rowOf(pending.owners, pending.replicas, partition)) nodes.add(node);

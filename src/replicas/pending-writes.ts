@@ -10,9 +10,9 @@ import { WriteLoad } from './write-load.js';
 const INITIAL_CAPACITY = 256;
 
 /**
- * Writes waiting for their replicas, in the order of their LSNs: a ring of columns, no object per write. All entries of
- * one queue need the same number of acknowledgements from the same replicas, so that one commit point releases all
- * writes before it. Hot.
+ * Writes waiting for their replicas, in LSN order: a ring buffer of parallel arrays, with no object per write. All
+ * entries of one queue need the same number of acknowledgements from the same replicas, so that one commit point
+ * releases all writes before it. Hot.
  */
 export class PendingWrites {
   #mask = INITIAL_CAPACITY - 1;
@@ -25,11 +25,11 @@ export class PendingWrites {
   #opcode: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
   /** Bit per position in the replica set: that replica refused this stamp as superseded. */
   #refused: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
-  /** The highest counter among the newer versions for which replicas refused. */
+  /** The highest Lamport counter among the newer versions that replicas reported when refusing. */
   #above: Float64Array = new Float64Array(INITIAL_CAPACITY);
   /** 1: the first serial round of the key may adopt this write under an earlier stamp. */
   #mayBeAdopted: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
-  /** Where the record stands in the log, for stamping it again. */
+  /** Where the record is stored in the log, in case it needs a new stamp. */
   #segment: (Segment | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
   #offset: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   #bytes: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
@@ -115,7 +115,7 @@ export class PendingWrites {
   noteMayBeAdopted(): void {
     this.#mayBeAdopted[this.slotAt(this.#size - 1)] = 1;
   }
-  /** A replica refused the stamp because it holds one with this counter. */
+  /** Records that a replica refused the write because it holds a newer version with this Lamport counter. */
   refuse(slot: number, memberIndex: number, counter: number): void {
     this.#refused[slot] |= 1 << memberIndex;
     if (counter > this.#above[slot]) this.#above[slot] = counter;

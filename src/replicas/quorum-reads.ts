@@ -25,15 +25,15 @@ export class QuorumRead extends QuorumRequest {
   partition = 0;
   deadlineMs = 0;
   askedMs = 0;
-  /** A quorum has answered, and the result is being written back to the replicas that lack it. */
+  /** A quorum has answered, and read repair of the replicas that lack the result has begun. */
   writesBack = false;
   /** Replicas that durably hold the merged result. */
   holders = 0;
-  /** Replicas that were sent a write-back. */
+  /** Replicas that were sent a read repair. */
   given = 0;
   /** This node's own answer waits until its log is durable up to here; 0: it does not wait. */
   awaitedLsn = 0;
-  /** What the client is told when too few replicas answer. */
+  /** The error for the client when too few replicas answer. */
   refusal: ReplyError = READ_UNAVAILABLE;
 
   /** Whether all replicas are asked at once, and not just a quorum. */
@@ -65,12 +65,12 @@ export class QuorumRead extends QuorumRequest {
 }
 
 /**
- * The base of all reads from a quorum: of plain keys, of counters and of scans. It asks just enough replicas, further
- * ones in place of those that are lost or slow, and starts again in a new epoch. If too few hold the merged result, it
- * is written back before the client is answered, so that no later read sees less. A subclass defines the question, and
+ * The base of all quorum reads: of plain keys, of counters and of scans. It queries just enough replicas, adds others
+ * in place of those that are lost or slow, and starts again in a new epoch. If too few hold the merged result, read
+ * repair completes before the client is answered, so that no later read sees less. A subclass defines the request, and
  * how answers are merged.
  *
- * Invariant: a quorum durably holds what a client is told, or something newer.
+ * Invariant: a quorum durably holds every result that is returned to a client, or something newer.
  */
 export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R> {
   readonly #options: QuorumReadsOptions;
@@ -81,7 +81,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     this.#options = options;
   }
 
-  /** Sends the question over the link. */
+  /** Sends the read request over the link. */
   protected abstract ask(read: R, link: PeerLink): void;
 
   /** Counts this node's own answer, at once or later. */
@@ -93,10 +93,10 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   /** Answers the client, once a quorum holds the result. */
   protected abstract finish(read: R): void;
 
-  /** Writes the result back to another replica. */
+  /** Sends a read repair to another replica. */
   protected give(_read: R, _link: PeerLink, _at: number): void {}
 
-  /** Writes the result back to this node's store. */
+  /** Applies the read repair to this node's store. */
   protected giveSelf(_read: R): void {}
 
   /** The log is durable up to the LSN that `read` waited for. */
@@ -107,7 +107,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   /** Further replicas were asked, because the first ones have not answered. */
   protected onHedged(): void {}
 
-  /** The deadline has come, or the client has gone. */
+  /** Called when the deadline has passed or the client has disconnected. */
   protected expire(read: R): void {
     this.fail(read, READ_TIMEOUT);
   }
@@ -117,7 +117,9 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     return read.isEnough(read.answered);
   }
 
-  /** The replicas that are worth waiting for. By default all, since one that is away may be back before the deadline. */
+  /**
+   * The replicas that are worth waiting for. By default all, since one that is down may be back before the deadline.
+   */
   protected awaitable({ set }: R): number {
     return set.currentMask | set.next;
   }
@@ -127,7 +129,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     return this.asking;
   }
 
-  /** Asks the replicas in the epoch in force. Earlier answers do not count. */
+  /** Queries the replicas of the current epoch. Earlier answers do not count. */
   protected start(read: R): void {
     const { sets, turn } = this.#options;
     const set = sets.ofPartition(read.partition);
@@ -147,7 +149,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
       const at = members.indexOf(preference[place]);
       if ((alive & (1 << at)) !== 0) this.#ask(read, at);
     }
-    // Then the new replicas of a pending change.
+    // Then the next replicas of a pending reconfiguration.
     for (let at = 0; at < members.length && this.#asksMore(read); at++) {
       if ((alive & (1 << at)) !== 0) this.#ask(read, at);
     }
@@ -155,12 +157,12 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     if (selfIndex !== -1) this.askSelf(read);
   }
 
-  /** Another epoch is in force. */
+  /** Restarts all reads in the new epoch. */
   onEpoch(): void {
     for (const read of this.all()) this.start(read);
   }
 
-  /** A reply on a peer link. Throws `ProtocolError` when it is malformed. */
+  /** Handles a replica's reply. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const read = this.heard(link, view, start, end);
     if (read === undefined) return;
@@ -171,7 +173,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     this.advance(read);
   }
 
-  /** A replica has durably stored a write-back. */
+  /** Handles a replica's acknowledgement that a read repair is durable. */
   onGiven(link: PeerLink, view: DataView, start: number, end: number): void {
     const read = this.heard(link, view, start, end);
     if (read?.writesBack !== true) return;
@@ -192,7 +194,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     }
   }
 
-  /** Ends reads past their deadline, and asks more replicas for those that wait long. */
+  /** Ends reads past their deadline, and hedges slow ones by querying more replicas. */
   sweep(nowMs: number): void {
     for (const read of this.all()) {
       if (read.deadlineMs <= nowMs || read.target?.closed === true) this.expire(read);
@@ -206,7 +208,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     this.#awaiting.push(read);
   }
 
-  /** Begins the write-back once enough replicas have answered, and finishes once enough hold the result. */
+  /** Begins read repair once enough replicas have answered, and finishes once enough hold the result. */
   protected advance(read: R): void {
     if (!read.writesBack) {
       if (!this.hasHeardEnough(read)) return;
@@ -217,7 +219,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     if (read.id !== 0 && read.isEnough(read.holders)) this.finish(read);
   }
 
-  /** Writes the result back to those of `owners` that lack it. */
+  /** Sends the result to those of `replicas` (a bit mask) that lack it. */
   protected readRepair(read: R, replicas: number): void {
     const { id, set } = read;
     for (let at = 0; at < set.members.length && read.id === id; at++) {
@@ -236,7 +238,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     }
   }
 
-  /** A replica will not answer: others are asked instead. */
+  /** Gives up on a replica, and queries others instead. */
   protected override lose(read: R, at: number): void {
     const { id } = read;
     read.failed |= 1 << at;
@@ -279,7 +281,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     return true;
   }
 
-  /** Asks all remaining replicas, or writes back to them. */
+  /** Sends the read, or the read repair, to all remaining replicas. */
   #askMore(read: R): void {
     const { members } = read.set;
     if (read.writesBack) this.readRepair(read, (1 << members.length) - 1);

@@ -17,28 +17,28 @@ const NO_REPLICAS: ReplicaSet = {
 const NO_QUORUM: Quorum = { replicas: 0, next: 0 };
 
 /**
- * A question to the replicas of a key or partition, with the replicas that were asked and that have answered. `at` is an
+ * A request to the replicas of a key or partition, with the replicas that were asked and that have answered. `at` is a
  * replica's index in the replica set, and a group of replicas is a bit mask of those indexes.
  */
 export class QuorumRequest {
-  /** Correlation id of the frames that ask it; 0 while nothing is asked. */
+  /** Correlation id of its frames; 0 while it is not in flight. */
   id = 0;
   set: ReplicaSet = NO_REPLICAS;
-  /** How many answers it takes. */
+  /** How many answers it needs. */
   quorum: Quorum = NO_QUORUM;
   asked = 0;
   answered = 0;
   /** Replicas that refused, or were lost. A late answer from them still counts. */
   failed = 0;
 
-  /** Resets the question to not asked. */
+  /** Resets the request to unsent. */
   clear(): void {
     this.asked = 0;
     this.answered = 0;
     this.failed = 0;
   }
 
-  /** Replicas that have done what the question waits for. */
+  /** Replicas that have completed the current phase of the request. */
   get done(): number {
     return this.answered;
   }
@@ -48,7 +48,9 @@ export class QuorumRequest {
     this.asked &= ~(1 << at);
   }
 
-  /** Whether these replicas are a quorum. While replicas change, they must be one of the old and one of the new replicas. */
+  /**
+   * Whether these replicas are a quorum. During a reconfiguration that takes quorums of both the old and the new set.
+   */
   isEnough(replicas: number): boolean {
     return isEnough(this.set, replicas, this.quorum);
   }
@@ -65,12 +67,12 @@ export interface QuorumRequestsOptions {
 const SLOTS_MIN = 64;
 
 /**
- * The open questions of this node, found by the correlation id of an answer. Ids count up and skip taken slots, so an
- * id is not reused until 32 bits wrap around. The table is no `Map`, because a map that resizes keeps its old entries
- * alive until the next major garbage collection. Hot.
+ * This node's in-flight quorum requests, by correlation id. Ids count up and skip taken slots, so an id is not reused
+ * until 32 bits wrap around. The table is not a `Map`, because a map that resizes keeps its old entries alive until the
+ * next major garbage collection. Hot.
  *
- * Invariant: an answer counts only for the question that it was given to, in the epoch in which that was asked. So a
- * quorum consists of replicas that answered one question in one epoch.
+ * Invariant: an answer counts only for its own request, in the epoch in which that was sent. So a quorum consists of
+ * replicas that answered one request in one epoch.
  */
 export abstract class QuorumRequests<Q extends QuorumRequest> {
   readonly #options: QuorumRequestsOptions;
@@ -90,12 +92,12 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     this.lose(request, at);
   }
 
-  /** Questions that wait for answers. */
+  /** Number of requests in flight. */
   get asking(): number {
     return this.#size;
   }
 
-  /** Begins the question anew under a fresh id, so that earlier and late answers do not count. */
+  /** Starts or restarts the request under a fresh id, so that earlier and late answers do not count. */
   begin(request: Q): void {
     this.forget(request);
     request.clear();
@@ -110,7 +112,7 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     request.id = id;
   }
 
-  /** Ends or suspends the question; further answers are ignored. */
+  /** Ends or suspends the request; further answers are ignored. */
   forget(request: Q): void {
     if (request.id === 0) return;
     this.#slots[request.id & (this.#slots.length - 1)] = undefined;
@@ -123,7 +125,7 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     return request?.id === id ? request : undefined;
   }
 
-  /** A copy, so that questions may end or begin anew while the caller iterates. */
+  /** A snapshot, so that requests may end or restart while the caller iterates. */
   protected all(): Q[] {
     return this.#size === 0 ? [] : this.#slots.filter((request) => request !== undefined);
   }
@@ -141,7 +143,7 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     return this.#options.reachable(member);
   }
 
-  /** The question that a reply answers; undefined if the reply is late, from another epoch, or an error. */
+  /** The request that a reply answers; undefined if the reply is late, from another epoch, or an error. */
   protected heard(link: PeerLink, view: DataView, start: number, end: number): Q | undefined {
     const request = this.find(frameCorrelation(view, start));
     const at = request === undefined ? -1 : request.set.members.indexOf(link.number);

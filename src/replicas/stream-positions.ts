@@ -16,8 +16,9 @@ interface Logged {
  * The durable state of the streams (docs/design/replication.md#streams): for each peer the LSN up to which it has everything
  * (its cursor), and for each new replica the LSN after which it gets writes by stream.
  *
- * Invariant: a saved cursor is never ahead of what the peer has acknowledged in the epoch in force. So before a new
- * epoch is in force, cursors are lowered below the writes that it counts anew, and until then none is raised.
+ * Invariant: a saved cursor is never ahead of what the peer has acknowledged in the current epoch. So before a new
+ * epoch is in force, cursors are lowered below the writes that must be acknowledged again, and until then none is
+ * raised.
  */
 export class StreamPositions {
   readonly #store: Store;
@@ -66,7 +67,7 @@ export class StreamPositions {
     }
   }
 
-  /** An epoch is in force: all streams start again, early enough for the writes that it counts anew. */
+  /** Restarts all streams in the new epoch, early enough for the writes that must be acknowledged again. */
   onEpoch(epoch: number, streams: readonly (OutgoingStream | undefined)[]): void {
     assert(this.#logged !== undefined, `epoch ${epoch} is in force and was not logged`);
     const { anewLsn } = this.#logged;

@@ -5,9 +5,9 @@ import { type ReplyError, refusal } from '../replies/replies.js';
 const LATE_SWEEPS = 3;
 /** The limit on waiting bytes while writes are late. It is not lower, since replicas may just be slow or far away. */
 const PENDING_BYTES_MIN: number = 1024 * 1024;
-/** The limit otherwise. Each log keeps room for this much from each of two other nodes (`SegmentSupply`). */
+/** The limit otherwise. Each log reserves this much for each of two other nodes (`SegmentSupply`). */
 const PENDING_BYTES_MAX: number = 4 * 1024 * 1024;
-/** A write is short up to this length. To refuse it would cost about as much as to do it. */
+/** A write is short up to this length. Refusing it would cost about as much as performing it. */
 const SHORT_BYTES = 4096;
 /** A sweep that is this late shows that the event loop is overloaded. */
 const BUSY_MS = 10;
@@ -25,15 +25,15 @@ const OVERLOADED: ReplyError = refusal(
  * Admission control by the bytes of the unanswered writes that this node coordinates. An excess write is refused before
  * it is appended, since afterwards it costs every replica the same, even if its client has given up.
  *
- * The limit for long writes is halved whenever the event loop is late. A turn handles everything that has arrived, so
- * long writes hold up the short requests of other clients, here and at the replicas.
+ * The limit for long writes is halved whenever the event loop is late. A turn of the loop handles everything that has
+ * arrived, so long writes delay the short requests of other clients, here and at the replicas.
  */
 export class WriteLoad {
   #bytes = 0;
   /** Of these, the bytes of long writes. */
   #longBytes = 0;
   #isLate = false;
-  /** Where the log ended at the latest sweeps, the oldest first. */
+  /** The log's last LSN at each of the latest sweeps, oldest first. */
   readonly #ends: number[] = new Array(LATE_SWEEPS).fill(-1);
   #sweptMs: number = Number.POSITIVE_INFINITY;
   #longBytesMax: number = PENDING_BYTES_MAX;
@@ -67,7 +67,7 @@ export class WriteLoad {
     return inflight <= 1 && bytes <= SHORT_BYTES;
   }
 
-  /** Whether records of so many bytes can be added without any of them being refused. */
+  /** Whether records of this total size can be added without any of them being refused. */
   takes(bytes: number): boolean {
     return this.#bytes + bytes < PENDING_BYTES_MIN && this.#longBytes + bytes < this.#longBytesMax;
   }

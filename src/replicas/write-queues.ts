@@ -17,7 +17,7 @@ export interface WriteQueuesOptions {
   readonly reachable: (member: number) => boolean;
 }
 
-/** The consistencies that have queues: `one`, `quorum` and `all`. */
+/** Number of consistency levels that have queues: `one`, `quorum` and `all`. */
 export const CONSISTENCIES = 3;
 const REPLICAS_MAX = 16;
 
@@ -26,8 +26,8 @@ const REPLICAS_MAX = 16;
  * replica set and consistency, has its own queue, so that one position in the log, the commit point, releases all
  * writes before it (docs/design/quorum.md#writes).
  *
- * Invariant: a write is acknowledged once as many replicas hold it durably as its consistency asks for, and while an
- * epoch changes as many of the next replicas too. No acknowledgement counts for another stamp, or in another epoch.
+ * Invariant: a write is acknowledged once as many replicas hold it durably as its consistency requires, and during a
+ * reconfiguration as many of the next replicas too. No acknowledgement counts for another stamp, or in another epoch.
  */
 export abstract class WriteQueues {
   readonly #options: WriteQueuesOptions;
@@ -52,7 +52,7 @@ export abstract class WriteQueues {
   protected abstract readonly timeout: ReplyError;
   protected abstract readonly timeouts: Counter;
 
-  /** Too few replicas hold this write, since others have a newer version and refused it. */
+  /** Called when a write misses its quorum because replicas with a newer version refused it. */
   protected supersede(_queue: PendingWrites, _slot: number, _lane: number): void {}
 
   /** The write with this LSN was acknowledged. */
@@ -67,8 +67,9 @@ export abstract class WriteQueues {
   }
 
   /**
-   * Another epoch is in force. Writes under way keep their stamps, and need acknowledgements from the replicas in the new
-   * epoch (docs/design/membership.md#epochs). A node that is no replica any more still completes the writes that it began.
+   * Rebuilds the queues for a new epoch. Writes in flight keep their stamps, and need acknowledgements from its
+   * replicas (docs/design/membership.md#epochs). A node that is no longer a replica still completes the writes that it
+   * began.
    */
   onEpoch(): void {
     const { sets } = this.#options;
@@ -108,7 +109,7 @@ export abstract class WriteQueues {
     return this.queues.reduce((sum, queue) => sum + queue.size, 0);
   }
 
-  /** The lowest LSN of a write that waits, whose record may be needed again; infinity when there is none. */
+  /** The lowest LSN of a waiting write, whose record may be needed again; infinity when there is none. */
   get readLsn(): number {
     let lowest = Number.POSITIVE_INFINITY;
     for (const queue of this.queues) if (queue.size !== 0) lowest = Math.min(lowest, queue.lsn(queue.headSlot));
@@ -125,7 +126,7 @@ export abstract class WriteQueues {
     }
   }
 
-  /** Whether a write to a key of the partition is under way here. */
+  /** Whether a write to a key of the partition is in flight here. */
   hasPendingIn(partition: number): boolean {
     const { partitions } = this.#options.sets;
     const isMeant = (queue: PendingWrites, slot: number): boolean =>
@@ -170,8 +171,8 @@ export abstract class WriteQueues {
       if (target !== undefined) {
         const lsn = queue.lsn(slot);
         if (lsn > commitLsn) return;
-        // The commit point counts replicas that refused the write, so the others are counted one by one. To wait for more
-        // of them would hold up all writes behind this one, and they may be down.
+        // The commit point includes replicas that refused the write, so the others are counted one by one. Waiting for
+        // more of them would block all later writes, and they may be down.
         if (queue.refused(slot) !== 0 && !isEnough(set, this.#holders(set, lsn, queue.refused(slot)), quorum)) {
           this.supersede(queue, slot, lane);
         } else {
@@ -183,7 +184,9 @@ export abstract class WriteQueues {
     }
   }
 
-  /** The LSN up to which a quorum of the replicas has everything, and while an epoch changes of the next replicas too. */
+  /**
+   * The LSN up to which a quorum has everything: of the current replicas and, in a reconfiguration, of the next too.
+   */
   #commitPoint(set: ReplicaSet, quorum: Quorum): number {
     const lsn = this.#commitPointAmong(set, set.currentMask, quorum.replicas);
     return quorum.next === 0 ? lsn : Math.min(lsn, this.#commitPointAmong(set, set.next, quorum.next));

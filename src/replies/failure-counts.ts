@@ -11,7 +11,9 @@ export class FailureCounts {
   readonly #counters: Map<string, Counter> = new Map();
   readonly #totals: Map<string, number> = new Map();
 
-  /** Creates the series that alerts use at 0, since Prometheus sees no increase in a series that begins at 1. */
+  /**
+   * Creates the series that alerts use with value 0, since Prometheus sees no increase in a series that begins at 1.
+   */
   constructor(telemetry: Telemetry) {
     this.#telemetry = telemetry;
     for (const { name, effect } of OPERATIONS) {

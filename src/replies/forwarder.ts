@@ -44,13 +44,13 @@ export interface SerialForwarded extends Omit<ReplyContext, 'target'> {
   readonly isRepeated: boolean;
 }
 
-/** Sends serial operations through the forwarder. If a replica is lost, they go on under the same id at another one. */
+/** Sends serial operations through the forwarder. If a replica is lost, they continue at another under the same id. */
 export interface SerialSender<Operation> {
   /** Appends the body of the request. */
   write(operation: Operation, out: OutgoingBuffer): void;
-  /** The client has got its reply; `isAnswered` if that was no error. */
+  /** Called when the client has been answered; `isAnswered` is false if the reply was an error. */
   onEnded(operation: Operation, isAnswered: boolean): void;
-  /** The node at which the operation can go on if `lost` fails, maybe this one; 0 for none. */
+  /** The node at which the operation can continue if `lost` fails, possibly this one; 0 for none. */
   nextReplica(operation: Operation, lost: number): number;
   onLost(operation: Operation, next: number): void;
 }
@@ -65,7 +65,7 @@ export interface Forwarded<Operation> {
   correlation: number;
   member: number;
   hash: number;
-  /** See `HashChains`. */
+  /** The next request in the same bucket of `HashChains`. */
   following: Forwarded<Operation> | undefined;
   deadlineMs: number;
   replicas: Uint16Array | undefined;
@@ -79,21 +79,21 @@ export interface Forwarded<Operation> {
   operation: Operation | undefined;
 }
 
-/** Requests forwarded at once: a slot number is the low half of the correlation id. */
+/** Most requests forwarded at once: a slot number is the low half of the correlation id. */
 const FORWARDED_MAX = 65_536;
 /**
- * A replica is silent when it has owed an answer for half a second and sent no byte, as for clients. Sweeps are counted,
- * and not time, so that a pause of this node is not held against it.
+ * A replica is silent when it has owed an answer for half a second and sent no byte; clients use the same rule. Sweeps
+ * are counted instead of time, so that a pause of this node does not count against the replica.
  */
 const SILENT_SWEEPS: number = 500 / SWEEP_INTERVAL_MS;
-/** So many bytes may take long on a slow line. Then only the node's usual failure detection counts. */
+/** This many bytes may take long on a slow link. Then only the node's usual failure detection applies. */
 const SLOW_BYTES: number = 256 * 1024;
 const NO_REPLICAS = new Uint16Array(0);
 /** A power of two. */
 const BUCKETS = 2048;
 /** The reply to an applied write has at most a stamp and a number. A longer reply carries a value. */
 const CHANGE_REPLY_BYTES_MAX: number = STAMP_BYTES + 8;
-/** Errors that a round has decided, so they hold for every attempt of the operation. */
+/** Errors that a Paxos round has decided, so they hold for every attempt of the operation. */
 const DECIDED: ReadonlySet<number> = new Set([
   ErrorCode['counter-overflow'],
   ErrorCode['no-number'],
@@ -103,8 +103,8 @@ const DECIDED: ReadonlySet<number> = new Set([
 /**
  * Forwards requests to a replica of their key, and the replies back.
  *
- * A plain write that was sent is never sent again, because its first copy may be late and hide a newer write of another
- * client (docs/design/quorum.md#a-sent-write-is-never-sent-again). Reads fail over freely.
+ * A plain write that was sent is never retried, because the first attempt may arrive late and hide a newer write of
+ * another client (docs/design/quorum.md#a-sent-write-is-never-sent-again). Reads fail over freely.
  */
 export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   /** Set once, before the first serial operation. */
@@ -131,12 +131,12 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     return this.#slots.length - this.#free.length;
   }
 
-  /** Whether every node that is connected takes a write with a deadline. Others get the time that is left. */
+  /** Whether every connected node accepts writes with an absolute expiry. Others get the remaining time to live. */
   get carriesExpiry(): boolean {
     return this.#options.links.every((link) => link?.isUp !== true || (link.features & Feature.expiresAt) !== 0);
   }
 
-  /** Sends a request with this body, on a key with this hash, to the first of `owners` that can be reached. */
+  /** Forwards a request, on a key with this hash, to the first of `replicas` that can be reached. */
   forward(replyTo: ReplyContext, replicas: Uint16Array, hash: number, body: OutgoingBuffer): void {
     const { target, opcode, correlation } = replyTo;
     const member = this.choose(replicas);
@@ -150,7 +150,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     this.#send(forwarded, member, body.bytes, body.view);
   }
 
-  /** Sends a serial operation to `member`; 0 stands for none that can be reached. Hot. */
+  /** Sends a serial operation to `member`; 0 means that no replica is reachable. Hot. */
   forwardSerial(operation: Operation, member: number): void {
     const { target, opcode, correlation, hash, isWrite, isRepeated } = operation;
     const body = this.#body;
@@ -192,7 +192,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     return forwarded;
   }
 
-  /** A reply of a replica to a forwarded request. */
+  /** Relays a replica's reply to the client. */
   onReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
     const forwarded = this.#slots[correlation & 0xffff];
@@ -229,10 +229,10 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     }
   }
 
-  /** Fails the requests that are past their deadline. Those that may be repeated leave a replica that is silent. */
+  /** Fails the requests that are past their deadline. Retryable requests at a silent replica fail over to another. */
   sweep(nowMs: number): void {
     if (this.inFlight.size === 0) return;
-    /** By member: the bytes of the requests that it owes an answer. */
+    /** By member: the bytes of its unanswered requests. */
     const awaited = new Map<number, number>();
     for (const forwarded of this.#slots) {
       const { target, deadlineMs, member, opcode, operation, bytes } = forwarded;
@@ -301,7 +301,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
 
   /**
    * Whether a forwarded request of `session` on this hash has to end before a later one may begin at `member`
-   * (`KeyRouter`). Hot while nothing is under way.
+   * (`KeyRouter`). Hot while nothing is in flight.
    */
   isInFlight(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
     for (let earlier = this.inFlight.first(hash); earlier !== undefined; earlier = earlier.following) {
@@ -350,7 +350,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     }
     const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, forwarded.bytes);
     copyBytes(link.out.bytes, link.out.view, at, bytes, view, 0, forwarded.bytes);
-    // A replica of an older release cannot tell the time of expiry, so it is not asked to.
+    // A replica of an older release cannot return the expiry, so the option is cleared.
     const mayTell = forwarded.opcode === Opcode.get || forwarded.opcode === Opcode.quorumGet;
     if (mayTell && (link.features & Feature.deadline) === 0) link.out.bytes[at + 1] &= ~RequestOption.deadline;
     if ((link.features & Feature.expiresAt) === 0 && carriesExpiry(forwarded.opcode, link.out.view, at)) {

@@ -7,8 +7,9 @@ const FORGET_AFTER = 1024;
 const FORGET_AFTER_BYTES: number = 1024 * 1024;
 
 /**
- * Replies about records that are not durable yet (docs/design/quorum.md#replies-speak-of-durable-records-only). The
- * body is made at once, and held until the log is durable up to where it ended then.
+ * Holds back replies that depend on records which are not durable yet
+ * (docs/design/quorum.md#replies-speak-of-durable-records-only). The body is built at once, and held until the log is
+ * durable up to where it ended then.
  *
  * Held LSNs only grow, so replies are released from the oldest on. If the disk is slow or full, a reply that reaches
  * its deadline is replaced by a timeout.
@@ -33,18 +34,18 @@ export class HeldReplies {
     this.#replies = replies;
   }
 
-  /** Whether nothing more may be held: the caller refuses as overloaded. */
+  /** Whether the buffer is full; the caller then refuses the request as overloaded. */
   get full(): boolean {
     return this.#bodies.end > HELD_REPLY_BYTES_MAX;
   }
 
-  /** The buffer in which a held body is made; the offset comes from `begin`. */
+  /** The buffer in which a held body is built; the offset comes from `begin`. */
   get out(): OutgoingBuffer {
     return this.#bodies;
   }
 
   /**
-   * Holds a reply until `lsn` is durable, or until the monotonic `deadlineMs` (infinity if the asker has its own
+   * Holds a reply until `lsn` is durable, or until the monotonic `deadlineMs` (infinity if the requester has its own
    * timeout). Returns the offset in `out` at which the caller must write the body at once.
    */
   begin(
@@ -69,7 +70,7 @@ export class HeldReplies {
     return start;
   }
 
-  /** The log is durable up to `lsn`. */
+  /** Releases the replies that were waiting for an LSN up to `lsn`. */
   onDurable(lsn: number): void {
     let index = this.#released;
     for (; index < this.#lsns.length && this.#lsns[index] <= lsn; index++) {

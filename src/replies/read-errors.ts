@@ -1,6 +1,6 @@
 import { type ReplyError, refusal } from './replies.js';
 
-/** Why a read is refused, or ends without an answer. */
+/** Errors of reads: refusals and timeouts. */
 
 export const TOO_MANY_READS: ReplyError = refusal(
   'overloaded',

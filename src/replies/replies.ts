@@ -26,7 +26,7 @@ export interface ReplyTarget {
   closed: boolean;
   /** Already listed to be flushed at the end of this turn. */
   dirty: boolean;
-  /** The error for replies with a value while too much output waits; undefined while there is room. */
+  /** Backpressure: while too much output is buffered, the error that replaces replies with a value; else undefined. */
   readonly saturation: ReplyError | undefined;
   /** Identifies the connection. Operations of one session on one key keep their order. */
   readonly session: object;
@@ -34,11 +34,11 @@ export interface ReplyTarget {
   readonly trace?: Trace | undefined;
   /** The read asked when the value expires, so the reply ends with that time. */
   readonly returnsExpiry?: boolean;
-  /** End of turn: sends what stands in `out`. */
+  /** Sends the contents of `out`. Called at the end of the turn. */
   flush(): void;
 }
 
-/** What an error reply says; `message` tells a person what to do. */
+/** The content of an error reply; `message` says what the user can do. */
 export interface ReplyError {
   readonly code: ErrorCodeName;
   readonly outcome: Outcome;
@@ -53,7 +53,7 @@ interface ValueVersion {
   readonly value: { readonly bytes: Uint8Array; readonly view: DataView; readonly length: number };
 }
 
-/** The error for a request that had no effect. The message should tell what to do. */
+/** The error for a request that had no effect. The message should say what to do. */
 export function refusal(code: ErrorCodeName, message: string): ReplyError {
   return { code, outcome: 'not-applied', message };
 }
@@ -135,7 +135,9 @@ export class Replies {
     target.out.bytes.set(body, at);
   }
 
-  /** Tells a client that this node is about to stop. The client turns to others, and closes once it has its replies. */
+  /**
+   * Notifies a client that this node is about to stop. The client moves to others, and closes once it has its replies.
+   */
   goodbye(target: ReplyTarget, error: ReplyError): void {
     if (target.closed) return;
     writeGoodbye(target.out, this.#lamport.current, this.#epoch(), { ...error, node: this.#nodeNumber() });
@@ -202,7 +204,7 @@ export function returnedExpiryMs(target: ReplyTarget, expiresAtMs: number): numb
   return expiresAtMs !== 0 && target.returnsExpiry === true ? expiresAtMs : 0;
 }
 
-/** Refusal of a read whose connection does not take the replies that it has already. */
+/** The error for a read whose connection is not consuming its earlier replies. */
 export const TARGET_SATURATED: ReplyError = refusal(
   'overloaded',
   'this connection does not read its replies as fast as it asks; read them, or have fewer requests in flight',

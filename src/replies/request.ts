@@ -4,14 +4,14 @@ import type { ReplyError, ReplyTarget } from './replies.js';
 import type { Trace } from './traces.js';
 
 /**
- * One operation of a client on its way through this node. The code that decodes the protocol (MemDB's or Redis's) fills
- * it in, and the answer goes to `target`. The object is reused for the next operation, so that a get or a set allocates
+ * One client operation while this node processes it. The code that decodes the protocol (MemDB's or Redis's) fills it
+ * in, and the answer goes to `target`. The object is reused for the next operation, so that a get or a set allocates
  * nothing: a callee must copy whatever it needs after it returns. Hot.
  */
 export class Request {
   /** An `Opcode`. */
   opcode = 0;
-  /** Where the answer goes; `correlation` tells the target which of its requests it answers. */
+  /** Where the answer goes; `correlation` identifies the request within the target. */
   target!: ReplyTarget;
   correlation = 0;
   /** A `Consistency`; for a quorumGet, the number of replies to wait for. */

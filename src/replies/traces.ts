@@ -8,7 +8,7 @@ import type { LogFields } from '../ports/telemetry.js';
 import type { Store } from '../storage/store.js';
 import type { OperationLog } from './operation-log.js';
 
-/** Two for each of seven replicas, and some rounds. */
+/** Most stages per trace: enough for two for each of seven replicas, and some Paxos rounds. */
 const STAGES_MAX = 32;
 
 export type RequestId = Pick<WireTrace, 'node' | 'start' | 'sequence'>;
@@ -85,8 +85,8 @@ interface OwnPart {
 }
 
 /**
- * Traces sampled operations across nodes. A peer is told which operation a frame belongs to, and logs its part under
- * the same id. Operations that are not sampled pay nothing.
+ * Traces sampled operations across nodes. A peer is notified which operation a frame belongs to, and logs its part
+ * under the same id. Operations that are not sampled cost nothing.
  */
 export class Traces {
   readonly #options: TracesOptions;
@@ -105,7 +105,7 @@ export class Traces {
     return { node: self, start: generation & 0xffff, sequence: this.#sequence };
   }
 
-  /** Tells a peer that a frame belongs to a traced operation; `place` is the frame's correlation id or LSN. */
+  /** Notifies a peer that a frame belongs to a traced operation; `place` is the frame's correlation id or LSN. */
   tell(member: number, trace: Trace, about: number, place: number): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) return;
@@ -114,7 +114,7 @@ export class Traces {
     writeTrace(link.out.view, at, { ...id, about, opcode, selector, keyHash, place });
   }
 
-  /** Tells a member that a question to its acceptor belongs to a traced operation. */
+  /** Notifies a member that a request to its acceptor belongs to a traced operation. */
   followRound(member: number, trace: Trace): void {
     this.tell(member, trace, TraceAbout.round, 0);
   }

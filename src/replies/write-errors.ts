@@ -5,9 +5,9 @@ import { type ReplyError, refusal } from './replies.js';
 
 /** Errors of writes: refusals, and failures with an unknown outcome. */
 
-/** `reachable`: the members of the set that can be reached, as bits. */
+/** The error for an unreachable quorum. `reachable`: the members of the set that can be reached, as bits. */
 export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet): ReplyError {
-  // While a change is pending there are two sets of replicas; the error names the one that lacks members.
+  // During a reconfiguration there are two sets of replicas; the error names the one that lacks members.
   const lacksReplicas = bitCount(reachable & set.currentMask) < quorum.replicas;
   const among = lacksReplicas || set.next === 0 ? set.currentMask : set.next;
   const needed = among === set.currentMask ? quorum.replicas : quorum.next;

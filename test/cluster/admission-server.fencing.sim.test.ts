@@ -14,7 +14,7 @@ function running(seed: number) {
   return { world, cluster, until, n1, link: n1.membership?.links[3] };
 }
 
-test('a write of an earlier start is not stored when it arrives after the news of the next start', (t) => {
+test("a write from a node's earlier run is not stored once its next run is known", (t) => {
   const { world, cluster, until, n1, link } = running(1);
   const { uuid } = cluster.node('n3');
   t.is(link?.generation, 1);

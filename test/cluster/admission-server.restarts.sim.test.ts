@@ -12,7 +12,7 @@ interface Running {
   readonly session: SimSession;
 }
 
-/** Three founders, and room for a fourth machine. */
+/** Three initial members, and a spare fourth machine. */
 function running(seed: number, nodes = 4): Running {
   const world = new SimWorld(seed);
   const cluster = new SimCluster(world, { nodes, initialMembers: 3 });
@@ -24,11 +24,11 @@ function running(seed: number, nodes = 4): Running {
 
 function write({ session, world }: Running, from: number, count: number): void {
   for (let index = from; index < from + count; index++) session.set('n2', `key-${index}`, `value-${index}`, LEVEL.all);
-  // How far the logs reach is told with the next probes.
+  // The next probes spread each node's last synced LSN.
   world.run(world.nowMs + 3000);
 }
 
-/** The node ends, and says why. */
+/** Asserts that the node ends with this message. */
 function isRefused(t: ExecutionContext, { cluster, world }: Running, name: string, sentence: RegExp): void {
   t.true(
     world.runUntil(() => cluster.fatal.has(name), world.nowMs + 10_000),
@@ -40,7 +40,7 @@ function isRefused(t: ExecutionContext, { cluster, world }: Running, name: strin
   cluster.fatal.delete(name);
 }
 
-/** Nobody else noticed anything. */
+/** Asserts that these nodes are unaffected: running, alive to each other, and accepting writes. */
 function goesOn(t: ExecutionContext, run: Running, names: readonly string[], key: string): void {
   const { cluster, world, session } = run;
   world.run(world.nowMs + 5000);
@@ -54,7 +54,7 @@ function goesOn(t: ExecutionContext, run: Running, names: readonly string[], key
       if (other !== name) t.is(held?.claim.state, 'alive', `${name} of ${other}`);
       if (other !== name) t.is(held?.generation, cluster.node(other).generation);
     }
-    // A node that starts is ahead in stamps, and the others first make their lease of the clock longer.
+    // A restarted node's Lamport clock is ahead, so the others must first extend their clock lease.
     if (session.set(name, key, 'first').error !== undefined) world.run(world.nowMs + 100);
     const level = names.length === 3 ? LEVEL.all : LEVEL.quorum;
     t.is(session.set(name, key, `by ${name}`, level).error, undefined);
@@ -87,7 +87,7 @@ test('a restored directory does not start either when the others were all restar
   isRefused(t, run, 'n1', /was restored from a copy/);
 });
 
-test('a copy started elsewhere while its node runs ends, with a sentence, and nobody else notices', (t) => {
+test('a copy of a running node ends with a message, and the cluster is unaffected', (t) => {
   for (const seed of [5, 6, 7]) {
     const run = running(seed);
     const { cluster, world } = run;
@@ -99,7 +99,7 @@ test('a copy started elsewhere while its node runs ends, with a sentence, and no
   }
 });
 
-test('two copies of one directory, started as the same start, never both serve', (t) => {
+test('two copies of one directory with the same restart count never both serve', (t) => {
   for (const seed of [8, 9, 10]) {
     const run = running(seed);
     const { cluster, world } = run;
@@ -116,7 +116,7 @@ test('two copies of one directory, started as the same start, never both serve',
   }
 });
 
-test('a node that was paused while a copy of it was started ends when it goes on', (t) => {
+test('a paused node ends when it resumes, if a copy of it was started meanwhile', (t) => {
   const run = running(11);
   const { cluster, world } = run;
   world.pause('n1');
@@ -132,7 +132,7 @@ test('a node that was paused while a copy of it was started ends when it goes on
   goesOn(t, run, ['n4', 'n2', 'n3'], 'after');
 });
 
-test('a node that says to be at the address of another one that lives ends, and nobody else notices', (t) => {
+test('a node that advertises the address of a live node ends, and the cluster is unaffected', (t) => {
   const run = running(12);
   const { cluster } = run;
   cluster.crash('n3', { powerLoss: false });
@@ -156,7 +156,7 @@ test('an address is free for another node once the one that had it is gone', (t)
   cluster.awaitReady(['n1', 'n2', 'n3']);
 });
 
-test('a node that starts answers nothing before a majority confirmed that it is still itself', (t) => {
+test('a starting node serves nothing until a majority has confirmed that it is not a copy', (t) => {
   const run = running(14);
   const { cluster, world, session } = run;
   session.set('n1', 'k', 'v');
@@ -169,19 +169,19 @@ test('a node that starts answers nothing before a majority confirmed that it is 
   );
   const { error } = session.get('n1', 'k', LEVEL.one);
   t.is(error?.code, 'not-founded');
-  // Its cluster is there, and so is its data: nobody may read that it has to be formed.
+  // The cluster and its data exist, so the error must not say that it has yet to be formed.
   t.regex(error?.message ?? '', /too few other nodes of its cluster are running/);
   cluster.start(['n2']);
   cluster.awaitReady(['n1', 'n2']);
   t.is(session.get('n1', 'k').value, 'v');
 });
 
-test('random starts: who is itself serves, who is not never does and ends, and nobody else notices', (t) => {
+test('under random restarts genuine nodes serve, copies end without serving, and the cluster is unaffected', (t) => {
   for (let seed = 1; seed <= 6; seed++) {
     t.deepEqual(simulateStarts({ seed }).broken, [], `npm run sim -- --workload starts --seed ${seed}`);
   }
 });
 
-test('a node at the address of another one does not end that one while it finds out (seed 1340000000)', (t) => {
+test('a node with a duplicate address does not end the rightful node during admission (seed 1340000000)', (t) => {
   t.deepEqual(simulateStarts({ seed: 1340000000 }).broken, [], 'npm run sim -- --workload starts --seed 1340000000');
 });

@@ -4,7 +4,7 @@ import type { Member } from '../../src/cluster/links/member.js';
 import type { PeerLink } from '../../src/cluster/links/peer-link.js';
 import { startOf } from '../harness/simulator/world/gossip-world.js';
 
-/** What it says of a start of n1, of whose third start it knows that its log reached LSN 100. */
+/** The admission server's answer to a run of n1. It knows that the third run's log reached LSN 100. */
 function answer(start: {
   generation: number;
   bootNonce?: string;
@@ -37,13 +37,13 @@ function withLog(member: Member, logEnd: number): Member {
   return { ...member, profile: { ...member.profile, logEnd } };
 }
 
-test('a later start whose log lacks nothing, and one that is known already, are welcome', (t) => {
+test('admission accepts a later run with a complete log, and a run that is already known', (t) => {
   t.is(answer({ generation: 4 }), undefined);
   t.is(answer({ generation: 9, logEnd: 2000 }), undefined);
   t.is(answer({ generation: 3, logEnd: 0 }), undefined);
 });
 
-test('a lower restart count, or the same with another boot nonce, is a copy or an older state', (t) => {
+test('admission refuses a lower restart count, or the same count with another boot nonce', (t) => {
   t.regex(
     answer({ generation: 2 }) ?? '',
     /started 3 times, and this is start 2.*copy, or an older state.*empty the data/,
@@ -54,18 +54,18 @@ test('a lower restart count, or the same with another boot nonce, is a copy or a
   );
 });
 
-test('a log that ends below what was on the disk before was put back from a copy', (t) => {
+test('admission refuses a node whose log ends below its last reported synced LSN', (t) => {
   t.regex(answer({ generation: 4, logEnd: 99 }) ?? '', /ends at LSN 99, and it had LSN 100 on its disk before/);
 });
 
-test('the address of the node that is asked is not free', (t) => {
+test('admission refuses a node that claims the address of the answering node', (t) => {
   t.regex(
     answer({ generation: 4, address: 'n2:10000' }) ?? '',
     /has the address n2:10000, and is alive.*node\.advertise/,
   );
 });
 
-test('a node that is not admitted yet leaves an address to whoever has it, for as long as it may find out', (t) => {
+test('a node defers an address conflict until it is admitted itself, or for five seconds', (t) => {
   let isAdmitted = false;
   const admissions = new AdmissionServer({
     self: () => startOf('n2', 1, 0),
@@ -91,7 +91,7 @@ test('a node that is not admitted yet leaves an address to whoever has it, for a
   t.regex(said[1] ?? '', /has the address n2:10000/);
 });
 
-/** The link to an earlier start of n1, as far as it is looked at. */
+/** A stub of the link to an earlier run of n1. */
 class LinkToEarlier {
   readonly state = { kind: 'up', peer: { identity: 'n1', bootNonce: startOf('n1', 3, 0).bootNonce } };
   readonly isUp = true;
@@ -104,7 +104,7 @@ class LinkToEarlier {
   }
 }
 
-test('bytes that an earlier start sent before it died do not speak for it, its answer does', (t) => {
+test('only an answer to a ping proves that an earlier run is alive, not bytes that arrive late', (t) => {
   for (const lives of [false, true]) {
     const link = new LinkToEarlier();
     const admissions = new AdmissionServer({
@@ -116,7 +116,7 @@ test('bytes that an earlier start sent before it died do not speak for it, its a
     });
     const said: (string | undefined)[] = [];
     admissions.onIntroduced(startOf('n1', 4, 0), 5000, (refusal) => said.push(refusal));
-    // They were on a slow link for long (seed 1705184500).
+    // These bytes were delayed on a slow link (seed 1705184500).
     link.heardMs = 5100;
     admissions.tick(5200);
     t.deepEqual(said, []);

@@ -5,7 +5,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const SEEDS = 40;
 const HOUR_MS = 3_600_000;
 
-/** Everything that the nodes took for epoch 1, in memory and durably: more than one is two clusters. */
+/** The distinct values of epoch 1 on all nodes, in memory and on disk. More than one means two clusters. */
 function epochs(cluster: SimCluster): Set<string> {
   return new Set(
     cluster.names.flatMap((name) => {
@@ -17,13 +17,13 @@ function epochs(cluster: SimCluster): Set<string> {
   );
 }
 
-test('founders that start, hang and lose power at any step form one epoch 1, which restarts keep', (t) => {
+test('initial members that start, hang and lose power at any step agree on one epoch 1, which survives restarts', (t) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const world = new SimWorld(seed);
     const { random } = world;
     const cluster = new SimCluster(world, { nodes: seed % 3 === 0 ? 5 : 3 });
     for (const name of cluster.names) {
-      // A disk so slow that a founder is asked again before its pledge is durable.
+      // A disk so slow that a member is asked again before its pledge is durable.
       if (random.chance(0.3)) Object.assign(world.disk(name).behaviour, { slowChance: 0.5, slowMs: 700 });
       world.at(random.below(600), () => cluster.start([name]));
       for (let crash = random.below(4); crash > 0; crash--) {
@@ -46,7 +46,7 @@ test('founders that start, hang and lose power at any step form one epoch 1, whi
   }
 });
 
-test('founders that start an hour apart, and others before them, form one cluster', (t) => {
+test('initial members that start an hour apart, and other nodes that start earlier, form one cluster', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 5, initialMembers: 3 });
   for (const name of ['n4', 'n1', 'n5', 'n3']) {

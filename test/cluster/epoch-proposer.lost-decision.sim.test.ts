@@ -4,11 +4,11 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Whoever has an epoch decided is the only one that knows it at first. When it was gone before it told anybody, the others
- * stayed in the epoch before until somebody wanted the next change.
+ * At first only the proposer knows that an epoch is decided. If it dies before announcing it, the others must not stay
+ * in the old epoch until the next reconfiguration.
  */
 for (const restarted of [false, true]) {
-  test(`an epoch whose proposer died before it told of it comes into force${restarted ? ', over restarts of all others' : ''}`, (t) => {
+  test(`an epoch comes into force although its proposer died before announcing it${restarted ? ', across restarts of all others' : ''}`, (t) => {
     const world = new SimWorld(1);
     const cluster = new SimCluster(world, { nodes: 4 });
     cluster.start();

@@ -5,10 +5,10 @@ import { SimReconfiguration } from '../harness/simulator/world/sim-reconfigurati
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Found by seed 44589675 of the load `moves`: the node that had the epoch decided without it ended before it told anybody,
- * and the others went on counting on a member that was gone for good, until somebody wanted the next change.
+ * If the proposer ended without announcing the epoch, the others would keep counting on a member that is gone for good,
+ * until the next reconfiguration (seed 44589675 of the load `moves`).
  */
-test('a node that proposes the epoch without it tells the others before it ends', (t) => {
+test('a node that proposes its own removal announces the epoch before it ends', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4 });
   const change = new SimReconfiguration(cluster);

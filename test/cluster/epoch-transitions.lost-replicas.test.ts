@@ -25,13 +25,13 @@ function after(topology: WireTopology, ...requests: ReconfigurationRequest[]): W
 
 const join = (name: number): ReconfigurationRequest => ({ kind: 'join', record: record(name) });
 
-test('a cluster founded with fewer nodes than copies are wanted has lost none, also after one was replaced', (t) => {
+test('a cluster with fewer initial members than the replication factor reports no lost replicas', (t) => {
   for (const initialMembers of [1, 2]) t.is(copiesLost(bootstrapped(initialMembers)), 0);
   t.is(copiesLost(after(bootstrapped(2), { kind: 'replace', node: 2 }, join(7))), 0);
   t.is(copiesLost(after(bootstrapped(4), { kind: 'remove', node: 2 })), 0, 'there are enough others');
 });
 
-test('copies that went with nodes are lost until a node takes their place, or fewer are wanted', (t) => {
+test('replicas of removed nodes count as lost until a node joins or the replication factor is lowered', (t) => {
   const one = after(bootstrapped(3), { kind: 'remove', node: 3 });
   t.is(copiesLost(one), 1);
   t.is(copiesLost(after(one, { kind: 'remove', node: 2 })), 2);

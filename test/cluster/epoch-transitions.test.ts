@@ -36,7 +36,7 @@ function bootstrapped(initialMembers: number, replicationFactor: number): WireTo
   return composeFirstEpoch(new Uint8Array(16).fill(7), records, { partitions: PARTITIONS, replicationFactor }, 5);
 }
 
-/** One thing that an operator does, by numbers: what they mean depends on the epoch. */
+/** A random operator action. The numbers are interpreted against the current epoch. */
 const action = fc.record({ kind: fc.nat(11), one: fc.nat(20), two: fc.nat(20) });
 
 function act(
@@ -78,13 +78,13 @@ function act(
       requests,
     );
   } catch (error) {
-    // Everybody was to go.
+    // The requests would have removed every node.
     if (error instanceof RangeError) return withSetting(topology, 'a', 'b');
     throw error;
   }
 }
 
-test('whatever is asked, in any order: epochs count on, numbers are given once, and removed nodes stay removed', (t) => {
+test('under any requests epochs increase, node numbers are never reused, and removed nodes stay removed', (t) => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 5 }),
@@ -107,7 +107,7 @@ test('whatever is asked, in any order: epochs count on, numbers are given once, 
           t.true(next.highestNumber >= topology.highestNumber);
           t.not(votersOf(next).length, 0);
           if (next.pending !== undefined) {
-            // Nothing of who owns what now, or who votes, changes before the commit.
+            // Ownership and voters do not change before the commit.
             t.deepEqual(next.owners, topology.owners);
             t.deepEqual(votersOf(next), votersOf(topology));
           }
@@ -140,7 +140,7 @@ test('a replica that loses a partition is named as a former replica until it has
     [{ kind: 'join', record: record(5) }],
   );
   t.deepEqual(again.former, joined.former.slice(1));
-  // Who owns it again is no former replica.
+  // A node that regains a partition is no longer a former replica of it.
   const back = commitReconfiguration(beginReconfiguration(joined, [{ kind: 'remove', node: 4 }]));
   t.deepEqual(
     back.former.filter(({ partition, node }) => rowOf(back.owners, 1, partition).includes(node)),
@@ -180,14 +180,14 @@ test('a node that leaves owns nothing and votes no more, and is gone once it is 
   t.deepEqual(gone.former, []);
 });
 
-test('a change in which nothing moves is committed at once', (t) => {
+test('a reconfiguration that moves no data is committed at once', (t) => {
   const before = bootstrapped(3, 3);
   const weighed = beginReconfiguration(before, [{ kind: 'weigh', node: 2, weight: 2 }]);
   t.is(weighed.pending, undefined);
   t.is(weighed.nodes[1].weight, 2);
 });
 
-test('an aborted change leaves replicas and weights as they were, and its joiners do not come back', (t) => {
+test('an aborted reconfiguration keeps replicas and weights, and removes its joining nodes for good', (t) => {
   const before = bootstrapped(3, 2);
   const requests: ReconfigurationRequest[] = [
     { kind: 'join', record: record(7) },

@@ -4,8 +4,8 @@ import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** Found by seed 6 of the load `moves`: it departed a second time, as one that was removed, and so with exit code 1. */
-test('a node that left and hears of the next epoch while its log is closed has left all the same', (t) => {
+/** A second departure would count as a removal, with exit code 1 (seed 6 of the load `moves`). */
+test('a node that has left departs only once, even if it learns of another epoch while its log closes', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4 });
   let departures = 0;
@@ -24,7 +24,7 @@ test('a node that left and hears of the next epoch while its log is closed has l
   const without = epochs.current;
   epochs.propose(withSetting(epochs.current, 'log.level', 'warn'));
   t.true(world.runUntil(() => epochs.current.epoch > without.epoch, world.nowMs + 20_000));
-  // Both epochs come at once, and its log takes its time.
+  // Both epochs arrive at once, and the disk is slow.
   Object.assign(world.disk('n4').behaviour, { slowChance: 1, slowMs: 200 });
   world.resume('n4');
   for (const epoch of [without, epochs.current]) cluster.node('n4').epochs?.learn(encodeTopology(epoch));

@@ -4,8 +4,8 @@ import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** Found by the load `contest`: members tell each other of epochs at once, and a slow disk takes two of them in one sync. */
-test('a node that is told of an earlier epoch again while a later one is synced is in the later one after a restart', (t) => {
+/** Members announce epochs to each other concurrently, and a slow disk takes two of them in one sync. */
+test('a node restarts in the later epoch if an earlier one was announced again while that was being synced', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();
@@ -25,7 +25,7 @@ test('a node that is told of an earlier epoch again while a later one is synced 
   cluster.crash('n1', { powerLoss: true });
   world.heal();
   cluster.start(['n1']);
-  // The others are in the first one still, and cannot tell.
+  // The others are still in the first epoch, so n1 cannot learn the later one from them.
   t.true(world.runUntil(() => cluster.node('n1').topology !== undefined, world.nowMs + 20_000));
   t.is(cluster.node('n1').topology?.epoch, third.epoch);
 });

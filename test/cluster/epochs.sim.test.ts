@@ -36,7 +36,7 @@ function valueAt(cluster: SimCluster, name: string): string | undefined {
   return cluster.node(name).topology?.settings.find((setting) => setting.name === 'test')?.value;
 }
 
-test('an epoch that one node proposes comes into force on all, and is that of a restart of all', (t) => {
+test('an epoch that one node proposes comes into force on all nodes, and survives a full restart', (t) => {
   const { cluster } = running(1);
   propose(cluster, 'n2', 'a');
   t.true(areIn(cluster, cluster.names, 2));
@@ -49,7 +49,7 @@ test('an epoch that one node proposes comes into force on all, and is that of a 
   }
 });
 
-test('of epochs that all nodes propose at once one is decided, and is the same everywhere', (t) => {
+test('when all nodes propose an epoch at once, all decide on the same one', (t) => {
   for (let seed = 1; seed <= 10; seed++) {
     const { cluster } = running(seed, 5);
     for (const name of cluster.names) propose(cluster, name, `of ${name}`);
@@ -58,7 +58,7 @@ test('of epochs that all nodes propose at once one is decided, and is the same e
   }
 });
 
-test('a proposer that dies anywhere on the way leaves one epoch behind, whoever goes on', (t) => {
+test('nodes agree on one epoch whenever its proposer dies, and whichever node continues', (t) => {
   for (let afterMs = 0; afterMs <= 20; afterMs++) {
     const { cluster, world } = running(100 + afterMs);
     propose(cluster, 'n1', 'first');
@@ -92,7 +92,7 @@ test('a node that was away learns of every epoch that it missed when it is back'
   t.is(session.set('n3', 'key', 'value', LEVEL.all).error, undefined);
 });
 
-test('with a majority away no epoch is decided, and it is once they are back', (t) => {
+test('no epoch is decided while a majority is down, and it is decided once they return', (t) => {
   const { cluster, world } = running(3, 5);
   for (const name of ['n3', 'n4', 'n5']) cluster.crash(name);
   propose(cluster, 'n1', 'a');
@@ -102,9 +102,9 @@ test('with a majority away no epoch is decided, and it is once they are back', (
   t.true(areIn(cluster, ['n1', 'n2', 'n4'], 2));
 });
 
-test('a write that runs while the epoch changes is counted again under the new one, and keeps its stamp', (t) => {
+test('a write in flight across an epoch change is acknowledged under the new epoch, and keeps its stamp', (t) => {
   const { cluster, world, session } = running(4);
-  // Nobody hears of the write before the others are in the next epoch.
+  // No replica receives the write before the others are in the next epoch.
   world.cut('n1', 'n2');
   world.cut('n1', 'n3');
   let reply: BareReply | undefined;

@@ -12,7 +12,7 @@ const INITIAL_MEMBERS = ['n1', 'n2', 'n3'];
 const LONG_MS = 25_000;
 const REFUSAL = /The cluster has format \d, and .* offers only format \d\. .*version.*without setting cluster\.format/;
 
-/** Three founders and room for a fourth node. The `older` ones offer only the first format. */
+/** Three initial members and a spare fourth node. The `older` ones offer only the first format. */
 function running(seed: number, older: readonly string[], initialMembers = INITIAL_MEMBERS) {
   const world = new SimWorld(seed);
   const formats = new Map(older.map((name) => [name, FORMAT_FIRST]));
@@ -49,7 +49,7 @@ function ends(t: ExecutionContext, { cluster, until }: ReturnType<typeof running
   t.deepEqual([...cluster.fatal], []);
 }
 
-test('the first epoch has the highest format that all founders offer', (t) => {
+test('the first epoch has the highest format that all initial members offer', (t) => {
   for (const older of [[], ['n1'], ['n3']]) {
     const { cluster } = running(1, older);
     const { topology } = cluster;
@@ -77,7 +77,7 @@ test('one epoch raises the format when the last node is upgraded, and the data s
   }
 });
 
-test('a node that is away holds the format back, whatever it offered, until it returns or is removed', (t) => {
+test('an unreachable node blocks a format upgrade until it returns or is removed', (t) => {
   for (const how of ['returns', 'is removed']) {
     const run = running(3, ['n2']);
     run.cluster.shutDown('n3');
@@ -89,7 +89,7 @@ test('a node that is away holds the format back, whatever it offered, until it r
   }
 });
 
-test('a joining node that offers only the first format holds the format back', (t) => {
+test('a joining node that offers only the first format blocks a format upgrade', (t) => {
   const run = running(4, ['n2']);
   const { cluster, until } = run;
   run.restart('n4', FORMAT_FIRST);
@@ -111,7 +111,7 @@ test('a voter that reaches all nodes raises the format when the driver does not 
   t.true(run.switches(INITIAL_MEMBERS, LONG_MS));
 });
 
-test('the format rises when a network partition heals that hid the last upgrade', (t) => {
+test('the format rises after a network partition that hid the last upgrade has healed', (t) => {
   const run = running(10, ['n3']);
   for (const other of ['n1', 'n2']) run.world.cut('n3', other);
   run.restart('n3', FORMAT_HIGHEST);
@@ -120,7 +120,7 @@ test('the format rises when a network partition heals that hid the last upgrade'
   t.true(run.switches());
 });
 
-test('an older node does not join, and does once it is upgraded', (t) => {
+test('a node of an older format cannot join until it is upgraded', (t) => {
   const run = running(6, []);
   run.restart('n4', FORMAT_FIRST);
   ends(t, run, 'n4', 'unsupported-version');
@@ -129,7 +129,7 @@ test('an older node does not join, and does once it is upgraded', (t) => {
   run.cluster.awaitReady(run.cluster.names);
 });
 
-test('a request to join that an older node made before the switch is dropped, and its next one is refused', (t) => {
+test('the join request of an older node is dropped when the format rises, and its next one is refused', (t) => {
   const run = running(7, ['n3']);
   const { cluster, until } = run;
   cluster.crash('n3');
@@ -142,7 +142,7 @@ test('a request to join that an older node made before the switch is dropped, an
   t.false(until(() => cluster.topology?.nodes.length !== 3));
 });
 
-test('a node that goes back to an older version while the epoch is decided is cut off, until it is upgraded', (t) => {
+test('a node that is downgraded while the format rises is disconnected until it is upgraded', (t) => {
   const run = running(8, ['n3']);
   const { cluster, world, until } = run;
   run.restart('n3', FORMAT_HIGHEST);

@@ -7,7 +7,7 @@ import { GossipWorld, nameOf } from '../harness/simulator/world/gossip-world.js'
 const names = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, index) => nameOf(from + index));
 
-/** Calls `measure` with so many seeds; it returns milliseconds. The rounds that it took, ascending. */
+/** Calls `measure`, which returns milliseconds, for each seed. Returns the times in SWIM rounds, ascending. */
 function rounds(seeds: number, measure: (seed: number) => number | undefined): number[] {
   const taken = Array.from(
     { length: seeds },
@@ -20,7 +20,7 @@ const summary = (taken: readonly number[]): string =>
   `median ${taken[Math.floor(taken.length / 2)]} rounds, longest ${taken.at(-1)}`;
 
 for (const loss of [0, 0.05]) {
-  test(`100 nodes, ${loss * 100} % of their messages lost, all know within 15 rounds that one vanished`, (t) => {
+  test(`with ${loss * 100} % message loss, all of 100 nodes detect a failure within 15 rounds`, (t) => {
     const taken = rounds(8, (seed) => {
       const world = GossipWorld.formed(seed, 100);
       world.loss = loss;
@@ -32,7 +32,7 @@ for (const loss of [0, 0.05]) {
     t.true((taken.at(-1) ?? 0) <= 15);
   });
 
-  test(`100 nodes, ${loss * 100} % of their messages lost, all know within 15 rounds of one that joined`, (t) => {
+  test(`with ${loss * 100} % message loss, all of 100 nodes learn of a new node within 15 rounds`, (t) => {
     const taken = rounds(8, (seed) => {
       const world = GossipWorld.formed(seed, 100);
       world.loss = loss;
@@ -56,13 +56,13 @@ test('one node of 8 at a tenth of its speed causes no false death in 100 node-ho
     world.falseDeaths.map(({ at, member }) => `${at.name} declares ${member.uuid} dead`),
     [],
   );
-  // It bit: the others often waited in vain, and it had to refute.
+  // The slowdown took effect: the node often missed probes and had to refute.
   t.true(slow.swim.counts.refutations > 100, `${slow.swim.counts.refutations}`);
-  // And it knew better than to accuse them.
+  // The slow node did not accuse the healthy ones.
   t.is(slow.swim.counts.suspicions, 0);
 });
 
-test('a busy node accuses nobody, however long its event loop stands still', (t) => {
+test('a busy node suspects no peer, however long its event loop is blocked', (t) => {
   const world = GossipWorld.formed(2, 8);
   for (let count = 0; count < 50; count++) {
     world.pause('n2');
@@ -75,7 +75,7 @@ test('a busy node accuses nobody, however long its event loop stands still', (t)
   t.true(world.isAgreed);
 });
 
-test('a cut through the middle of 100 nodes heals without a restart', (t) => {
+test('gossip among 100 nodes recovers from an even network partition without a restart', (t) => {
   const world = GossipWorld.formed(3, 100);
   world.cut(names(0, 50), names(50, 100));
   const isCut = (): boolean =>
@@ -90,11 +90,11 @@ test('a cut through the middle of 100 nodes heals without a restart', (t) => {
   t.true(names(0, 100).every((name) => world.node(name).generation === 1));
 });
 
-test('a node that was away for an hour learns what happened, from any one that is there', (t) => {
+test('a node that was down for an hour catches up on membership from any live node', (t) => {
   const world = GossipWorld.formed(4, 8);
   world.crash('n1');
   world.run(world.nowMs + 10 * 60_000);
-  // While it is away one dies, one leaves, one starts again, one joins, and an epoch is made.
+  // Meanwhile one node dies, one leaves, one restarts, one joins, and a new epoch is decided.
   world.crash('n2');
   world.node('n3').leave();
   world.crash('n3');
@@ -118,7 +118,7 @@ test('a node that was away for an hour learns what happened, from any one that i
   t.true(sinceMs >= diedMs && sinceMs < diedMs + 60_000, 'since when it is dead, not since when that was learned');
 });
 
-test('two nodes that cannot reach each other stay alive for everybody while others reach both', (t) => {
+test('two nodes that cannot reach each other are not declared dead while others reach both', (t) => {
   for (const isOneWay of [false, true]) {
     const world = GossipWorld.formed(5, 5);
     world.cut(['n1'], ['n2'], isOneWay);
@@ -131,7 +131,7 @@ test('two nodes that cannot reach each other stay alive for everybody while othe
   }
 });
 
-test('random troubles: nobody well is declared dead, nothing goes back, news spread, all agree in the end', (t) => {
+test('under random faults gossip declares no healthy node dead, never regresses, and converges', (t) => {
   for (let seed = 1; seed <= 40; seed++) {
     t.deepEqual(simulateGossip({ seed }).broken, [], `npm run sim -- --workload gossip --seed ${seed}`);
   }
@@ -141,7 +141,7 @@ for (const [count, messagesMax, bytesMax] of [
   [10, 5, 1000],
   [100, 5, 2500],
 ] as const) {
-  test(`a node of ${count} sends at most ${messagesMax} messages and ${bytesMax} bytes of gossip a second`, (t) => {
+  test(`each of ${count} nodes sends at most ${messagesMax} messages and ${bytesMax} bytes of gossip a second`, (t) => {
     const { messages, bytes } = gossipLoad(count);
     t.log(`${messages.toFixed(2)} messages, ${bytes.toFixed(0)} bytes`);
     t.true(messages <= messagesMax);
@@ -149,7 +149,7 @@ for (const [count, messagesMax, bytesMax] of [
   });
 }
 
-test('a node of 100 sends no more than so much while ten others die at once', (t) => {
+test('gossip traffic stays bounded when ten of 100 nodes die at once', (t) => {
   const world = GossipWorld.formed(8, 100);
   const [messages, bytes] = [world.messages, world.bytes];
   for (const name of names(90, 100)) world.crash(name);
@@ -161,7 +161,7 @@ test('a node of 100 sends no more than so much while ten others die at once', (t
   t.true(sent <= 10 && sentBytes <= 20_000);
 });
 
-test('one seed of gossip, run twice, is one history', (t) => {
+test('the gossip simulation is deterministic for a given seed', (t) => {
   t.is(simulateGossip({ seed: 6 }).hash, simulateGossip({ seed: 6 }).hash);
   t.not(simulateGossip({ seed: 6 }).hash, simulateGossip({ seed: 7 }).hash);
 });

@@ -6,7 +6,7 @@ const HOUR_MS = 3_600_000;
 /** What the monotonic clock shows at noon. */
 const NOW_MS = 50_000;
 
-/** A node's own clock, `aheadMs` before noon or after it, and those that it was told just now. */
+/** A majority clock whose local clock is `aheadMs` past noon, with fresh readings of the `others`. */
 function clockOf(aheadMs: number, others: readonly number[], change: Partial<ReportedClock> = {}): MajorityClock {
   const clock = new MajorityClock({ monotonicMs: () => NOW_MS, wallMs: () => NOON_MS + aheadMs });
   const told = others.map((ms) => ({
@@ -20,12 +20,12 @@ function clockOf(aheadMs: number, others: readonly number[], change: Partial<Rep
   return clock;
 }
 
-/** How far off noon are the time up to which values are over, and that from which they live. */
+/** The offsets from noon of the clock for expiry (`wallMs`) and of the clock that starts a time to live (`beginMs`). */
 function errors(clock: MajorityClock): [over: number, begin: number] {
   return [clock.wallMs() - NOON_MS, clock.beginMs() - NOON_MS];
 }
 
-test('clocks that agree leave the own one as it is', (t) => {
+test('the local clock is used unchanged while the clocks agree', (t) => {
   for (const others of [[], [0], [0, 0], [-300, 200], [0, 0, 0, 0]]) {
     const [over, begin] = errors(clockOf(0, others));
     t.true(over >= 0 && over <= 200);
@@ -34,7 +34,7 @@ test('clocks that agree leave the own one as it is', (t) => {
   t.deepEqual(errors(clockOf(0, [-900, -1100])).at(0), 0, 'what was told is a second old');
 });
 
-test('of three clocks or more one that is wrong moves nothing, whosever it is', (t) => {
+test('one wrong clock among three or more has no effect, whether local or remote', (t) => {
   for (const wrongMs of [-24 * HOUR_MS, -HOUR_MS, HOUR_MS, 24 * HOUR_MS]) {
     for (const right of [2, 3, 4]) {
       const others = Array.from({ length: right }, () => 0);
@@ -45,7 +45,7 @@ test('of three clocks or more one that is wrong moves nothing, whosever it is', 
   }
 });
 
-test('of two clocks one that is wrong makes values live longer, never shorter', (t) => {
+test('one wrong clock of two makes values live longer, never shorter', (t) => {
   for (const wrongMs of [-HOUR_MS, HOUR_MS]) {
     for (const clock of [clockOf(wrongMs, [0]), clockOf(0, [wrongMs])]) {
       const [over, begin] = errors(clock);
@@ -55,11 +55,11 @@ test('of two clocks one that is wrong makes values live longer, never shorter', 
   }
 });
 
-test('a release that does not tell its clock has no say', (t) => {
+test('a peer whose release does not report its clock is ignored', (t) => {
   t.deepEqual(errors(clockOf(HOUR_MS, [0, 0], { wallMs: 0 })), [HOUR_MS, HOUR_MS]);
 });
 
-test('a monotonic clock that jumps along with the own one passes no deadline', (t) => {
+test('values do not expire early when the monotonic clock jumps together with the local wall clock', (t) => {
   let aheadMs = 0;
   const clock = new MajorityClock({ monotonicMs: () => NOW_MS + aheadMs, wallMs: () => NOON_MS + aheadMs });
   const told = [0, 0].map(() => ({ wallMs: NOON_MS, askedMs: NOW_MS, heardMs: NOW_MS, isRecent: true }));
@@ -68,7 +68,7 @@ test('a monotonic clock that jumps along with the own one passes no deadline', (
   t.is(clock.wallMs(), NOON_MS + CLOCKS_AGREE_MS);
 });
 
-test('members that fall silent are thought to go on', (t) => {
+test('the clock readings of silent members are extrapolated', (t) => {
   const clock = clockOf(0, [-HOUR_MS, -HOUR_MS], {
     askedMs: NOW_MS - HOUR_MS,
     heardMs: NOW_MS - HOUR_MS,
@@ -77,12 +77,12 @@ test('members that fall silent are thought to go on', (t) => {
   t.deepEqual(errors(clock), [0, 0]);
 });
 
-/** Readings that were asked for `lateMs` ago, taken `takenMs` ago, and have just come. */
+/** Readings that were requested `lateMs` ago, taken `takenMs` ago, and have just arrived. */
 function lateClockOf(aheadMs: number, lateMs: number, takenMs: number, isRecent: boolean): MajorityClock {
   return clockOf(aheadMs, [-takenMs, -takenMs], { askedMs: NOW_MS - lateMs, isRecent });
 }
 
-test('late answers leave a right clock as it is, whichever way was slow', (t) => {
+test('late clock readings do not affect a correct clock, whichever direction was slow', (t) => {
   for (const isRecent of [true, false]) {
     for (const takenMs of [0, 1500, 4000]) {
       const clock = lateClockOf(0, 4000, takenMs, isRecent);
@@ -92,7 +92,7 @@ test('late answers leave a right clock as it is, whichever way was slow', (t) =>
   }
 });
 
-test('late answers add nothing to what a wrong clock takes off a time to live', (t) => {
+test('late clock readings do not let a wrong clock shorten a time to live beyond the tolerance', (t) => {
   for (const wrongMs of [-HOUR_MS, HOUR_MS]) {
     for (const takenMs of [0, 4000]) {
       const [over, begin] = errors(lateClockOf(wrongMs, 4000, takenMs, false));

@@ -10,7 +10,7 @@ import {
 } from '../../src/cluster/links/member.js';
 import { startOf } from '../harness/simulator/world/gossip-world.js';
 
-/** One node under all circumstances. What it tells of itself is one thing for one start and version, as in life. */
+/** Arbitrary entries for one node. As in production, its profile is the same for one run and version. */
 const member: fc.Arbitrary<Member> = fc
   .record({
     generation: fc.integer({ min: 1, max: 3 }),
@@ -31,12 +31,12 @@ function holds(property: fc.IRawProperty<unknown[]>): void {
   fc.assert(property as fc.IRawProperty<unknown>, { numRuns: 3000 });
 }
 
-test('merging is commutative: who is told first does not matter', (t) => {
+test('merging member entries is commutative', (t) => {
   holds(fc.property(member, member, (a, b) => void t.deepEqual(mergeMembers(a, b), mergeMembers(b, a))));
   t.pass();
 });
 
-test('merging is associative: the way that news take does not matter', (t) => {
+test('merging member entries is associative', (t) => {
   const property = fc.property(member, member, member, (a, b, c) => {
     t.deepEqual(mergeMembers(mergeMembers(a, b), c), mergeMembers(a, mergeMembers(b, c)));
   });
@@ -44,7 +44,7 @@ test('merging is associative: the way that news take does not matter', (t) => {
   t.pass();
 });
 
-test('merging is idempotent: what is told again adds nothing, and is seen to add nothing', (t) => {
+test('merging member entries is idempotent, and returns the same object when nothing is new', (t) => {
   const property = fc.property(member, member, (a, b) => {
     const once = mergeMembers(a, b);
     t.is(mergeMembers(once, a), once);
@@ -54,7 +54,7 @@ test('merging is idempotent: what is told again adds nothing, and is seen to add
   t.pass();
 });
 
-test('what is held never goes back, in start, claim or version', (t) => {
+test('a merged entry never goes back in run, claim or version', (t) => {
   const property = fc.property(member, member, (held, heard) => {
     const merged = mergeMembers(held, heard);
     const later = compareStarts(merged, held);
@@ -67,7 +67,7 @@ test('what is held never goes back, in start, claim or version', (t) => {
   t.pass();
 });
 
-test('a refutation beats every accusation of an earlier incarnation, and a later start every death', (t) => {
+test('a refutation overrides accusations of earlier incarnations, and a later run overrides a death', (t) => {
   const property = fc.property(member, (accused) => {
     const { claim } = accused;
     const alive = { incarnation: claim.incarnation + 1, state: 'alive', by: '', sinceMs: 9 } as const;

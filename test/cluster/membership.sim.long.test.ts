@@ -26,7 +26,7 @@ const stateOf = ({ cluster }: Running, at: string, of: string): string | undefin
     .membership?.view()
     .find(({ uuid }) => uuid === cluster.node(of).uuid)?.state;
 
-test('members find each other though every one of them has moved away from every seed, one after the other', (t) => {
+test('members find each other after all have moved, one by one, away from the seed addresses', (t) => {
   const { cluster, world, session } = running(1, 3);
   session.set('n1', 'k', 'v');
   for (const name of cluster.names) {
@@ -36,13 +36,13 @@ test('members find each other though every one of them has moved away from every
   }
   world.run(world.nowMs + 3000);
   for (const name of cluster.names) cluster.crash(name, { powerLoss: true });
-  // No seed lives: what was kept of the members is all there is.
+  // No seed address is live, so only the saved member entries are left.
   for (const name of cluster.names) cluster.start([name], `${name}-moved`);
   cluster.awaitReady();
   t.is(session.get('n2-moved', 'k').value, 'v');
 });
 
-test('nodes that all moved at once meet at the one seed that lives', (t) => {
+test('nodes that all moved at once find each other through the one live seed', (t) => {
   const { cluster, session } = running(2, 4);
   session.set('n1', 'k', 'v');
   for (const name of cluster.names) cluster.crash(name, { powerLoss: true });
@@ -72,10 +72,10 @@ test('a node that was away learns of the epochs, moves and deaths that it missed
   t.is(view.find(({ number }) => number === 2)?.address, 'n2-moved:10000');
 });
 
-test('who sees an epoch in gossip alone fetches it', (t) => {
+test('a node that sees a newer epoch number in gossip fetches that epoch', (t) => {
   const { cluster, world } = running(4, 4);
   const [behind, ahead] = ['n1', 'n4'];
-  // Only gossip leads from those who decide to n1: it hears of n4 through n2 and n3, which hear nothing of the epoch.
+  // n1 learns the epoch number of n4 through gossip.
   const { epochs } = cluster.node(ahead);
   if (epochs === undefined) throw new Error(`${ahead} is in no cluster`);
   epochs.propose(withSetting(epochs.current, 'test', 'x'));
@@ -86,18 +86,18 @@ test('who sees an epoch in gossip alone fetches it', (t) => {
   t.true(world.runUntil(isKnown, world.nowMs + 15_000));
 });
 
-test('an epoch of a large cluster is told by who decided it, and reaches those that were cut off by gossip', (t) => {
+test('in a large cluster only the proposer announces an epoch, and gossip covers the nodes that it cannot reach', (t) => {
   const { cluster, world } = running(9, 34);
   const { epochs } = cluster.node('n2');
   if (epochs === undefined) throw new Error('n2 is in no cluster');
-  // Whoever decides cannot tell n1, and nobody else tells unasked.
+  // The proposer cannot reach n1, and no other node announces the epoch.
   world.cut('n2', 'n1');
   epochs.propose(withSetting(epochs.current, 'test', 'x'));
   const isEverywhere = (): boolean => cluster.names.every((name) => cluster.node(name).topology?.epoch === 2);
   t.true(world.runUntil(isEverywhere, world.nowMs + 15_000));
 });
 
-test('a node that is stopped in order says so, and one that dies is found out; both are told of, with the reason', (t) => {
+test('the member view shows a stopped node as left and a crashed one as dead, each with a reason', (t) => {
   const run = running(5, 5);
   const { cluster, world } = run;
   cluster.shutDown('n4');
@@ -119,7 +119,7 @@ test('a node that is stopped in order says so, and one that dies is found out; b
   t.true((dead?.sinceMs ?? 0) > (left?.sinceMs ?? 0));
 });
 
-test('a node of another protocol version says so and stays outside, nobody else notices, and once it is upgraded it joins', (t) => {
+test('a node of another protocol version logs the mismatch, disturbs no member, and joins once it is upgraded', (t) => {
   const world = new SimWorld(9);
   const lines: { readonly name: string; readonly line: RecordedLine }[] = [];
   const versions = { n4: { min: 2, max: 2 } };
@@ -151,7 +151,7 @@ test('a node of another protocol version says so and stays outside, nobody else 
   t.true(world.runUntil(() => cluster.node('n4').topology?.nodes.length === 4, world.nowMs + 30_000));
 });
 
-test('a cut through the middle heals without a restart, however long it lasted', (t) => {
+test('a cluster recovers from an even network partition without a restart, however long it lasted', (t) => {
   for (const [seed, cutMs] of [
     [6, 5000],
     [7, 120_000],
@@ -170,7 +170,7 @@ test('a cut through the middle heals without a restart, however long it lasted',
   }
 });
 
-test('a peer whose machine vanished is not counted on after 1.4 s at the latest, and one whose process died at once', (t) => {
+test('a peer counts as unreachable within 1.4 s if its machine vanishes, and at once if its process dies', (t) => {
   for (let seed = 10; seed < 20; seed++) {
     const { cluster, world, session } = running(seed, 3);
     world.run(world.nowMs + 5000 + world.random.below(1000));
@@ -183,7 +183,7 @@ test('a peer whose machine vanished is not counted on after 1.4 s at the latest,
     t.true(silentMs <= 1420, `seed ${seed}: ${silentMs} ms`);
     cluster.start(['n3']);
     cluster.awaitReady();
-    // A node that starts is ahead in stamps, and the others first make their lease of the clock longer.
+    // A restarted node's Lamport clock is ahead, so the others must first extend their clock lease.
     session.set('n1', 'k', 'v');
     world.run(world.nowMs + 100);
     cluster.crash('n3', { powerLoss: false });
@@ -195,7 +195,7 @@ test('a peer whose machine vanished is not counted on after 1.4 s at the latest,
   }
 });
 
-test('a suspect that answers this node is counted on all the same: who owns what does not change', (t) => {
+test('a suspected member that answers this node stays reachable, and placement does not change', (t) => {
   const run = running(8, 5);
   const { cluster, world, session } = run;
   const { replication } = cluster.node('n1');

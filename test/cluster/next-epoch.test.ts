@@ -21,7 +21,7 @@ function bootstrapped(initialMembers: number, replicationFactor = 3): WireTopolo
   return composeFirstEpoch(new Uint8Array(16).fill(7), records, { partitions: PARTITIONS, replicationFactor }, 5);
 }
 
-/** The next epoch, when all transfers are done the moment they are wanted, and who is to be removed is dead. */
+/** The next epoch, assuming that transfers complete instantly and that nodes to be removed are dead. */
 function next(topology: WireTopology, requests: readonly WireRequest[], isComplete = true): WireTopology | undefined {
   const drained = new Set(topology.nodes.map(({ number }) => number));
   const removed = (topology.pending?.changes ?? []).flatMap((one) => (one.kind === 'remove' ? [one.node] : []));
@@ -38,7 +38,7 @@ const NOTHING_KNOWN: NextEpochFacts = {
   format: 1,
 };
 
-/** All epochs up to the last. */
+/** Applies epochs until nothing is left to do, and returns the last. */
 function run(topology: WireTopology, requests: readonly WireRequest[]): WireTopology {
   let current = topology;
   for (let steps = 0; steps < 40; steps++) {
@@ -66,10 +66,10 @@ const request: fc.Arbitrary<WireRequest> = fc.oneof(
   fc.record({ kind: fc.constant('set'), name: fc.constantFrom('a', 'b'), value: fc.constantFrom('1', '2', undefined) }),
 ) as fc.Arbitrary<WireRequest>;
 
-test('whatever is asked together comes to an end, and what can be done is', (t) => {
+test('any set of requests leads to a settled epoch that reflects every valid join, leave and removal', (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 6 }), fc.array(request, { maxLength: 8 }), (initialMembers, asked) => {
-      // As a queue keeps them: the latest of a kind about a node.
+      // Deduplicate as the queue does: only the latest request of a kind per node.
       const queue = new RequestQueue();
       const first = bootstrapped(initialMembers);
       for (const one of asked) queue.add(first, one, false, 0);
@@ -91,7 +91,7 @@ test('whatever is asked together comes to an end, and what can be done is', (t) 
   );
 });
 
-test('a pending change is committed only when all new replicas are complete, and not while it is paused', (t) => {
+test('a reconfiguration is committed only when all new replicas are complete, and not while it is paused', (t) => {
   const pending = next(bootstrapped(3), [join(9)]);
   if (pending === undefined) throw new Error('nothing began');
   t.not(pending.pending, undefined);
@@ -110,7 +110,7 @@ test('a pending change is committed only when all new replicas are complete, and
   );
 });
 
-test('an abort goes before everything else, and what waits begins after it', (t) => {
+test('an abort takes priority, and queued requests begin after it', (t) => {
   const pending = next(bootstrapped(3), [join(9)]);
   if (pending === undefined) throw new Error('nothing began');
   const aborted = next(pending, [{ kind: 'leave', node: 2 }, { kind: 'abort' }], true);
@@ -121,7 +121,7 @@ test('an abort goes before everything else, and what waits begins after it', (t)
   t.deepEqual(begun?.pending?.changes, [{ kind: 'leave', node: 2 }]);
 });
 
-test('a replacement waits for a node that joins, and goes in the same change', (t) => {
+test('a replace request waits for a joining node, and both form one reconfiguration', (t) => {
   const first = bootstrapped(3);
   t.is(next(first, [{ kind: 'replace', node: 2 }]), undefined);
   const begun = next(first, [{ kind: 'replace', node: 2 }, join(9)], false);
@@ -131,7 +131,7 @@ test('a replacement waits for a node that joins, and goes in the same change', (
   ]);
 });
 
-test('of two that cannot both go, one goes', (t) => {
+test('if the last two nodes both ask to leave, only one does', (t) => {
   const last = run(bootstrapped(2), [
     { kind: 'leave', node: 1 },
     { kind: 'leave', node: 2 },
@@ -139,7 +139,7 @@ test('of two that cannot both go, one goes', (t) => {
   t.is(last.nodes.length, 1);
 });
 
-test('a queue keeps the latest of what is about one thing, and no more than it may', (t) => {
+test('the request queue keeps the latest request per subject, and is bounded', (t) => {
   const topology = bootstrapped(3);
   const queue = new RequestQueue();
   queue.add(topology, { kind: 'weigh', node: 1, weight: 2 }, false, 0);
@@ -150,14 +150,14 @@ test('a queue keeps the latest of what is about one thing, and no more than it m
   );
   for (let name = 1; name < QUEUED_REQUESTS_MAX; name++) t.true(queue.add(topology, join(name + 10), false, 0));
   t.false(queue.add(topology, join(9999), false, 0));
-  // Who joins has to go on asking; an operator need not.
+  // A joining node must repeat its request; an operator need not.
   queue.sweep(topology, 5001);
   t.is(queue.size, 1);
   queue.sweep(topology, 600_011);
   t.is(queue.size, 0);
 });
 
-test('what an operator asked for waits as long as a change is pending; who joins or passes on has to go on asking', (t) => {
+test('an operator request outlasts a pending reconfiguration; join and forwarded requests must be repeated', (t) => {
   const settled = bootstrapped(4);
   const changing = beginReconfiguration(settled, [{ kind: 'leave', node: 3 }]);
   const queue = new RequestQueue();
@@ -183,7 +183,7 @@ test('what an operator asked for waits as long as a change is pending; who joins
   t.is(queue.size, 0);
 });
 
-test('what is asked about one change does not strike the next one', (t) => {
+test('a queued abort expires with its reconfiguration', (t) => {
   const first = beginReconfiguration(bootstrapped(3), [{ kind: 'leave', node: 3 }]);
   const queue = new RequestQueue();
   queue.add(first, { kind: 'abort' }, false, 0);
@@ -194,7 +194,7 @@ test('what is asked about one change does not strike the next one', (t) => {
   t.is(queue.size, 0);
 });
 
-test('a preview says what a change moves, and that is what it moves', (t) => {
+test('a preview matches what the reconfiguration moves', (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 2, max: 8 }), fc.integer({ min: 1, max: 8 }), (initialMembers, node) => {
       const topology = bootstrapped(initialMembers);
@@ -222,7 +222,7 @@ test('a preview says what a change moves, and that is what it moves', (t) => {
   );
 });
 
-test('a preview names partitions that would be without a quorum, and a change that is refused', (t) => {
+test('a preview lists partitions that would lack a quorum, and throws for a refused request', (t) => {
   const topology = bootstrapped(5);
   const facts = { bytesOf: () => 0, reachable: (node: number) => node > 2, freshUuid: record(30).uuid };
   const { withoutQuorum } = previewReconfiguration(topology, { kind: 'remove', node: 1 }, facts);
@@ -232,7 +232,7 @@ test('a preview names partitions that would be without a quorum, and a change th
   t.throws(() => previewReconfiguration(topology, { kind: 'abort' }, facts), { message: /no change is pending/ });
 });
 
-test('a replica that died is taken out of the pending change, and those that join go on joining', (t) => {
+test('a dead replica is taken out of the pending reconfiguration, and joining nodes keep joining', (t) => {
   const pending = next(bootstrapped(4), [join(9)]);
   if (pending === undefined) throw new Error('nothing began');
   const amended = next(pending, [{ kind: 'remove', node: 2 }], false);
@@ -251,7 +251,7 @@ test('a replica that died is taken out of the pending change, and those that joi
   );
 });
 
-test('a node that is back while its removal is pending stays, and the rest of the change goes on', (t) => {
+test('a node that returns while its removal is pending stays, and the rest of the reconfiguration continues', (t) => {
   const dead = nextEpoch(bootstrapped(4), {
     ...NOTHING_KNOWN,
     requests: [{ kind: 'replace', node: 2 }, { kind: 'remove', node: 3 }, join(9)],
@@ -273,7 +273,7 @@ test('a node that is back while its removal is pending stays, and the rest of th
   t.is(aborted?.nodes.length, 4);
 });
 
-test('no change begins that would wait for a replica who is away', (t) => {
+test('a reconfiguration does not begin if it would wait for an unreachable replica', (t) => {
   const facts = { isComplete: false, drained: new Set<number>(), forgets: false, format: 1 };
   const reachable = (node: number): boolean => node !== 2;
   const first = bootstrapped(4);
@@ -282,7 +282,7 @@ test('no change begins that would wait for a replica who is away', (t) => {
   t.not(begun?.pending, undefined);
 });
 
-test('where nodes keep nothing on disk, one that asks to join at the address of a dead one takes its place', (t) => {
+test('in a diskless cluster a node that joins at the address of a dead node replaces it', (t) => {
   const reachable = (node: number): boolean => node !== 2;
   const again: WireRequest = { kind: 'join', record: { ...record(9), address: 'h2:1' } };
   const facts = { ...NOTHING_KNOWN, requests: [again], reachable, forgets: true };
@@ -296,7 +296,7 @@ test('where nodes keep nothing on disk, one that asks to join at the address of 
   t.is(nextEpoch(bootstrapped(3), { ...facts, reachable: () => true })?.pending?.changes.length, 1, 'it is there');
 });
 
-test('a node without a disk that dies while it joins holds up nothing once it is back', (t) => {
+test('a diskless node that dies while joining blocks nothing once it is back', (t) => {
   const joining = nextEpoch(bootstrapped(3), { ...NOTHING_KNOWN, requests: [join(9)], forgets: true });
   if (joining === undefined) throw new Error('nothing began');
   const again: WireRequest = { kind: 'join', record: { ...record(10), address: 'h9:1' } };

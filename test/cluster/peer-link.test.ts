@@ -16,7 +16,7 @@ import {
   toServer,
 } from '../harness/support/protocol-handshake.js';
 
-/** A connection whose kernel takes none of what was written. */
+/** A connection whose kernel accepts none of the written bytes. */
 class StuckConnection implements Connection {
   readonly remote = { host: 'n2', port: 1 };
   readonly written: Uint8Array[] = [];
@@ -46,7 +46,7 @@ class StuckConnection implements Connection {
   }
 }
 
-/** A link whose handshake is over, on a connection that takes nothing. */
+/** An established link on a connection that accepts no bytes. */
 function stuck(onFrame = () => {}, refusalOf = (): string | undefined => undefined) {
   const ports = new SimWorld(1).createPorts('n1');
   const connection = new StuckConnection();
@@ -95,9 +95,9 @@ function send({ link }: { readonly link: PeerLink }, bytes: number): void {
   link.flush();
 }
 
-test('windows of the longest values may wait for a peer, and not much more', (t) => {
+test('a link buffers two stream windows with the largest values, and resets when much more piles up', (t) => {
   const peer = stuck();
-  // An epoch begins while they are on their way: all are sent again.
+  // A new epoch begins while they are in flight, so all are sent again.
   for (let time = 0; time < 2; time++) send(peer, STREAM_WINDOW_BYTES + VALUE_BYTES_HARD_MAX);
   t.false(peer.connection.isDestroyed);
   for (let time = 0; time < 7; time++) send(peer, STREAM_WINDOW_BYTES);

@@ -14,7 +14,7 @@ for (const [count, partitions] of [
       uuid: `a1000000-0000-4000-8000-${index.toString(16).padStart(12, '0')}`,
       address: `node-${index}.example.net:10000`,
       http: `node-${index}.example.net:10100`,
-      // Zones of unequal size would bind more than the load bound does.
+      // No zones: zones of unequal size would constrain the placement more than the load bound does.
       zone: '',
       host: `node-${index}`,
       weight: 1,

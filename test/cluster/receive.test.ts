@@ -4,10 +4,10 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * The fill compared the source with index entries that were about to be erased, found nothing lacking, and took over the source's
- * purge watermark. The source then handed over nothing below that, and dropped the only copy.
+ * Otherwise the fill would compare the source with index entries that are about to be erased, find nothing missing, and
+ * adopt the source's purge watermark. The source would then hand over nothing below it, and drop the only replica.
  */
-test('a partition that comes back to a node while that still erases it is fetched anew', (t) => {
+test('a partition that returns to a node while it is still being erased there is fetched again', (t) => {
   const world = new SimWorld(1);
   const servers = new SimServers(world, [1], { dropMs: () => 3000 });
   const { cluster } = servers;

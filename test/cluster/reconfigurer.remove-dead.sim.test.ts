@@ -7,14 +7,14 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const KEYS = 50;
 
 /**
- * The next replicas waited for the state of a majority of the present ones, which is both of two: the change never came to an end,
- * and nothing that the dead node had a copy of could be written at quorum any more. Who meets every majority is enough.
+ * With two replicas a majority is both, so waiting for the data of a majority would never end, and the dead node's
+ * partitions would take no quorum writes. Sources that intersect every majority are enough.
  */
 for (const { copies, nodes, dead } of [
   { copies: 2, nodes: 4, dead: ['n4'] },
   { copies: 4, nodes: 6, dead: ['n5', 'n6'] },
 ]) {
-  test(`with ${copies} copies a change removes ${dead.length} dead owners, and nothing acknowledged is lost`, (t) => {
+  test(`with replication factor ${copies}, removing ${dead.length} dead replicas loses no acknowledged write`, (t) => {
     const world = new SimWorld(1);
     const cluster = new SimCluster(world, { nodes, replicationFactor: copies });
     const change = new SimReconfiguration(cluster);

@@ -15,7 +15,7 @@ function running(seed: number, options: Partial<SimClusterOptions> = {}): { clus
   return { cluster, world };
 }
 
-/** Asks at one node; the sentence when it is refused. */
+/** Submits a request at one node. Returns the refusal, if any. */
 function ask(cluster: SimCluster, name: string, request: WireRequest): string | undefined {
   const { reconfigurer } = cluster.node(name);
   if (reconfigurer === undefined) throw new Error(`${name} is in no cluster`);
@@ -26,12 +26,12 @@ function numberOf(cluster: SimCluster, name: string): number {
   return cluster.node(name).number;
 }
 
-/** What a node tells Prometheus about its stream to another one; undefined when it tells nothing. */
+/** A node's Prometheus metric for its stream to a peer; undefined if it exports none. */
 function streamAt(cluster: SimCluster, name: string, peer: number): number | undefined {
   return cluster.ports(name).telemetry.metric('peer_stream_live', { peer });
 }
 
-/** Runs until all running nodes of these show it. */
+/** Runs until the condition holds for all running nodes among these. */
 function shows(
   cluster: SimCluster,
   names: readonly string[],
@@ -46,7 +46,7 @@ function settingAt(cluster: SimCluster, name: string, setting: string): string |
   return cluster.node(name).topology?.settings.find(({ name }) => name === setting)?.value;
 }
 
-test('a setting that is asked for at any node is in force on all, and applies without a restart', (t) => {
+test('a setting requested at any node takes effect on all, without a restart', (t) => {
   for (const name of INITIAL_MEMBERS) {
     const { cluster } = running(1);
     t.is(ask(cluster, name, { kind: 'set', name: 'limits.request_timeout', value: '3s' }), undefined);
@@ -58,7 +58,7 @@ test('a setting that is asked for at any node is in force on all, and applies wi
   }
 });
 
-test('settings that are unknown or cannot be are refused with a sentence', (t) => {
+test('unknown or invalid settings are refused with a message', (t) => {
   const { cluster } = running(2);
   t.regex(ask(cluster, 'n1', { kind: 'set', name: 'limits.request_timeot', value: '3s' }) ?? '', /did you mean/);
   t.regex(ask(cluster, 'n1', { kind: 'set', name: 'log.level', value: 'loud' }) ?? '', /"loud" and must be one of/);
@@ -67,7 +67,7 @@ test('settings that are unknown or cannot be are refused with a sentence', (t) =
   t.regex(ask(cluster, 'n1', { kind: 'remove', node: 2 }) ?? '', /is alive/);
 });
 
-test('the driver may be dead, or hang: others go on with what is asked of them', (t) => {
+test('other voters carry out requests while the driver is dead or hangs', (t) => {
   for (const how of ['crash', 'pause'] as const) {
     const { cluster, world } = running(3);
     world[how]('n1');
@@ -79,7 +79,7 @@ test('the driver may be dead, or hang: others go on with what is asked of them',
   }
 });
 
-/** Values on all keys, through a node. */
+/** Writes a value to all keys, through a node. */
 function fill(session: SimSession, name: string, value: string): void {
   for (const key of KEYS) {
     let { error } = session.set(name, key, `${value} of ${key}`);
@@ -111,7 +111,7 @@ function isSettled(cluster: SimCluster, name: string, members: number): boolean 
   return topology?.pending === undefined && topology?.nodes.length === members;
 }
 
-/** A node starts with an empty directory, and runs until it is a member. */
+/** Starts a node with an empty directory, and runs until it is a member. */
 function join(cluster: SimCluster, name: string): void {
   cluster.start([name]);
   if (!shows(cluster, [name], (other) => isMember(cluster, other), 60_000)) {
@@ -131,7 +131,7 @@ test('a node that starts with an empty directory joins by itself, is filled, and
   t.is(cluster.node('n4').ready(), undefined);
   t.deepEqual(shares(cluster, [...INITIAL_MEMBERS, 'n4']), [12, 12, 12, 12]);
   for (const name of [...INITIAL_MEMBERS, 'n4']) t.deepEqual(missing(session, name, 'a'), [], name);
-  // It counts: with two of the others away, what it owns is still read.
+  // The new node counts for quorums: its partitions are still read with two of the others down.
   fill(session, 'n4', 'b');
   cluster.crash('n1');
   t.deepEqual(missing(session, 'n4', 'b'), []);
@@ -149,7 +149,7 @@ test('nodes that start together join together', (t) => {
   t.true((cluster.node('n1').topology?.epoch ?? 0) <= 7);
 });
 
-test('a node that leaves hands over what it has, and its process ends in order', (t) => {
+test('a leaving node hands over its data, and its process ends cleanly', (t) => {
   for (const name of ['n1', 'n4']) {
     const { cluster, world } = running(6);
     const session = new SimSession(cluster);
@@ -168,7 +168,7 @@ test('a node that leaves hands over what it has, and its process ends in order',
   }
 });
 
-test('a dead node is removed, and the others make up for it; back again, it stops and disturbs nobody', (t) => {
+test("a removed dead node's partitions are re-replicated; if it returns, it stops without disturbing the others", (t) => {
   const { cluster, world } = running(7);
   const session = new SimSession(cluster);
   join(cluster, 'n4');
@@ -194,7 +194,7 @@ test('a dead node is removed, and the others make up for it; back again, it stop
   fill(session, 'n1', 'b');
 });
 
-test('a node that dies while it leaves, and is removed, says that it may hold what nobody else has', (t) => {
+test('a node that dies while leaving and is then removed warns that it may hold writes that no other node has', (t) => {
   for (const moment of ['pending', 'departing'] as const) {
     const { cluster, world } = running(15);
     const session = new SimSession(cluster);
@@ -208,7 +208,7 @@ test('a node that dies while it leaves, and is removed, says that it may hold wh
     };
     t.true(shows(cluster, ['n4'], isAt, 60_000));
     cluster.crash('n4');
-    // The change comes to its end without it; then it is asked to hand over, and does not.
+    // The reconfiguration is committed without it, and then its handover never comes.
     const isWaitedFor = (name: string): boolean => {
       const { membership } = cluster.node(name);
       return isSettled(cluster, name, 4) && membership?.reachable(number) === false;
@@ -216,7 +216,7 @@ test('a node that dies while it leaves, and is removed, says that it may hold wh
     t.true(shows(cluster, INITIAL_MEMBERS, isWaitedFor, 60_000));
     t.is(ask(cluster, 'n1', { kind: 'remove', node: number }), undefined);
     t.true(shows(cluster, INITIAL_MEMBERS, (name) => isSettled(cluster, name, 3), 60_000));
-    // The second time it knows only that it is not named.
+    // On the second restart it knows only that the epoch does not list it.
     for (const start of ['first', 'second']) {
       cluster.departed.clear();
       cluster.start(['n4']);
@@ -228,7 +228,7 @@ test('a node that dies while it leaves, and is removed, says that it may hold wh
   }
 });
 
-test('a node that dies while its leave is pending can be removed at once, and goes when the change is done', (t) => {
+test('a node that dies while its leave is pending can be removed at once, and is gone after the commit', (t) => {
   const { cluster, world } = running(18);
   join(cluster, 'n4');
   const node = numberOf(cluster, 'n4');
@@ -244,7 +244,7 @@ test('a node that dies while its leave is pending can be removed at once, and go
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => isSettled(cluster, name, 3), 60_000));
 });
 
-test('a node that has left is not said to hold anything when it is started again', (t) => {
+test('a node that has left does not warn of remaining data when it is started again', (t) => {
   const { cluster, world } = running(16);
   join(cluster, 'n4');
   fill(new SimSession(cluster), 'n1', 'a');
@@ -269,7 +269,7 @@ test('a dead node that is back before its removal can begin is not removed', (t)
   t.true(cluster.world.isRunning('n2'));
   t.is(cluster.node('n1').topology?.nodes.length, 3);
   t.is(cluster.ports('n1').telemetry.logged('change-dropped'), 1);
-  // Nor when it is away again: whoever still wants that asks again.
+  // It is not removed when it fails again either: that takes a new request.
   cluster.crash('n2');
   world.run(world.nowMs + 20_000);
   t.is(cluster.node('n1').topology?.nodes.length, 3);
@@ -293,7 +293,7 @@ test('a dead node is replaced by the next that joins', (t) => {
   t.deepEqual(missing(session, 'n4', 'a'), []);
 });
 
-test('a founder that lost its disk joins as a new node, and founds no second cluster', (t) => {
+test('an initial member that lost its disk joins as a new node, and bootstraps no second cluster', (t) => {
   for (const name of INITIAL_MEMBERS) {
     const { cluster, world } = running(9);
     const session = new SimSession(cluster);
@@ -302,7 +302,7 @@ test('a founder that lost its disk joins as a new node, and founds no second clu
     world.run(world.nowMs + 3000);
     world.disk(name).wipe();
     cluster.start([name]);
-    // It waits: a change would wait for the node that it was, as long as nobody says that this is gone.
+    // It waits: the reconfiguration would need its former self, until an operator declares that node gone.
     world.run(world.nowMs + 5000);
     const [other] = INITIAL_MEMBERS.filter((candidate) => candidate !== name);
     t.is(cluster.node(other).topology?.epoch, 1);
@@ -315,7 +315,7 @@ test('a founder that lost its disk joins as a new node, and founds no second clu
     t.is(numberOf(cluster, name), 4);
     t.deepEqual(cluster.node(name).topology?.clusterId, cluster.node(other).topology?.clusterId);
     t.deepEqual(missing(session, name, 'a'), []);
-    // Of the node that was at its address before it knows that this is dead, and does not look for it there.
+    // It knows that the previous node at its address is dead, and does not dial it there.
     const { telemetry } = cluster.ports(name);
     const refused = telemetry.logged('session-refused');
     world.run(world.nowMs + 60_000);
@@ -323,7 +323,7 @@ test('a founder that lost its disk joins as a new node, and founds no second clu
   }
 });
 
-test('a node that joins says which nodes are away that its change waits for, before it begins and after', (t) => {
+test('a joining node reports the unreachable nodes that block its join, before and after the join begins', (t) => {
   const { cluster, world } = running(17);
   const isMissed = (): boolean => cluster.node('n1').membership?.reachable(2) === false;
   cluster.crash('n2');
@@ -341,7 +341,7 @@ test('a node that joins says which nodes are away that its change waits for, bef
   t.is(cluster.node('n4').ready(), undefined);
 });
 
-test('a change whose joiner died stays pending, and is aborted without it', (t) => {
+test('a reconfiguration whose joining node died stays pending, and can be aborted without that node', (t) => {
   const { cluster, world } = running(10);
   const session = new SimSession(cluster);
   fill(session, 'n1', 'a');
@@ -361,7 +361,7 @@ test('a change whose joiner died stays pending, and is aborted without it', (t) 
   t.regex(cluster.departed.get('n4')?.message ?? '', /aborted/);
 });
 
-test('a replica that dies while a change is pending is removed from it, and the change goes on', (t) => {
+test('a replica that dies during a reconfiguration is removed from it, and the reconfiguration continues', (t) => {
   const { cluster, world } = running(14);
   const session = new SimSession(cluster);
   join(cluster, 'n4');
@@ -382,7 +382,7 @@ test('a replica that dies while a change is pending is removed from it, and the 
   for (const name of rest) t.deepEqual(missing(session, name, 'a'), [], name);
 });
 
-test('a paused change waits, over crashes of all, until it is resumed', (t) => {
+test('a paused reconfiguration survives crashes of all nodes, and waits until it is resumed', (t) => {
   const { cluster, world } = running(11);
   const session = new SimSession(cluster);
   fill(session, 'n1', 'a');
@@ -401,7 +401,7 @@ test('a paused change waits, over crashes of all, until it is resumed', (t) => {
   t.deepEqual(missing(session, 'n4', 'a'), []);
 });
 
-test('weights, places and the number of copies change, and data follows', (t) => {
+test('data moves when weights, zones and hosts, or the replication factor change', (t) => {
   const { cluster, world } = running(12);
   const session = new SimSession(cluster);
   join(cluster, 'n4');
@@ -426,7 +426,7 @@ test('weights, places and the number of copies change, and data follows', (t) =>
   world.run(world.nowMs + 1000);
 });
 
-test('what is asked for while a change is pending begins after it, all of it together', (t) => {
+test('requests made during a reconfiguration begin together after it', (t) => {
   const { cluster } = running(13);
   cluster.start(['n4']);
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => cluster.node(name).topology?.pending !== undefined));

@@ -17,7 +17,7 @@ function withTwoDead(seed: number): { cluster: SimCluster; world: SimWorld } {
   return { cluster, world };
 }
 
-test('dead nodes that were to be removed, and are started again, stay: together or one after the other', (t) => {
+test('dead nodes that are queued for removal stay if they are restarted, together or one by one', (t) => {
   for (const apartMs of [0, 1, 300, 5000]) {
     const { cluster, world } = withTwoDead(1);
     const { reconfigurer } = cluster.node('n1');
@@ -36,7 +36,7 @@ test('dead nodes that were to be removed, and are started again, stay: together 
   }
 });
 
-test('a removal that waits for another node begins once that one is back, and nobody follows it', (t) => {
+test('a removal that waits for another dead node begins once only that node is back', (t) => {
   const { cluster, world } = withTwoDead(2);
   t.is(cluster.node('n1').reconfigurer?.ask({ kind: 'remove', node: 3 }, false), undefined);
   cluster.start(['n2']);
@@ -44,7 +44,7 @@ test('a removal that waits for another node begins once that one is back, and no
   t.true(world.runUntil(isGone, world.nowMs + 30_000), cluster.log());
 });
 
-test('operators who change their mind: who is back stays, and what was wanted last is what is', (t) => {
+test('when operators change their requests, nodes that return stay and the last request wins', (t) => {
   for (const seed of [3, 5]) {
     t.deepEqual(simulateWishes({ seed }).broken, [], `npm run sim -- --workload wishes --seed ${seed}`);
   }

@@ -13,7 +13,7 @@ function said(member: Member, claim: Partial<Claim>): Member {
   return { ...member, claim: { ...member.claim, ...claim } };
 }
 
-/** One node that knows some others, of whom nothing is heard but what the test says. */
+/** One `Swim` instance with some known members. It receives only the messages that the test sends. */
 class Alone {
   readonly swim: Swim;
   readonly sent: { readonly to: string; readonly message: SwimMessage }[] = [];
@@ -30,7 +30,7 @@ class Alone {
     this.swim.takeActions();
   }
 
-  /** Lets time pass; everybody in `answering` answers pings at once. */
+  /** Advances time; the members in `answering` answer pings at once. */
   run(forMs: number, answering: readonly string[] = []): void {
     const endMs = this.nowMs + forMs;
     while (this.nowMs < endMs) {
@@ -57,7 +57,7 @@ class Alone {
   }
 }
 
-test('who hears that it is suspect or dead answers with a higher incarnation, at once and by rumor', (t) => {
+test('a node reported as suspect or dead refutes with a higher incarnation, in its reply and by rumor', (t) => {
   for (const state of ['suspect', 'dead', 'left'] as const) {
     const { swim } = new Alone(['n2']);
     swim.receive('n2', { kind: 'ping', sequence: 7, members: [said(swim.self, { incarnation: 4, state, by: 'n3' })] });
@@ -68,7 +68,7 @@ test('who hears that it is suspect or dead answers with a higher incarnation, at
   }
 });
 
-test('what was said of an earlier incarnation, or an earlier start, needs no answer', (t) => {
+test('accusations of an earlier incarnation or an earlier run are not refuted', (t) => {
   const { swim } = new Alone(['n2']);
   swim.hear([said(swim.self, { incarnation: 0, state: 'suspect', by: 'n3' })]);
   swim.hear([said(swim.self, { incarnation: 0, state: 'dead', by: 'n3' })]);
@@ -77,7 +77,7 @@ test('what was said of an earlier incarnation, or an earlier start, needs no ans
   t.is(swim.counts.refutations, 1);
 });
 
-test('a later start of the own node is told to whoever runs this one, and refutes nothing', (t) => {
+test('a later run of this node is reported as superseding it, and is not refuted', (t) => {
   for (const later of [startOf('n1', 3, 0), { ...startOf('n1', 2, 0), bootNonce: 'ffffffffffffffff' }]) {
     const { swim } = new Alone(['n2']);
     swim.hear([said(later, { state: 'suspect', by: 'n3' })]);
@@ -90,7 +90,7 @@ test('a later start of the own node is told to whoever runs this one, and refute
   }
 });
 
-test('a member that answers nobody is suspected after a round and dead when its time to refute is over', (t) => {
+test('a silent member is suspected after a round, and declared dead after the suspicion timeout', (t) => {
   const alone = new Alone(['n2']);
   alone.run(2 * ROUND_MS + TICK_MS);
   t.is(alone.held('n2')?.state, 'suspect');
@@ -102,7 +102,7 @@ test('a member that answers nobody is suspected after a round and dead when its 
   t.is(alone.swim.counts.deaths, 1);
 });
 
-test('members that answer, or that are heard in another way, are never suspected', (t) => {
+test('members that answer probes or send other traffic are never suspected', (t) => {
   const alone = new Alone(['n2', 'n3', 'n4']);
   alone.run(60 * ROUND_MS, ['n2', 'n3', 'n4']);
   t.is(alone.swim.counts.probesFailed, 0);
@@ -113,7 +113,7 @@ test('members that answer, or that are heard in another way, are never suspected
   t.is(alone.swim.counts.probesFailed, 0);
 });
 
-test('a target that does not answer is tried through others before it is suspected, and their yes is enough', (t) => {
+test('a silent target is probed indirectly before it is suspected, and one successful relay clears it', (t) => {
   const alone = new Alone(['n2', 'n3', 'n4']);
   const answering = ['n3', 'n4'];
   let asked = 0;
@@ -124,7 +124,7 @@ test('a target that does not answer is tried through others before it is suspect
       asked++;
       t.is(message.target, 'n2');
       t.true(answering.includes(to));
-      // Who is asked may not know the target: it is told where that is.
+      // The relay may not know the target, so the request carries the target's entry.
       t.true(message.members.some(({ uuid }) => uuid === 'n2'));
       alone.swim.receive(to, { kind: 'relayed', sequence: message.sequence, reached: true, members: [] });
     }
@@ -133,7 +133,7 @@ test('a target that does not answer is tried through others before it is suspect
   t.is(alone.held('n2')?.state, 'alive');
 });
 
-test('relays that reach the target neither accuse it; relays that say nothing raise doubts about the asker', (t) => {
+test('silent relays worsen the local health score, and relays that report a failed probe do not', (t) => {
   for (const isAnswering of [true, false]) {
     const alone = new Alone(['n2', 'n3', 'n4', 'n5']);
     for (let tick = 0; tick < 40; tick++) {
@@ -148,7 +148,7 @@ test('relays that reach the target neither accuse it; relays that say nothing ra
   }
 });
 
-test('who is asked to probe for another says in time whether it reached the target', (t) => {
+test('a relay reports in time whether it reached the target', (t) => {
   const alone = new Alone(['n2', 'n3']);
   alone.swim.receive('n2', { kind: 'relay', sequence: 9, target: 'n3', members: [] });
   alone.take();
@@ -168,7 +168,7 @@ test('who is asked to probe for another says in time whether it reached the targ
   t.like(refusal, { to: 'n2', message: { kind: 'relayed', reached: false } });
 });
 
-test('a ping to a suspect says what it has to refute', (t) => {
+test('a ping to a suspect carries the accusation to refute', (t) => {
   const alone = new Alone(['n2', 'n3']);
   alone.swim.hear([said(ALIVE, { state: 'suspect', by: 'n3' })]);
   alone.sent.length = 0;
@@ -181,15 +181,15 @@ test('a ping to a suspect says what it has to refute', (t) => {
   }
 });
 
-test('the time to refute shrinks with each independent accuser, and one that repeats itself is one', (t) => {
+test('the suspicion timeout shrinks with each independent accuser, and a repeated accuser counts once', (t) => {
   const others = Array.from({ length: 20 }, (_, index) => `n${index + 3}`);
   const deathAfterMs = (accusers: readonly string[]): number => {
-    // A tick makes the node know the time.
+    // A tick sets the node's time.
     const alone = new Alone(['n2', ...others]);
     alone.run(TICK_MS);
     for (const by of accusers) alone.swim.hear([said(ALIVE, { state: 'suspect', by })]);
     const startMs = alone.nowMs;
-    // The own probes accuse nobody here: n2 is only ever accused by what is heard.
+    // This node's probes accuse no member here: all accusations of n2 are received ones.
     while (alone.held('n2')?.state === 'suspect' && alone.nowMs < 120_000) {
       alone.run(TICK_MS, others);
       for (const uuid of alone.swim.probing) if (uuid === 'n2') alone.swim.lost('n3');
@@ -202,7 +202,7 @@ test('the time to refute shrinks with each independent accuser, and one that rep
   t.true(Math.abs(again - one) <= ROUND_MS, `${again} ${one}`);
 });
 
-test('a node that could not listen gives everybody the time that it was away', (t) => {
+test('time in which a node was paused does not count towards its suspicion timeouts', (t) => {
   const alone = new Alone(['n2', 'n3']);
   alone.run(TICK_MS);
   alone.swim.hear([said(ALIVE, { state: 'suspect', by: 'n3' })]);
@@ -214,17 +214,17 @@ test('a node that could not listen gives everybody the time that it was away', (
   t.is(alone.swim.counts.probesFailed, 0);
 });
 
-test('one from beyond a cut that holds a member for dead makes it suspect here, where it answered', (t) => {
+test('a full exchange that reports a locally alive member as dead only makes it suspect', (t) => {
   const alone = new Alone(['n2', 'n3']);
   alone.swim.receive('n3', { kind: 'exchanged', members: [said(ALIVE, { state: 'dead', by: 'n9' })] });
   t.like(alone.held('n2'), { state: 'suspect', by: 'n9' });
-  // A newcomer believes what it is told of those that it never met.
+  // A new node accepts the report for members that it does not know.
   const newcomer = new Alone([]);
   newcomer.swim.receive('n3', { kind: 'exchanged', members: [said(ALIVE, { state: 'dead', by: 'n9', sinceMs: 5 })] });
   t.like(newcomer.held('n2'), { state: 'dead', by: 'n9', sinceMs: 5 });
 });
 
-test('who leaves says so, and is neither probed nor suspected', (t) => {
+test('a leaving node announces it, and is neither probed nor suspected', (t) => {
   const leaving = new Alone(['n2']);
   leaving.swim.leave();
   t.is(leaving.swim.newsFor('n2')[0].claim.state, 'left');
@@ -237,7 +237,7 @@ test('who leaves says so, and is neither probed nor suspected', (t) => {
   t.is(alone.held('n2')?.state, 'alive');
 });
 
-test('the dead are remembered for a day, members of the topology for ever, and are not learned again after that', (t) => {
+test('dead nodes are forgotten after a day and not learned again, except for members of the topology', (t) => {
   const alone = new Alone(['n2', 'n3', 'n4'], ['n3']);
   const dead = { state: 'dead', by: 'n9', sinceMs: 0 } as const;
   alone.swim.hear(['n2', 'n3'].map((name) => said(startOf(name, 1, 0), dead)));
@@ -251,7 +251,7 @@ test('the dead are remembered for a day, members of the topology for ever, and a
   t.false(alone.swim.others.has('n2'));
 });
 
-test('members are bounded: who is gone longest makes room, and nobody who is there', (t) => {
+test('a full member table evicts the node that has been gone longest, and never a live one', (t) => {
   const alone = new Alone([]);
   const named = (index: number): Member => startOf(`m${index}`, 1, 0);
   alone.swim.hear(Array.from({ length: MEMBERS_MAX }, (_, index) => named(index)));
@@ -267,7 +267,7 @@ test('members are bounded: who is gone longest makes room, and nobody who is the
   t.false(alone.swim.others.has('m5'));
 });
 
-test('what a node tells of itself reaches others by rumor when it is to spread, and otherwise with its next message', (t) => {
+test('a profile update spreads by rumor if requested, and otherwise with the next message of its node', (t) => {
   const { swim } = new Alone(['n2']);
   const { profile } = swim.self;
   swim.describe({ ...profile, epoch: 3 }, true);

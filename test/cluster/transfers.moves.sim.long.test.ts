@@ -5,7 +5,7 @@ import { Journal } from '../harness/simulator/checks/journal.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-test('a cluster is at rest once everybody who runs has been let in: what is judged then is not changing', (t) => {
+test('the simulator does not consider a cluster at rest until every running node has joined', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const mover = new Mover(world, cluster, new Journal(world, false), { intervalMs: 100, onWiped: () => {} });
@@ -17,7 +17,7 @@ test('a cluster is at rest once everybody who runs has been let in: what is judg
   t.is(cluster.members.length, 4);
 });
 
-test('nor is it while an epoch may have been decided that nobody knows of', (t) => {
+test('the simulator does not consider a cluster at rest while a decided epoch is unannounced', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   const mover = new Mover(world, cluster, new Journal(world, false), { intervalMs: 100, onWiped: () => {} });

@@ -24,7 +24,7 @@ function staged(seed: number, nodes = 4): Stage {
   const initialMembers = ['n1', 'n2', 'n3'];
   cluster.start(initialMembers);
   cluster.awaitReady(initialMembers);
-  // Who waits to join is let in by the tests, and not by itself.
+  // The tests admit joining nodes explicitly, so automatic reconfiguration is stopped.
   for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   cluster.start(cluster.names.slice(initialMembers.length));
   return { world, cluster, session: new SimSession(cluster), change: new SimReconfiguration(cluster) };
@@ -36,7 +36,7 @@ function fill(session: SimSession, keys: number, value = 'v'): string[] {
   return names;
 }
 
-test('a node that joins holds what it owns, and reads find it there', (t) => {
+test('a joining node receives its partitions, and reads find the data there', (t) => {
   const { cluster, session, change, world } = staged(1);
   const keys = fill(session, 200);
   change.begin('n1', [change.joinOf('n4')], cluster.names);
@@ -50,7 +50,7 @@ test('a node that joins holds what it owns, and reads find it there', (t) => {
   for (const name of ['n1', 'n2', 'n3']) change.awaitDrained(name);
 });
 
-test('the bytes that a node has taken are those of the change that is pending, and after it of the last one', (t) => {
+test('the count of received bytes covers the pending reconfiguration, and afterwards the last one', (t) => {
   const { cluster, session, change } = staged(3);
   const { names } = cluster;
   const bytesTaken = (): number => change.transfers('n4').progress().bytesTaken;
@@ -65,7 +65,7 @@ test('the bytes that a node has taken are those of the change that is pending, a
   t.is(bytesTaken(), total - joined);
 });
 
-test('a node that leaves hands over what it has, and holds nothing in the end', (t) => {
+test('a leaving node hands over its partitions, and holds nothing in the end', (t) => {
   const { cluster, session, change, world } = staged(2);
   const { names } = cluster;
   const keys = fill(session, 100);
@@ -80,13 +80,13 @@ test('a node that leaves hands over what it has, and holds nothing in the end', 
   }
 });
 
-test('a joiner and a source that die on the way go on where they were', (t) => {
+test('a transfer resumes where it stopped after the joining node or a source crashes', (t) => {
   for (const victim of ['n4', 'n1', 'n2', 'n3']) {
     const { cluster, session, change, world } = staged(3);
     const { names } = cluster;
     fill(session, 300, 'x'.repeat(5000));
     change.begin('n1', [change.joinOf('n4')], names);
-    // The one that joins has transfers from now on.
+    // The joining node has a `Transfers` component from now on.
     for (const name of names) slow(cluster, name);
     for (let again = 0; again < 2; again++) {
       world.run(world.nowMs + 60);
@@ -94,7 +94,7 @@ test('a joiner and a source that die on the way go on where they were', (t) => {
       cluster.crash(victim, { powerLoss: true });
       cluster.start([victim]);
       cluster.awaitReady(['n1', 'n2', 'n3']);
-      // One that is joining is not ready, but goes on.
+      // A joining node is not ready, but resumes its transfers.
       const goesOn = (): boolean => cluster.node(victim).transfers !== undefined;
       t.true(world.runUntil(goesOn, world.nowMs + 20_000));
     }
@@ -105,12 +105,12 @@ test('a joiner and a source that die on the way go on where they were', (t) => {
   }
 });
 
-test('replicas that are not in the pending epoch are no sources, and what they acknowledge meanwhile is not lost', (t) => {
+test('replicas that have not entered the pending epoch are not used as sources, and their writes are not lost', (t) => {
   const { cluster, session, change, world } = staged(8);
   fill(session, 100);
   const late: (() => void)[] = [];
   for (const name of ['n2', 'n3']) {
-    // As when the log has no room for an epoch: it is known, and not entered.
+    // As when the log has no space for an epoch: it is known, but not entered.
     const epochs = change.epochs(name);
     const learn = epochs.learn.bind(epochs);
     epochs.learn = (encoded) => {
@@ -132,7 +132,7 @@ test('replicas that are not in the pending epoch are no sources, and what they a
   for (let index = 0; index < 20; index++) t.is(session.get('n4', `late-${index}`).value, 'v');
 });
 
-test('a change that is paused stands still, and goes on', (t) => {
+test('transfers stop while a reconfiguration is paused, and continue when it is resumed', (t) => {
   const { cluster, session, change, world } = staged(4);
   const { names } = cluster;
   fill(session, 300, 'x'.repeat(5000));
@@ -148,7 +148,7 @@ test('a change that is paused stands still, and goes on', (t) => {
   change.awaitComplete(names);
 });
 
-test('what was filled for a change that was aborted does not count for the next one, and is dropped', (t) => {
+test('data filled for an aborted reconfiguration is dropped, and does not count for the next one', (t) => {
   const { cluster, session, change, world } = staged(5, 5);
   const { names } = cluster;
   const keys = fill(session, 100);
@@ -164,7 +164,7 @@ test('what was filled for a change that was aborted does not count for the next 
   change.awaitComplete(names);
   t.true(keysAt(cluster, 'n4') > owned);
   change.abort('n1', names);
-  // Deleted and purged while n4 is no replica of them: what it had taken must not come back.
+  // Deleted and purged while n4 is not their replica: the data that it had received must not come back.
   for (const key of keys) session.delete('n1', key);
   t.true(
     world.runUntil(() => ['n1', 'n2', 'n3', 'n4', 'n5'].every((name) => purged(cluster, name)), world.nowMs + 60_000),
@@ -175,7 +175,7 @@ test('what was filled for a change that was aborted does not count for the next 
   for (const name of names) t.is(cluster.node(name).store?.stats().keys, 0, name);
 });
 
-test('a node that was away while it lost its partitions hands over what nobody else has, before it drops it', (t) => {
+test('a node that lost its partitions while it was down hands over writes that only it has before dropping them', (t) => {
   const { cluster, session, change, world } = staged(6, 6);
   const names = ['n1', 'n2', 'n4', 'n5', 'n6'];
   move(change, [change.joinOf('n4')], ['n1', 'n2', 'n3', 'n4']);
@@ -192,7 +192,7 @@ test('a node that was away while it lost its partitions hands over what nobody e
   move(change, [change.joinOf('n5'), change.joinOf('n6'), { kind: 'weigh', node: number, weight: 0.05 }], names);
   const lost = owned.filter((key) => !replicasOf(world, cluster, key).some((held) => held === 'down'));
   t.true(lost.length > 0);
-  // Nothing of it may be purged while n3 has not said that it is rid of it.
+  // Nothing may be purged until n3 has reported that it has dropped the partitions.
   for (const key of lost) t.true(session.get('n1', key).absent);
   cluster.start(['n3']);
   cluster.awaitReady();
@@ -200,7 +200,7 @@ test('a node that was away while it lost its partitions hands over what nobody e
   for (const key of lost) t.is(session.get('n1', key).value, `only ${key}`);
 });
 
-test('while a former replica is away nothing of its partitions is purged; once it is rid of them it is', (t) => {
+test('the partitions of an unreachable former replica are not purged until it has dropped them', (t) => {
   const { cluster, session, change, world } = staged(7, 4);
   const keys = fill(session, 60);
   cluster.crash('n3');
@@ -227,7 +227,7 @@ test('while a former replica is away nothing of its partitions is purged; once i
   for (const key of moved) t.true(session.get('n3', key).absent);
 });
 
-/** A change from its beginning to its end. */
+/** Runs a reconfiguration from beginning to end. */
 function move(change: SimReconfiguration, requests: readonly ReconfigurationRequest[], names: readonly string[]): void {
   change.begin(names[0], requests, names);
   change.awaitComplete(names);

@@ -25,11 +25,11 @@ function running(processes: readonly number[], options: Partial<SimClusterOption
   return { world, servers, cluster, resize, session: new SimSession(cluster) };
 }
 
-test('servers grow, shrink, die and are replaced, and every promise holds', (t) => {
+test('all invariants hold while servers grow, shrink, die and are replaced', (t) => {
   t.deepEqual(simulateServers({ seed: 3 }).broken, [], 'npm run sim -- --workload servers --seed 3');
 });
 
-test('the processes of a server join in one change, however far apart they start', (t) => {
+test('the processes of a server join in one reconfiguration, however far apart they start', (t) => {
   const { world, servers, cluster } = running([1]);
   servers.processes[0] = 3;
   cluster.start(['n2']);
@@ -47,7 +47,7 @@ test('a process whose siblings never ask joins without them', (t) => {
   t.true(world.runUntil(() => cluster.node('n2').ready() === undefined, world.nowMs + 60_000));
 });
 
-test('no process joins while a member is of a release that would give its server two copies', (t) => {
+test('no process joins while a member runs a release that would give its server two replicas of a partition', (t) => {
   const features = new Map([['n2', FEATURES_KNOWN & ~Feature.servers]]);
   const { world, servers, cluster } = running([1, 1], { features });
   servers.processes[0] = 2;
@@ -77,7 +77,7 @@ test('the wrong clock of a server counts once, however many processes read it', 
 test('max_entries is the total of a server, before and after it grows or shrinks', (t) => {
   const { world, session, resize } = running([1], { entriesMax: 240 });
   let next = 0;
-  /** How many of so many new keys are taken. */
+  /** How many of `count` new keys are accepted. */
   const taken = (count: number): number =>
     Array.from({ length: count }, () => session.set('n1', `k${next++}`, 'v')).filter(({ error }) => !error).length;
   t.is(taken(120), 120);
@@ -98,7 +98,7 @@ test('a server that grows evicts nothing while it is within max_entries', (t) =>
   t.is(keys.filter((key) => session.contains('n1', key)).length, keys.length);
 });
 
-test('max_memory is the total of a server, and a server that grows refuses and evicts nothing for it', (t) => {
+test('max_memory is the total of a server, and growing the server causes no refusal or eviction', (t) => {
   for (const eviction of ['reject', 'lru'] as const) {
     const total = 192 * MiB;
     const { world, servers, cluster, session } = running([1], { memoryBytesMax: total, eviction });

@@ -16,7 +16,7 @@ import { testUuid } from '../harness/support/test-keys.js';
 
 const PARTITIONS = 256;
 
-/** All on one machine: what keeps copies apart is the server, not the host. */
+/** All on one machine, so that only the server, and not the host, keeps replicas apart. */
 function record(server: number, process: number): NodeRecord {
   const uuid = newNodeUuid(new Uint8Array(16).fill(server), { sibling: testUuid(server), process, processes: 8 });
   return { uuid, address: `h${server}:${process}`, http: '', zone: '', host: 'h', weight: 1 };
@@ -42,7 +42,7 @@ function grown(topology: WireTopology, processes: readonly number[]): WireTopolo
   );
 }
 
-/** By partition. */
+/** The servers that hold each partition. */
 function serversHolding({ nodes, owners, replicas }: WireTopology): string[][] {
   const names = new Map(nodes.map(({ number, uuid }) => [number, serverOf(uuid)]));
   return Array.from({ length: PARTITIONS }, (_, partition) =>
@@ -53,7 +53,7 @@ function serversHolding({ nodes, owners, replicas }: WireTopology): string[][] {
 const countOf = ({ owners }: WireTopology, node: number): number => owners.filter((replica) => replica === node).length;
 const shapes = fc.array(fc.integer({ min: 1, max: 8 }), { minLength: 1, maxLength: 5 });
 
-test('the UUID of a node says which process of which server it is, and that of a node by itself is a random one', (t) => {
+test("a node's UUID encodes its server and process, and a standalone node gets a random one", (t) => {
   const random = (byte: number): Uint8Array => new Uint8Array(16).fill(byte);
   const alone = newNodeUuid(random(0xab));
   t.is(alone, 'abababab-abab-4bab-abab-abababababab');
@@ -66,7 +66,7 @@ test('the UUID of a node says which process of which server it is, and that of a
   t.deepEqual(servers, [[{ uuid: alone }, { uuid: further }], [{ uuid: other }]]);
 });
 
-test('nodes that are started separately are placed by the ring alone, several copies on one host included', (t) => {
+test('separately started nodes are placed by the ring alone, even with several replicas on one host', (t) => {
   const topology = bootstrapped(4);
   const nodes = topology.nodes.map(({ uuid, weight, zone, host }) => ({ id: uuid, weight, zone, host }));
   const { owners } = place({ nodes, partitions: PARTITIONS, replicas: 3 });
@@ -77,7 +77,7 @@ test('nodes that are started separately are placed by the ring alone, several co
   );
 });
 
-test('more processes share the copies of their server evenly, take none from another, and move no more than they get', (t) => {
+test('added processes share the replicas of their server evenly, take none from other servers, and move a minimum', (t) => {
   fc.assert(
     fc.property(shapes, shapes, fc.integer({ min: 1, max: 4 }), (first, more, copies) => {
       const before = grown(bootstrapped(first.length, copies), first);
@@ -108,7 +108,7 @@ test('the processes of a server are first replicas about equally often', (t) => 
   t.true(Math.max(...counts) - Math.min(...counts) <= 2, String(counts));
 });
 
-test('weight and place belong to the server, and a process that joins later has them too', (t) => {
+test('weight, zone and host belong to the server, and a process that joins later inherits them', (t) => {
   const topology = changed(grown(bootstrapped(4), [2, 1, 1, 1]), [
     { kind: 'weigh', node: 5, weight: 0.5 },
     { kind: 'move', node: 1, zone: 'b', host: 'other' },
@@ -120,7 +120,7 @@ test('weight and place belong to the server, and a process that joins later has 
   );
 });
 
-test('a server leaves with its first node, and is removed as a whole only when all of it is away', (t) => {
+test('a server leaves with its first node, and is removed as a whole only when all its nodes are unreachable', (t) => {
   const topology = grown(bootstrapped(3), [3, 1, 1]);
   const meant = (request: ReconfigurationRequest, away: readonly number[]): string =>
     withSiblings(topology, [request], (node) => !away.includes(node))
@@ -135,7 +135,7 @@ test('a server leaves with its first node, and is removed as a whole only when a
   t.is(refusalOf(alone, { kind: 'leave', node: 2 }), undefined);
 });
 
-test('a server that replaces another one gets what that had, whatever their numbers of processes', (t) => {
+test('a replacement server gets the partitions of the old one, whatever their numbers of processes', (t) => {
   const before = grown(bootstrapped(5), [3, 1, 1, 1, 1]);
   const gone = withSiblings(before, [{ kind: 'replace', node: 1 }], () => false);
   const joins = [1, 2].map((process): ReconfigurationRequest => ({ kind: 'join', record: record(9, process) }));

@@ -4,7 +4,7 @@ import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js'
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 
-test('clients find a node that moved, and another one may have the address that it had', async (t) => {
+test('clients find a node that moved, and another node may take its old address', async (t) => {
   const world = new SimWorld(21);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const initialMembers = ['n1', 'n2', 'n3'];

@@ -8,11 +8,11 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const DEADLINE_MS = 60_000;
 
 /**
- * Found by seed 1500103838 of the load `moves`: a node that was away heard of its removal with a write under way, sent it to
- * the replicas under the new epoch, and acknowledged it. One of them had purged a deletion with a later stamp by then, since
- * nobody compares with a node that is removed: reads that asked it found nothing.
+ * A removed node must not replicate and acknowledge a write under the new epoch. Purges no longer wait for that node,
+ * so a replica may have purged a deletion with a later stamp, and reads there would find nothing (seed 1500103838 of
+ * the load `moves`).
  */
-test('a write that is under way at a node when it hears of its removal is not acknowledged any more', (t) => {
+test('a write in flight is not acknowledged once its coordinator learns that it was removed', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, replicationFactor: 4 });
   const change = new SimReconfiguration(cluster);

@@ -37,7 +37,7 @@ function started(options: SimClusterOptions) {
   };
 }
 
-test('a node warns before max_entries, says when it refuses new keys, and says when there is room again', (t) => {
+test('a node warns before max_entries, reports when it refuses new keys, and reports when it accepts them again', (t) => {
   const { session, limit, logged, health, wait, telemetry } = started({ nodes: 3, partitions: 4, entriesMax: 10 });
   const fill = (from: number, to: number): void => {
     for (let at = from; at < to; at++) t.is(session.set('n1', `k${at}`, 'v').error, undefined);
@@ -64,7 +64,7 @@ test('a node warns before max_entries, says when it refuses new keys, and says w
   t.deepEqual(logged('max_entries'), ['limit-near', 'limit-reached', 'limit-ok']);
 });
 
-test('max_memory stays reached while values of the usual size find no room, also when nobody writes', (t) => {
+test('max_memory stays reached while values of the usual size do not fit, even without writes', (t) => {
   const { session, limit, logged, health, wait } = started({ ...SMALL, memoryBytesMax: 4 * MiB });
   let keys = 0;
   while (session.set('n1', `k${keys}`, 'x'.repeat(50_000)).error?.code !== 'memory-full') {
@@ -92,7 +92,7 @@ test('max_memory counts as reached for ten seconds after a large value was refus
   t.is(limit('max_memory').state, 'near');
 });
 
-test('a cache that is full and evicts is healthy, and warns of nothing', (t) => {
+test('a full cache that evicts is healthy, and logs no warning', (t) => {
   for (const bound of [{ entriesMax: 20 }, { memoryBytesMax: 4 * MiB }]) {
     const { session, health, wait, telemetry } = started({ ...SMALL, eviction: 'lru', ...bound });
     for (let at = 0; at < 200; at++) {
@@ -105,7 +105,7 @@ test('a cache that is full and evicts is healthy, and warns of nothing', (t) => 
   }
 });
 
-test('a cache without room is healthy while its log moves, and not once eviction has stopped', (t) => {
+test('a full cache is healthy while its log advances, and unhealthy once eviction has stopped', (t) => {
   const { cluster, session, limit, wait } = started({ ...SMALL, eviction: 'lru', entriesMax: 20 });
   const setFull = (value: boolean) =>
     Object.defineProperty(cluster.node('n1').store, 'isFull', { value, configurable: true });
@@ -125,7 +125,7 @@ test('a cache without room is healthy while its log moves, and not once eviction
   t.is(limit('max_entries').state, 'ok');
 });
 
-test('a full disk is reached until there is space, and one node of three leaves the cluster degraded', (t) => {
+test('the disk limit stays reached until space is freed, and one full node of three degrades the cluster', (t) => {
   const { world, session, limit, logged, health, wait } = started({ ...SMALL, nodes: 3 });
   const disk = world.disk('n1');
   disk.behaviour.capacityBytes = disk.usedBytes() + 1000;
@@ -141,7 +141,7 @@ test('a full disk is reached until there is space, and one node of three leaves 
   t.deepEqual(logged('disk'), ['limit-near', 'limit-reached', 'limit-ok']);
 });
 
-test('the most that a log can address is a limit without any setting', (t) => {
+test('the addressable size of the log is reported as a limit, without any setting', (t) => {
   const { cluster, limit, health } = started(SMALL);
   t.true(limit('log').max > 15 * 2 ** 30 && limit('log').used < 10 * MiB);
   // Filling the log would take 16 GiB.
@@ -160,7 +160,7 @@ test('a node that admits no more clients is degraded', (t) => {
   t.regex(health().problems.join(), /limits.max_connections \(1\) is reached, and new clients are refused/);
 });
 
-test('a node that the others cannot dial names the address to open, in its log and as why it is not ready', (t) => {
+test('a node that the others cannot dial names the address to open, in its log and its readiness message', (t) => {
   const { cluster, wait } = started({ nodes: 2, initialMembers: 1, partitions: 4 });
   wait(10_000);
   t.is(cluster.ports('n2').telemetry.logged('address-unreachable'), 0);

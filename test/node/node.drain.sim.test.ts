@@ -4,9 +4,9 @@ import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js'
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 
-// A node closed its connections as soon as it had answered everything, and writes that were on their way to it were lost:
-// in a restart of one node after another, some in every thousand had an unknown outcome.
-test('a node that is stopped in order leaves no write with an unknown outcome', (t) => {
+// If a node closed its connections as soon as it had answered everything, writes in flight to it would be lost, and a
+// rolling restart would cause unknown outcomes.
+test('a graceful shutdown leaves no write with an unknown outcome', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();
@@ -19,7 +19,7 @@ test('a node that is stopped in order leaves no write with an unknown outcome', 
   t.true(world.runUntil(() => db.stats.connections === 3, world.nowMs + 5000));
   for (const name of cluster.names) {
     for (let index = 0; index < 30; index++) db.set(`key ${index}`, name).catch(() => {});
-    // What was called is on its way, and the node has nothing to answer yet.
+    // The writes are in flight, and the node has received none yet.
     cluster.shutDown(name);
     t.true(world.runUntil(() => db.stats.inProgress === 0, world.nowMs + 5000));
     cluster.start([name]);

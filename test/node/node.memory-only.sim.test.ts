@@ -4,7 +4,7 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-test('nodes without a disk die one after the other: nothing acknowledged is lost, and serial keys stay linearizable', async (t) => {
+test('diskless nodes that die one after another lose no acknowledged write, and serial keys stay linearizable', async (t) => {
   for (const seed of [1, 2, 3]) {
     const { broken, done } = await simulateMemory({ seed });
     t.deepEqual([...broken], [], `seed ${seed}`);
@@ -12,7 +12,7 @@ test('nodes without a disk die one after the other: nothing acknowledged is lost
   }
 });
 
-test('a cluster without disks that has lost its majority begins anew once all of its nodes were stopped', (t) => {
+test('a diskless cluster starts empty after all of its nodes have crashed', (t) => {
   const world = new SimWorld(4);
   const cluster = new SimCluster(world, { nodes: 3, durability: 'none' });
   cluster.start();

@@ -4,7 +4,7 @@ import { startSecondProcess } from '../harness/simulator/faults/second-process.j
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-test('a second process on the disk of a node that runs, or stands still, is refused and changes nothing', (t) => {
+test('a second process on the disk of a running or paused node is refused and changes nothing', (t) => {
   const world = new SimWorld(26);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();

@@ -2,9 +2,9 @@ import test from 'ava';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-// Seed 1921055594 of the load moves: a node that was being stopped learned that it was removed. That stop answered at once,
-// its process ended, and the first one had not closed the log.
-test('whoever stops a node that is stopping hears of it once its log is closed', (t) => {
+// A stopping node may learn that it was removed, and be stopped again. If that call returned at once, the process would
+// end before the log is closed (seed 1921055594 of the load `moves`).
+test('stop and drain on a node that is already stopping complete only once its log is closed', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 1 });
   cluster.start();

@@ -12,7 +12,7 @@ function running(seed: number, nodes = 3): { cluster: SimCluster; world: SimWorl
   return { cluster, world, session: new SimSession(cluster) };
 }
 
-test('founders started in any order, far apart, form one cluster exactly once', (t) => {
+test('initial members started in any order, far apart, form one cluster exactly once', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start(['n3']);
@@ -30,7 +30,7 @@ test('founders started in any order, far apart, form one cluster exactly once', 
   );
 });
 
-test('a founder that comes back with an empty disk founds no second cluster', (t) => {
+test('an initial member that returns with an empty disk bootstraps no second cluster', (t) => {
   const { cluster, world } = running(2);
   const clusterId = cluster.node('n2').topology?.clusterId;
   cluster.crash('n1');
@@ -42,7 +42,7 @@ test('a founder that comes back with an empty disk founds no second cluster', (t
   t.true(cluster.ports('n1').telemetry.lines.some((line) => line.event === 'founding-waits'));
 });
 
-test('what one node acknowledged at quorum, every node reads at quorum', (t) => {
+test('a write acknowledged at quorum is read at quorum through every node', (t) => {
   const { session } = running(3);
   for (let index = 0; index < 30; index++) {
     t.is(session.set(`n${(index % 3) + 1}`, `key-${index}`, `value-${index}`).error, undefined);
@@ -53,7 +53,7 @@ test('what one node acknowledged at quorum, every node reads at quorum', (t) => 
   t.true(session.get('n2', 'never written').absent);
 });
 
-test('a write at quorum goes on with one node dead and fails fast, not applied, with two dead', (t) => {
+test('a quorum write succeeds with one node dead, and fails fast as not applied with two dead', (t) => {
   const { cluster, session, world } = running(4);
   cluster.crash('n3');
   world.run(world.nowMs + 3000);
@@ -88,7 +88,7 @@ test('a node that was away is caught up from the logs of its peers, without bein
   t.true(session.get('n3', 'before', LEVEL.one).absent);
 });
 
-test('catch-up goes on where it stopped: a short absence streams what was missed, not the whole log', (t) => {
+test('catch-up after a short absence streams only the missed records, not the whole log', (t) => {
   const { cluster, session, world } = running(6);
   for (let index = 0; index < 300; index++) session.set('n1', `a-${index}`, 'x'.repeat(200));
   world.run(world.nowMs + 3000);
@@ -126,9 +126,9 @@ test('deleted keys stay deleted after every node lost power', (t) => {
   for (const name of cluster.names) t.true(session.get(name, 'gone').absent);
 });
 
-test('a quorum read writes the newest version back before it answers', (t) => {
+test('a quorum read completes read repair before it answers', (t) => {
   const { cluster, session, world } = running(9);
-  // Only n1 has it: the others are cut off while it is written at one.
+  // Only n1 has it: the others are cut off while it is written at consistency `one`.
   for (const name of ['n2', 'n3']) world.cut('n1', name);
   world.run(world.nowMs + 3000);
   t.is(session.set('n1', 'k', 'only here', LEVEL.one).error, undefined);
@@ -142,7 +142,7 @@ test('a quorum read writes the newest version back before it answers', (t) => {
   t.is(session.get('n2', 'k').value, 'only here');
 });
 
-test('quorumGet names what each replica holds, and brings the stale one up to date', (t) => {
+test('quorumGet returns the version of each replica, and repairs the stale one', (t) => {
   const { cluster, session, world } = running(10);
   session.set('n1', 'k', 'old', LEVEL.all);
   world.cut('n3', 'n1');
@@ -161,7 +161,7 @@ test('quorumGet names what each replica holds, and brings the stale one up to da
   t.true(session.quorumGet('n1', 'k', 255).quorum?.responses.every((response) => response.kind === 'same'));
 });
 
-test('reads of what all replicas hold, or none, do not count as repairs', (t) => {
+test('reads of keys on which all replicas agree do not count as repairs', (t) => {
   const { cluster, session } = running(13);
   const repairs = (): number => cluster.ports('n1').telemetry.metric('reads_written_back_total') ?? -1;
   session.set('n1', 'k', 'v', LEVEL.all);
@@ -174,7 +174,7 @@ test('reads of what all replicas hold, or none, do not count as repairs', (t) =>
 
 test('a write that a newer version superseded is stamped again and wins', (t) => {
   const { cluster, session, world } = running(11);
-  // n3, cut off, falls behind in counters while n1 and n2 write the same key.
+  // n3 is cut off, so its Lamport clock falls behind while n1 and n2 write the same key.
   world.cut('n3', 'n1');
   world.cut('n3', 'n2');
   world.run(world.nowMs + 3000);
@@ -195,7 +195,7 @@ test('keys and values are bytes: empty values, NUL and large ones round-trip', (
   }
 });
 
-test('empty and over-long keys and values are refused with the limit in the sentence, and nothing is stored', (t) => {
+test('empty keys and over-long keys and values are refused with the limit in the message, and nothing is stored', (t) => {
   const { session } = running(13);
   const empty = session.set('n1', '', 'v');
   t.is(empty.error?.code, 'key-empty');
@@ -263,7 +263,7 @@ test('pipelined writes keep their order on a key that every node writes at once'
   t.true(restamped.some((count) => count > 0));
 });
 
-test('one seed, run twice, is one history', (t) => {
+test('a simulated cluster is deterministic for a given seed', (t) => {
   const hash = (): string => {
     const { session, cluster, world } = running(16);
     for (let index = 0; index < 20; index++) session.set('n1', `k${index}`, 'v');

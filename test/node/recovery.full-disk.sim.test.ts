@@ -4,10 +4,10 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** Room for the small files that a start writes, and not for a file of the log. */
+/** Enough space for the small files written at startup, but not for a log file. */
 const START_BYTES = 40_000;
 
-test('a node that crashed starts though there is no room for its log: it reads, refuses to write, and resumes', (t) => {
+test('a crashed node restarts on a full disk: it serves reads, refuses writes, and resumes when there is space', (t) => {
   for (let seed = 0; seed < 4; seed++) {
     const world = new SimWorld(seed);
     const cluster = new SimCluster(world, { nodes: 1 });

@@ -5,7 +5,7 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { RecordingTelemetry } from '../harness/simulator/world/sim-telemetry.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-test('a node says how many members it misses, and where that costs the quorum', (t) => {
+test('a node reports how many members are unreachable, and how many partitions lack a quorum', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3, partitions: 16 });
   cluster.start();
@@ -29,7 +29,7 @@ test('a node says how many members it misses, and where that costs the quorum', 
   becomes(3, 0, 0, 0);
 });
 
-test('a node that does not get into an epoch which others know to be in force says how far it is behind', (t) => {
+test('a node that cannot enter the current epoch reports how many epochs it is behind', (t) => {
   const cluster = new SimCluster(new SimWorld(2), { nodes: 3 });
   cluster.start();
   cluster.awaitReady();

@@ -5,7 +5,7 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** Twice a cycle, two looks at a difference and its repair. */
+/** Enough for two anti-entropy cycles, two checks of a difference, and its repair. */
 const REPAIRED_WITHIN_MS = 10_000;
 
 function running(seed: number, nodes = 3): { cluster: SimCluster; world: SimWorld; session: SimSession } {
@@ -16,7 +16,7 @@ function running(seed: number, nodes = 3): { cluster: SimCluster; world: SimWorl
   return { cluster, world, session: new SimSession(cluster) };
 }
 
-test('versions that only one replica holds, and no log knows of, reach all replicas', (t) => {
+test('anti-entropy spreads versions that only one replica holds and no stream carries', (t) => {
   const { cluster, session, world } = running(1);
   for (let index = 0; index < 100; index++) session.set('n1', `key-${index}`, `old-${index}`);
   for (let index = 0; index < 150; index++) {
@@ -34,7 +34,7 @@ test('versions that only one replica holds, and no log knows of, reach all repli
   t.deepEqual([...cluster.fatal], []);
 });
 
-test('a repair never takes an older version over a newer one', (t) => {
+test('a repair never replaces a newer version with an older one', (t) => {
   const { cluster, session, world } = running(2);
   for (let index = 0; index < 50; index++) {
     smuggle(cluster, 'n1', `key-${index}`, 'older', 1000 + index);
@@ -46,7 +46,7 @@ test('a repair never takes an older version over a newer one', (t) => {
   }
 });
 
-test('a replica repairs what it lacks while writes go on, and fetches little of what is only on its way', (t) => {
+test('a replica repairs missing versions during writes, and fetches few that are merely in flight', (t) => {
   const { cluster, session, world } = running(3);
   const writes = 4000;
   let answered = 0;
@@ -71,7 +71,7 @@ test('a replica repairs what it lacks while writes go on, and fetches little of 
   t.true(repaired(cluster) - 120 < writes / 20, `${repaired(cluster) - 120} of ${writes} writes were fetched too`);
 });
 
-test('a cluster at rest agrees in one short message a cycle and peer', (t) => {
+test('an idle cluster runs anti-entropy cycles with every peer, and finds no difference', (t) => {
   const { cluster, session, world } = running(4);
   for (let index = 0; index < 50; index++) session.set('n1', `key-${index}`, 'v');
   world.run(world.nowMs + 5000);
@@ -84,11 +84,11 @@ test('a cluster at rest agrees in one short message a cycle and peer', (t) => {
   t.is(repaired(cluster), 0);
 });
 
-test('a version of its own that a node lost comes back to it, and goes on to the others by its stream', (t) => {
+test('a node gets back a version that it coordinated and lost, and streams it to the other replicas', (t) => {
   const { cluster, session, world } = running(5);
   session.set('n3', 'before', 'x');
   world.run(world.nowMs + 3000);
-  // n3 had sent it to n1 and crashed before its own sync: only n1 holds it. n1 and n2 cannot compare.
+  // n3 had sent it to n1 and crashed before its own sync: only n1 holds it. n1 and n2 cannot run anti-entropy.
   world.cut('n1', 'n2');
   const counter = (cluster.node('n3').lamport?.current ?? 0) + 1;
   smuggle(cluster, 'n1', 'mine', 'x', counter, cluster.node('n3').number);

@@ -2,7 +2,7 @@ import test from 'ava';
 import { CURSOR_RULES, type CursorRules, cursorModel } from '../harness/models/cursor-model.js';
 import { explore, stuckStates } from '../harness/models/explore.js';
 
-test('a cursor is below all that the peer may lack, and from everywhere the peer can get everything', (t) => {
+test('a cursor stays below every record that the peer may lack, and the peer can always catch up', (t) => {
   const model = cursorModel(CURSOR_RULES);
   const { states, broken, trace } = explore(model);
   t.log(`${states} states`);
@@ -13,17 +13,17 @@ test('a cursor is below all that the peer may lack, and from everywhere the peer
 const BREAKS: readonly (readonly [string, Partial<CursorRules>])[] = [
   ['a cursor that takes the maximum', { cursor: 'maximum' }],
   ['a peer that acknowledges before it has synced', { isAckDurable: false }],
-  ['a cursor that outlives the end of the log', { kept: 'aside' }],
+  ['a saved cursor beyond the end of the recovered log', { kept: 'aside' }],
 ];
 for (const [what, rules] of BREAKS) {
-  test(`the peer misses a record for good by ${what}`, (t) => {
+  test(`the cursor model loses a record for good with ${what}`, (t) => {
     const { states, broken, trace } = explore(cursorModel({ ...CURSOR_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '));
     t.truthy(broken);
   });
 }
 
-test('a peer never gets what was in flight when the link was cut, if that is not sent again', (t) => {
+test('a stream that resumed from the last sent record would lose those in flight when the link was cut', (t) => {
   const model = cursorModel({ ...CURSOR_RULES, resumed: 'from-sent' });
   t.is(explore(model).broken, undefined);
   t.not(stuckStates(model, model.isSettled).length, 0);

@@ -7,8 +7,8 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const KEYS = 9000;
 const TOGETHER = 500;
 
-/** Its peers refused each run of its log that named more than 4096 records which they held something newer for, over and over. */
-test('a node whose writes were all overwritten while it was cut off is heard again', (t) => {
+/** Peers must accept a run of the log even if they hold newer versions for more than 4096 of its records. */
+test("a node's stream recovers after all its writes were overwritten while it was cut off", (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();

@@ -12,7 +12,7 @@ import { IncomingStream } from '../../src/replicas/incoming-stream.js';
 import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
-/** It threw a StorageError out of the socket's callback: one flipped bit at a sender ended every receiver's process. */
+/** A StorageError from the socket's callback would let one flipped bit at a sender end every receiver's process. */
 test('a run whose checksums do not match ends the connection that brought it, not the node', (t) => {
   const world = new StorageWorld(1);
   const sink = new ReplySink();

@@ -6,7 +6,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 const MiB = 1024 * 1024;
 
-/** What waited for a peer was too much with this value: the connection was reset, and began with the same again. */
+/** The value must not exceed the link's buffer limit, or the connection would be reset and resend it for ever. */
 test('a value of 64 MiB that was stored while the other replicas were away reaches them', (t) => {
   const world = new SimWorld(1);
   world.network.behaviour.windowBytes = 2 * MiB;

@@ -21,10 +21,10 @@ function running(): { readonly world: SimWorld; readonly cluster: SimCluster } {
 }
 
 /**
- * What a node is asked stands behind the value, and was answered too late: the connection was given up, and the value sent
- * again, for ever. Nothing that was written after it reached that replica either.
+ * Pings queue behind the value and are answered late. If that reset the connection, the value would be sent again for
+ * ever, and no later write would reach that replica.
  */
-test('a value that takes ten seconds over a slow line arrives at every replica', (t) => {
+test('a value that takes ten seconds over a slow link arrives at every replica', (t) => {
   const { world, cluster } = running();
   const session = new SimSession(cluster);
   const clients = cluster.names.map((name) => session.to(name));
@@ -37,7 +37,7 @@ test('a value that takes ten seconds over a slow line arrives at every replica',
     replies.map(({ error }) => error),
     [undefined],
   );
-  // Nor did anybody hold a member for gone meanwhile.
+  // No member was considered gone meanwhile.
   const lines = cluster.names.flatMap((name) => cluster.ports(name).telemetry.lines);
   t.deepEqual(
     lines.filter(({ event }) => event === 'member-silent' || event === 'member-suspect'),
@@ -45,7 +45,7 @@ test('a value that takes ten seconds over a slow line arrives at every replica',
   );
 });
 
-test('a client may take ten seconds to send a value, and finds out all the same that a node is gone', async (t) => {
+test('a client may take ten seconds to send a value, and still detects a lost node', async (t) => {
   const { world, cluster } = running();
   const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
   const db = createClient({ ports: world.createPorts('client'), seeds, key: TEST_KEYS.client });
@@ -60,7 +60,7 @@ test('a client may take ten seconds to send a value, and finds out all the same 
   t.true(world.nowMs - cutMs < 9000);
 });
 
-test('a request with more time than a node grants has what it grants, and not the time of one that names none', (t) => {
+test('a request timeout above the maximum is capped at the maximum, and not reset to the default', (t) => {
   const { world, cluster } = running();
   const client = new SimSession(cluster).to('n1');
   world.run(world.nowMs + 1000);
@@ -77,7 +77,7 @@ test('a request with more time than a node grants has what it grants, and not th
   );
 });
 
-test('a serial value that takes longer over slow lines than a round is waited for arrives, and is sent once', (t) => {
+test('a serial value that takes longer than the round timeout over slow links arrives, and is sent once', (t) => {
   const { world, cluster } = running();
   const client = new SimSession(cluster).to('n1');
   world.run(world.nowMs + 2000);
@@ -98,7 +98,7 @@ test('a serial value that takes longer over slow lines than a round is waited fo
   t.true(Math.max(...rounds) <= 3, `${rounds}`);
 });
 
-test('serial writes go on where disks take longer to sync than a round is waited for', (t) => {
+test('serial writes succeed when a disk sync takes longer than the round timeout', (t) => {
   const { world, cluster } = running();
   const client = new SimSession(cluster).to('n1');
   for (const name of cluster.names) Object.assign(world.disk(name).behaviour, { syncMsMin: 1000, syncMsMax: 1000 });
@@ -116,7 +116,7 @@ test('serial writes go on where disks take longer to sync than a round is waited
   );
 });
 
-/** A key, the node that drives its rounds, one that a slow line leads to, and one that promises it to somebody else. */
+/** A serial key with three replicas: its proposer, one behind a slow link, and one that promises a rival ballot. */
 class Contest {
   readonly world: SimWorld;
   readonly #cluster: SimCluster;
@@ -155,7 +155,7 @@ class Contest {
     return replication?.serial.coordinator.inFlight.hasNone(this.#hash) === false;
   }
 
-  /** An epoch in which the others alone own all keys is in force where this one is driven. */
+  /** Puts the proposer into an epoch in which only the other nodes own keys. */
   takeAway(): void {
     const { replication } = this.#cluster.node(this.#driver);
     const { topology } = this.#cluster;
@@ -166,14 +166,14 @@ class Contest {
     replication.serial.coordinator.onEpoch();
   }
 
-  /** From now on a long value is on its way to both others. */
+  /** Clogs the links to both other nodes with a long value. */
   clogAll(): void {
     for (const name of [this.#slow, this.#rival]) this.world.network.link(this.#driver, name).clog(BYTES_PER_MS);
     const { error } = this.#session.set(this.#driver, 'long', 'v'.repeat(MIB), LEVEL.one);
     if (error !== undefined) throw error;
   }
 
-  /** From now on a long value is on its way to one node, and the other has promised a ballot that nobody else knows. */
+  /** Clogs the link to one node with a long value, and makes the other promise a ballot that no other node knows. */
   begin(): void {
     this.world.network.link(this.#driver, this.#slow).clog(BYTES_PER_MS);
     const { error } = this.#session.set(this.#driver, 'long', 'v'.repeat(MIB));
@@ -185,7 +185,7 @@ class Contest {
   }
 }
 
-test('a round that was outbid does not wait until a slow line has taken its question', (t) => {
+test('an outbid round is retried without waiting for its request to cross a slow link', (t) => {
   const contest = new Contest(running());
   const { world } = contest;
   contest.begin();
@@ -197,7 +197,7 @@ test('a round that was outbid does not wait until a slow line has taken its ques
   t.true(world.nowMs - sinceMs < 1000, `${world.nowMs - sinceMs} ms`);
 });
 
-test('a key that is written all the time is waited for no longer than before once disks are quick again', (t) => {
+test('the round timeout of a busy serial key returns to normal once disks are fast again', (t) => {
   const scene = running();
   const contest = new Contest(scene);
   const { world, cluster } = scene;
@@ -206,7 +206,7 @@ test('a key that is written all the time is waited for no longer than before onc
   };
   const replies: BareReply[] = [];
   let everyMs = 100;
-  /** So often that one always waits for the next round. */
+  /** Writes so often that one write is always waiting for the next round. */
   const write = (): void => {
     contest.set((reply) => replies.push(reply), 60_000);
     world.at(world.nowMs + everyMs, write);
@@ -229,7 +229,7 @@ test('a key that is written all the time is waited for no longer than before onc
   t.true(world.nowMs - sinceMs < 1000, `${world.nowMs - sinceMs} ms`);
 });
 
-test('an expired value that was being deleted over slow lines as they broke keeps nobody busy', (t) => {
+test('a round that deletes an expired value ends when its slow links break', (t) => {
   const scene = running();
   const contest = new Contest(scene);
   const { world, cluster } = scene;
@@ -250,7 +250,7 @@ test('an expired value that was being deleted over slow lines as they broke keep
   t.true(world.runUntil(() => isOver, world.nowMs + 2000));
   contest.clogAll();
   t.true(world.runUntil(() => pending() > 0, world.nowMs + 2000));
-  // The time that it has ends meanwhile.
+  // The round's deadline passes meanwhile.
   world.run(world.nowMs + 3000);
   t.is(pending(), 1);
   for (const name of cluster.names) for (const other of cluster.names) if (name < other) world.cut(name, other);
@@ -258,7 +258,7 @@ test('an expired value that was being deleted over slow lines as they broke keep
   t.is(pending(), 0);
 });
 
-test('nothing is left of a round whose operations had no time left when the key went to other replicas', (t) => {
+test('a round whose operations have timed out is discarded when its key moves to other replicas', (t) => {
   const contest = new Contest(running());
   const { world } = contest;
   contest.clogAll();

@@ -24,9 +24,9 @@ function writesFor(replica: number, { store, topology, number }: Node): { readon
   return writes;
 }
 
-// What a coordinator owed a new replica of writes that were under way when it became one was in memory alone: after a
-// restart the log said that the new replica had them.
-test('a coordinator that restarts sends a new replica what was under way when that became one', (t) => {
+// The stream positions must be durable: otherwise, after a restart, the log would claim that the new replica already
+// has these writes.
+test('a restarted coordinator sends a new replica the writes that were in flight when it became a replica', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const initialMembers = ['n1', 'n2', 'n3'];

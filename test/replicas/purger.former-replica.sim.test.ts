@@ -8,11 +8,10 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Found by seed 1956102916 of the load `moves`: a comparison was answered while the next epoch was on its way to the
- * device, and counted when both were there: in the epoch in which the node owned the partition no more, and asked for no
- * evidence about anybody.
+ * An anti-entropy answer arrives while the next epoch is being synced. It must not lead to a purge in that epoch, in
+ * which the node no longer owns the partition (seed 1956102916 of the load `moves`).
  */
-test('what was found equal before an epoch purges nothing in that epoch of which the node is no replica', (t) => {
+test('a former replica does not purge a partition on an anti-entropy result from the previous epoch', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const change = new SimReconfiguration(cluster);
@@ -44,7 +43,7 @@ test('what was found equal before an epoch purges nothing in that epoch of which
   antiEntropy.onReply = (link, bytes, view, start, end) => {
     if (frameOpcode(view, start) === Opcode.auditRoots && answers++ === 0) {
       epochs.learn(committed);
-      // Nobody takes over yet what this node had.
+      // Keeps the others from taking over this node's partitions for now.
       for (const name of ['n1', 'n3', 'n4']) world.pause(name);
     }
     onReply(link, bytes, view, start, end);

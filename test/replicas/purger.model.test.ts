@@ -3,29 +3,29 @@ import { COMPACTION_RULES, type CompactionRules, compactionModel } from '../harn
 import { explore } from '../harness/models/explore.js';
 import { PURGE_RULES, type PurgeRules, purgeModel } from '../harness/models/purge-model.js';
 
-test('purging on own evidence loses no acknowledged write and shows no deleted value', (t) => {
+test('the purge model loses no acknowledged write and resurrects no deleted value', (t) => {
   const { states, broken, trace } = explore(purgeModel(PURGE_RULES));
   t.log(`${states} states`);
   t.is(broken, undefined, trace.join('\n'));
 });
 
 const BREAKS: readonly (readonly [string, Partial<PurgeRules>])[] = [
-  ['a floor that is taken over from another', { evidence: 'adopted' }],
-  ['a comparison with one other owner only', { compared: 1 }],
-  ['a comparison that came before the deletion', { isAfterHeld: false }],
-  ['a comparison of records that are not durable', { isDurable: false }],
-  ['a current owner that drops its copy below another floor', { isCopyKept: false }],
+  ['a watermark adopted from another replica', { evidence: 'adopted' }],
+  ['a digest check against only one other replica', { compared: 1 }],
+  ['a digest check from before the deletion', { isAfterHeld: false }],
+  ['a digest check of records that are not durable', { isDurable: false }],
+  ['a replica that drops its data below the watermark of a peer', { isCopyKept: false }],
   ['a stamp below what its coordinator holds', { isStampAboveHeld: false }],
 ];
 for (const [what, rules] of BREAKS) {
-  test(`a write is lost, or a deleted value comes back, by ${what}`, (t) => {
+  test(`the purge model loses a write or resurrects a value with ${what}`, (t) => {
     const { states, broken, trace } = explore(purgeModel({ ...PURGE_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '), '→', broken);
     t.truthy(broken);
   });
 }
 
-test('a deleted value stays dead whatever is compacted after its deletion was purged', (t) => {
+test('a deleted value stays deleted under any compaction after its tombstone was purged', (t) => {
   const { states, broken, trace } = explore(compactionModel(COMPACTION_RULES));
   t.log(`${states} states`);
   t.is(broken, undefined, trace.join('\n'));
@@ -33,11 +33,11 @@ test('a deleted value stays dead whatever is compacted after its deletion was pu
 
 const COMPACTION_BREAKS: readonly (readonly [string, Partial<CompactionRules>])[] = [
   ['compaction that drops purged tombstones', { carried: 'never' }],
-  ['compaction that carries them on for the sake of older segments alone', { carried: 'behind-older' }],
-  ['a log that takes what lies below a floor', { isBelowWatermarkKeptOut: false }],
+  ['compaction that keeps purged tombstones only while older segments exist', { carried: 'behind-older' }],
+  ['a log that accepts versions below the watermark', { isBelowWatermarkKeptOut: false }],
 ];
 for (const [what, rules] of COMPACTION_BREAKS) {
-  test(`a deleted value lives again after a restart by ${what}`, (t) => {
+  test(`the compaction model resurrects a deleted value after a restart with ${what}`, (t) => {
     const { states, broken, trace } = explore(compactionModel({ ...COMPACTION_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '));
     t.truthy(broken);

@@ -13,7 +13,7 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** A few cycles of comparison and a purge. */
+/** Enough for a few anti-entropy cycles and a purge. */
 const PURGED_WITHIN_MS = 30_000;
 
 interface Running {
@@ -34,7 +34,7 @@ function watermarkAt({ cluster }: Running, name: string, key: string): number {
   return storeOf(cluster, name).partitionVersions.watermarkOf(partitionOf(cluster, key)).counter;
 }
 
-/** The replicas of a key, the one that runs its purges first. */
+/** The replicas of a key; the first one runs its purges. */
 function replicasOf({ cluster }: Running, key: string): string[] {
   const members = cluster.node('n1').replication?.sets.preference(partitionOf(cluster, key)) ?? [];
   return [...members].map((member) => cluster.nameOf(member) ?? '');
@@ -67,13 +67,13 @@ test('deleted keys are purged on every node once all hold the deletions, and sta
       t.is(session.get(name, `key-${index}`).value, index % 2 === 0 ? undefined : `value-${index}`);
     }
   }
-  // Absent keys are absent: nobody writes tombstones back for floors that differ.
+  // Differing purge watermarks must not make read repair restore the tombstones.
   world.run(world.nowMs + 5000);
   t.is(tombstones(cluster), 0);
   t.deepEqual([...cluster.fatal], []);
 });
 
-test('a purged key can be written and deleted again, and every write is stamped above the floor', (t) => {
+test('a purged key can be written and deleted again, and every write is stamped above the purge watermark', (t) => {
   const run = running(2);
   const { cluster, session, world } = run;
   session.set('n1', 'k', '1');
@@ -99,7 +99,7 @@ test('deletions in many partitions are purged again and again, though the replic
   }
 });
 
-test('a node that is away blocks purging, a metric says which, and its return ends that', (t) => {
+test('an unreachable node blocks purging until it returns, and a metric names it', (t) => {
   const run = running(3);
   const { cluster, session, world } = run;
   cluster.crash('n3');
@@ -119,13 +119,13 @@ test('a node that is away blocks purging, a metric says which, and its return en
   t.is(blocked(3), 0);
 });
 
-test('a node that slept through a deletion does not bring the key back', (t) => {
+test('a node that was down during a deletion does not bring the key back', (t) => {
   const { cluster, session, world } = running(4);
   session.set('n1', 'k', 'x', LEVEL.all);
   cluster.crash('n3');
   world.run(world.nowMs + 3000);
   session.delete('n1', 'k');
-  // The dead node owns a copy of "x": nothing is purged while it cannot be asked.
+  // The dead node is a replica of "x": nothing is purged while it cannot be surveyed.
   world.run(world.nowMs + PURGED_WITHIN_MS);
   cluster.start(['n3']);
   cluster.awaitReady();
@@ -133,7 +133,7 @@ test('a node that slept through a deletion does not bring the key back', (t) => 
   for (const name of cluster.names) t.true(session.get(name, 'k', LEVEL.one).absent);
 });
 
-test('no resurrection: purged keys stay away through power losses of all nodes and catch-up from old cursors', (t) => {
+test('purged keys stay deleted through power losses of all nodes and catch-up from old cursors', (t) => {
   for (let seed = 10; seed < 18; seed++) {
     const { cluster, session, world } = running(seed);
     for (let index = 0; index < 40; index++) session.set('n1', `key-${index}`, 'dead');
@@ -153,20 +153,20 @@ test('no resurrection: purged keys stay away through power losses of all nodes a
   }
 });
 
-test('a node whose peer purged does not drop its own copy, and an acknowledged write is read', (t) => {
+test('a node keeps its data when only a peer has purged, and an acknowledged write stays readable', (t) => {
   const run = running(20);
   const { cluster, session, world } = run;
   session.delete('n1', 'd', LEVEL.all);
   const [key] = keysBeside(cluster, 'd', 'r', 1);
   const [first, second, third] = replicasOf(run, 'd');
-  // The first replica purges, and is cut off before it tells the others.
+  // The first replica purges, and is cut off before it announces that.
   t.true(world.runUntil(() => watermarkAt(run, first, 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
   isolate(run, first);
   for (const other of [second, third]) world.reset(first, other);
   t.is(session.set(third, key, 'r').error, undefined);
   world.run(world.nowMs + 10_000);
   t.is(watermarkAt(run, second, 'd'), 0);
-  // It comes back with a floor that nobody else has; the third replica leaves before the first hears of r.
+  // It returns with a watermark that no other node has; the third replica is cut off before the first receives r.
   isolate(run, third);
   meet(run, first, second);
   t.is(session.get(first, key).value, 'r');
@@ -178,14 +178,14 @@ test('a node whose peer purged does not drop its own copy, and an acknowledged w
   for (const name of cluster.names) t.is(session.get(name, key, LEVEL.one).value, 'r');
 });
 
-test('no floor passes an acknowledged write that one replica lacks', (t) => {
+test('the purge watermark never passes an acknowledged write that one replica lacks', (t) => {
   for (const lacking of [0, 1, 2]) {
     const run = running(21);
     const { cluster, session, world } = run;
     const deletion = session.delete('n1', 'd', LEVEL.all);
     const [key] = keysBeside(cluster, 'd', 'r', 1);
     const replicas = replicasOf(run, 'd');
-    // It comes just before the purge would, so that anti-entropy has not repaired it by then.
+    // The write comes just before the purge is due, so that anti-entropy has not repaired it by then.
     const trial = running(21);
     trial.session.delete('n1', 'd', LEVEL.all);
     t.true(trial.world.runUntil(() => watermarkAt(trial, replicas[0], 'd') > 0, world.nowMs + PURGED_WITHIN_MS));

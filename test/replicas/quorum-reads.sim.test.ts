@@ -9,10 +9,10 @@ const KEYS = 20;
 const READ_EVERY_MS = 0.1;
 
 /**
- * A node that entered the epoch let go of the nodes that it does not name, before anything else heard of it: reads that were
- * under way had lost the quorum of next replicas that they were still waiting for, and failed with all replicas there.
+ * Reads must move to the new epoch before the links to removed nodes are closed. Otherwise they would lose the quorum
+ * of next replicas that they are waiting for, and fail although all remaining replicas are up.
  */
-test('reads that are under way when a change is aborted are answered by the replicas that stay', (t) => {
+test('reads in flight when a reconfiguration is aborted are answered by the remaining replicas', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 6, initialMembers: 3 });
   const initialMembers = ['n1', 'n2', 'n3'];

@@ -5,7 +5,7 @@ class Table extends QuorumRequests<QuorumRequest> {
   protected override lose(): void {}
 }
 
-test('an id finds the question that was begun last with it, however many are and however long one waits', (t) => {
+test('a correlation id finds its quorum request, however many are in flight and however long one waits', (t) => {
   const table = new Table({} as QuorumRequestsOptions);
   const requests = Array.from({ length: 200 }, () => new QuorumRequest());
   const seen = new Set<number>();

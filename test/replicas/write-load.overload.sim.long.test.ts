@@ -9,7 +9,7 @@ const VALUE = 'v'.repeat(20_000);
 const TICK_MS = 10;
 const BYTES_PER_MS = 10_000;
 
-/** Three nodes whose disks make files for 800 writes a second, on lines that take hardly more than that between two of them. */
+/** Three nodes whose disks allocate log files for 800 writes a second, on links that carry hardly more. */
 function busyCluster(): SimCluster {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3, segmentBytes: 16 * 1024 * 1024 });
@@ -24,10 +24,10 @@ function busyCluster(): SimCluster {
 }
 
 /**
- * Clients used up the room in the log that replication needs: what was refused there was sent again, and again, while more was
- * appended that no quorum ever had. After two seconds nothing was served any more, and everything timed out.
+ * Clients must not use up the log space that replication needs. Refused streams would be resent again and again while
+ * more writes without a quorum are appended, until every request times out.
  */
-test('at three times what nodes can do they do what they can, and refuse the rest at once', (t) => {
+test('at three times their capacity nodes keep their throughput, and refuse the excess at once', (t) => {
   t.deepEqual(simulateOverload({ seed: 1 }).broken, []);
 });
 
@@ -38,8 +38,8 @@ interface Call {
 }
 
 /**
- * For three seconds some clients call `perMs` long writes a millisecond, without waiting; beside them one writes a few bytes every
- * 20 ms.
+ * For three seconds some clients send `perMs` long writes a millisecond without waiting, while another client writes a
+ * few bytes every 20 ms.
  */
 async function askTooMuch(
   cluster: SimCluster,
@@ -77,12 +77,12 @@ async function askTooMuch(
   return { much, little };
 }
 
-test('clients that ask for three times as much get what there is, and one beside them hardly notices', async (t) => {
+test('clients that send three times the capacity get the full throughput, and hardly slow down a light client', async (t) => {
   const { much, little } = await askTooMuch(busyCluster(), 5, 2.4);
   const done = much.filter(({ error, atMs, tookMs }) => error === undefined && atMs + tookMs > 1000);
   t.true(done.length > 1200, `${done.length} writes in the last two seconds`);
   const failed = much.filter(({ error }) => error !== undefined);
-  // A little of what is sent before the first refusal comes may be in doubt.
+  // A few writes sent before the first refusal may have an unknown outcome.
   const settled = failed.filter(({ atMs }) => atMs > 1000);
   t.deepEqual([...new Set(settled.map(({ error }) => error?.outcome))], ['not-applied']);
   t.true(failed.filter(({ error }) => error?.outcome === 'unknown').length < 0.01 * failed.length);
@@ -93,14 +93,14 @@ test('clients that ask for three times as much get what there is, and one beside
   t.true((slowest[2] as number) < 250, `${slowest.slice(0, 5)} ms`);
 });
 
-/** All that nodes had begun in one turn of their event loops was done before the next turn: a few bytes took 170 ms, up to 430. */
-test('however much is asked of nodes that compute all the time, a short write waits for few turns', async (t) => {
+/** A turn of the event loop finishes all writes that it began. Without a limit a short write waits 170 to 430 ms. */
+test('a short write waits only a few turns of the event loop on CPU-bound nodes, whatever the load', async (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3, segmentBytes: 16 * 1024 * 1024, durability: 'interval' });
   cluster.start();
   cluster.awaitReady();
   world.run(world.nowMs + 1000);
-  // Each writes 1,000 of the long values in a second, and nothing else.
+  // Each node can write 1,000 of the long values a second, and has no time for anything else.
   for (const name of cluster.names) world.disk(name).behaviour.writeMsPerMib = 50;
   const { much, little } = await askTooMuch(cluster, 10, 3);
   const done = much.filter(({ error, atMs, tookMs }) => error === undefined && atMs + tookMs > 1000);

@@ -4,12 +4,12 @@ import { WriteLoad } from '../../src/replicas/write-load.js';
 
 const MIB = 1024 * 1024;
 
-/** Sweeps on time, during which the write with LSN 1 waits all along. */
+/** Runs punctual sweeps while the write with LSN 1 keeps waiting. */
 function sweepInVain(load: WriteLoad, times: number): void {
   for (let sweep = 1; sweep <= times; sweep++) load.sweep(1, 100, sweep * SWEEP_INTERVAL_MS);
 }
 
-test('writes are refused while many wait and the first has waited long, or very many wait', (t) => {
+test('writes are refused when many are pending and the oldest is late, or when very many are pending', (t) => {
   const load = new WriteLoad();
   load.add(2 * MIB);
   sweepInVain(load, 3);
@@ -24,7 +24,7 @@ test('writes are refused while many wait and the first has waited long, or very 
   t.is(load.refusal(5, 100), undefined);
 });
 
-test('a short write of a connection with nothing else under way gets in whatever waits', (t) => {
+test('a short write is always admitted if it is the only request of its connection', (t) => {
   const load = new WriteLoad();
   load.add(5 * MIB);
   sweepInVain(load, 4);
@@ -32,7 +32,7 @@ test('a short write of a connection with nothing else under way gets in whatever
   t.is(load.refusal(1, 100), undefined);
 });
 
-test('a long write of a connection with nothing else under way is refused for other long writes only', (t) => {
+test('a long write that is the only request of its connection is refused only because of other long writes', (t) => {
   const load = new WriteLoad();
   for (let write = 0; write < 5000; write++) load.add(1000);
   // The event loop is late each time, and the first write waits all along.
@@ -50,14 +50,14 @@ test('one long value that waits for distant replicas keeps no other client waiti
   t.is(load.refusal(1, 10_000), undefined);
 });
 
-test('a few writes that wait for long, for a disk or a distant replica, refuse nobody', (t) => {
+test('a few slow writes, waiting for a disk or a distant replica, cause no refusals', (t) => {
   const load = new WriteLoad();
   load.add(MIB / 2);
   sweepInVain(load, 100);
   t.is(load.refusal(1000, 8 * MIB), undefined);
 });
 
-test('while the event loop is late fewer and fewer long writes may wait, and more again once it is on time', (t) => {
+test('the limit on long writes shrinks while the event loop is late, and grows again once it is on time', (t) => {
   const load = new WriteLoad();
   load.add(MIB / 2);
   let nowMs = 0;

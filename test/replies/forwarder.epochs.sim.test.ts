@@ -8,10 +8,10 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Seed 206 of the load `moves`: a write that a node had forwarded was still under way when the node became a replica; the
- * next write on the same connection was coordinated there, acknowledged, and then overtaken by the earlier one. It waits now.
+ * A forwarded write is still in flight when the node becomes a replica. The next write of the connection must wait for
+ * it, or the earlier write could be stamped later and win (seed 206 of the load `moves`).
  */
-test('a write at a node that has become a replica does not overtake what the same connection had it forward before', (t) => {
+test('a write at a new replica does not overtake an earlier write that the node forwarded for the same connection', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const initialMembers = ['n1', 'n2', 'n3'];
@@ -24,7 +24,7 @@ test('a write at a node that has become a replica does not overtake what the sam
   change.awaitComplete(cluster.names);
   const key = movingKey(cluster);
   const client = new SimSession(cluster).to('n4');
-  // It is sent to n1, and stays on the way.
+  // The write is forwarded to n1, and stays in flight.
   world.cut('n4', 'n1');
   let first: BareReply | undefined;
   client.set(key, 'first', LEVEL.quorum, (reply) => {

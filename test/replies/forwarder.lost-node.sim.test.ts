@@ -6,14 +6,14 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Serial writes of one connection to one key, sent to the replica that drives the key, come back when that one is lost. Each
- * was refused as long as any behind it had not come back yet, so that of five the last alone was done.
+ * One connection's serial writes to one key are forwarded to the key's proposer. When that node is lost, each must be
+ * retried, even while later ones are still outstanding.
  */
 for (const [where, nodes] of [
   ['an owner', 3],
   ['a node that holds no replica', 5],
 ] as const) {
-  test(`serial writes that a lost node had not answered are all done by another, in their order (sent to ${where})`, (t) => {
+  test(`serial writes that a lost node had not answered are completed by another, in order (sent to ${where})`, (t) => {
     const world = new SimWorld(1);
     const cluster = new SimCluster(world, { nodes });
     cluster.start();
@@ -48,7 +48,7 @@ for (const [where, nodes] of [
   });
 }
 
-/** A key whose rounds n2 drives, and of which n1 is another replica, or none. */
+/** A key whose proposer is n2; `isOwned` says whether n1 is one of its replicas. */
 function keyAt(cluster: SimCluster, isOwned: boolean): string {
   const [first, second] = ['n1', 'n2'].map((name) => cluster.node(name).number);
   for (let index = 0; ; index++) {

@@ -6,9 +6,8 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Found by `npm run sim -- --seed 2 --workload bare`: a node that holds no replica of a key forwarded a write to a replica
- * that did not answer, and the next one of the same connection to another replica, which acknowledged it. The first one was
- * stamped later, and stood. It waits now.
+ * A write is forwarded to a replica that does not answer. If the next write of the connection went to another replica,
+ * the first could be stamped later and win (`npm run sim -- --seed 2 --workload bare`).
  */
 test('a write is not forwarded past an earlier one of its connection that waits for another replica', (t) => {
   const world = new SimWorld(1);
@@ -48,7 +47,7 @@ test('a write is not forwarded past an earlier one of its connection that waits 
   t.deepEqual([...cluster.fatal], []);
 });
 
-/** A key of which a node holds no replica, and the names of those that do, in the order in which they are asked. */
+/** A key of which the node is not a replica, followed by the names of its replicas in preference order. */
 function keyOfOthers(cluster: SimCluster, name: string, except?: string): [string, ...string[]] {
   const { replication, number } = cluster.node(name);
   if (replication === undefined) throw new Error(`${name} is not in a cluster`);

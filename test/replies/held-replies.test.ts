@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { HeldReplies } from '../../src/replies/held-replies.js';
 import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
 
-test('a held reply leaves exactly when its record is durable, whole and in order', (t) => {
+test('a held reply is sent exactly when its record is durable, intact and in order', (t) => {
   fc.assert(
     fc.property(
       fc.array(fc.record({ step: fc.nat(3), bytes: fc.uint8Array({ maxLength: 300 }), durable: fc.nat(4) }), {
@@ -44,7 +44,7 @@ test('a held reply leaves exactly when its record is durable, whole and in order
   t.pass();
 });
 
-test('a held reply whose deadline passes is answered once, with a timeout, and the others leave when they are due', (t) => {
+test('a held reply past its deadline is answered once, with a timeout, and the others are sent when due', (t) => {
   const replies = testReplies();
   const held = new HeldReplies(replies);
   const sink = new ReplySink();
@@ -76,12 +76,12 @@ test('a held reply whose deadline passes is answered once, with a timeout, and t
   t.is(sink.inflight, 0);
 });
 
-test('what has left takes no room from what is to be held, however few replies there are', (t) => {
+test('released replies free their buffer space, however few replies there are', (t) => {
   const replies = testReplies();
   const held = new HeldReplies(replies);
   const sink = new ReplySink();
   const bytes = 4 * 1024 * 1024;
-  // One always waits: the disk is never quite behind.
+  // One reply is always held: the disk never quite catches up.
   for (let lsn = 1; lsn <= 64; lsn++) {
     t.false(held.full, `${lsn - 1} have left`);
     sink.inflight++;

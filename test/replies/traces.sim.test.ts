@@ -6,14 +6,14 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import type { RecordedLine } from '../harness/simulator/world/sim-telemetry.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** One operation in so many is followed. */
+/** One operation in this many is traced. */
 const SAMPLED = 64;
 
 interface Followed {
   readonly world: SimWorld;
   readonly cluster: SimCluster;
   readonly session: SimSession;
-  /** The lines of a node about operations. */
+  /** A node's log lines about operations. */
   readonly lines: (name: string) => RecordedLine[];
 }
 
@@ -27,7 +27,7 @@ function running(nodes: number, seed = 1): Followed {
   return { world, cluster, session: new SimSession(cluster), lines };
 }
 
-/** What the nodes say of the one operation that `n1` followed. */
+/** The log lines of all nodes about the one operation that `n1` traced. */
 function told({ world, cluster, lines }: Followed): { own: RecordedLine; others: RecordedLine[] } {
   world.run(world.nowMs + 1000);
   const [own, ...more] = lines('n1').filter(({ fields }) => fields.path !== 'replica');
@@ -36,7 +36,7 @@ function told({ world, cluster, lines }: Followed): { own: RecordedLine; others:
   return { own, others: others.filter(({ fields }) => fields.requestId === own.fields.requestId) };
 }
 
-test('a write that is followed has its stages in the log, and each replica its part under the same id', (t) => {
+test('a traced write logs its stages, and each replica logs its part under the same id', (t) => {
   const followed = running(3);
   for (let at = 0; at < SAMPLED; at++) followed.session.set('n1', `key-${at}`, 'value', LEVEL.all);
   const { own, others } = told(followed);
@@ -49,7 +49,7 @@ test('a write that is followed has its stages in the log, and each replica its p
   }
 });
 
-test('a read, and a round of a serial key, are followed too', (t) => {
+test('reads and the Paxos rounds of serial keys are traced too', (t) => {
   const reads = running(3, 2);
   for (let at = 0; at < SAMPLED; at++) reads.session.get('n1', `key-${at}`);
   const read = told(reads);
@@ -77,7 +77,7 @@ test('a read, and a round of a serial key, are followed too', (t) => {
   t.true(others.length >= 1);
 });
 
-/** Asks `SAMPLED` times, each once the one before is answered: the last is followed. */
+/** Sends `SAMPLED` requests one after another; the last is traced. */
 function askOften({ world, session }: Followed, ask: (client: BareClient, at: number, done: () => void) => void): void {
   for (let at = 0; at < SAMPLED; at++) {
     let isDone = false;
@@ -89,7 +89,7 @@ function askOften({ world, session }: Followed, ask: (client: BareClient, at: nu
   }
 }
 
-test('adds to counters and their reads are counted, timed and followed, by kind and consistency', (t) => {
+test('counter adds and reads are counted, timed and traced, by kind and consistency', (t) => {
   const adds = running(3, 6);
   askOften(adds, (client, at, done) =>
     client.counterAdd(`counter-${at}`, LEVEL.all, 1n, ({ error }) => {
@@ -121,7 +121,7 @@ test('adds to counters and their reads are counted, timed and followed, by kind 
   const round = told(rounds);
   t.deepEqual([round.own.fields.consistency, round.own.fields.path], ['serial', 'serial']);
   t.true(round.others.length >= 1);
-  // Another node may have driven it.
+  // Another node may have been the proposer.
   const stages = [round.own, ...round.others].map(({ fields }) => fields.stages).join('; ');
   t.regex(stages, /preparing \d+.*accepting \d+/);
 
@@ -136,7 +136,7 @@ test('adds to counters and their reads are counted, timed and followed, by kind 
   }
 });
 
-test('a request that is forwarded keeps its id at the node that drives it', (t) => {
+test('a forwarded request keeps its trace id at the node that executes it', (t) => {
   const followed = running(6, 4);
   for (let at = 0; at < 12 * SAMPLED; at++) followed.session.set('n1', `key-${at}`, 'value');
   const { world, cluster, lines } = followed;
@@ -152,7 +152,7 @@ test('a request that is forwarded keeps its id at the node that drives it', (t) 
   }
 });
 
-test('what is slow at one replica shows there, and in the stages of its coordinator', (t) => {
+test('a slow replica shows in its own log, and in the trace stages of the coordinator', (t) => {
   const followed = running(3, 5);
   for (let at = 0; at < SAMPLED - 1; at++) followed.session.set('n1', `key-${at}`, 'value', LEVEL.all);
   Object.assign(followed.world.disk('n3').behaviour, { slowChance: 1, slowMs: 300 });

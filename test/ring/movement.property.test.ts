@@ -11,7 +11,7 @@ import {
   separateNodes,
 } from './support/ring-topologies.js';
 
-/** Copies that the fair shares themselves ask for: what nodes should hold beyond what they should have held. */
+/** The slots that the fair shares alone require to move: the sum of each node's gain in its share. */
 function fairlyNecessary(before: readonly RingNode[], after: readonly RingNode[], partitions: number): number {
   const former = fairShares(before, 3);
   const share = new Map(before.map((node, index) => [node.id, former[index] ?? 0]));
@@ -28,8 +28,8 @@ function change(before: readonly RingNode[], after: readonly RingNode[], partiti
 }
 
 /**
- * A node that is in most partitions finds few others among those of a node that left, so nodes in between have to
- * make room: then no table gets by with the necessary share, and the oracle below is the measure.
+ * Whether no node holds most partitions. Such a node can take few slots from a node that left, so other nodes have to
+ * exchange slots. Then no table moves only the necessary share, and the oracle below is the measure.
  */
 function noneIsInMost(nodes: readonly RingNode[]): boolean {
   return fairShares(nodes, 3).every((share) => share <= 0.5);
@@ -84,7 +84,7 @@ test('with any hosts, zones and weights a join or leave copies the fewest slots 
   t.pass();
 });
 
-test('many changes at once copy the fewest slots that any table could', (t) => {
+test('many joins and leaves at once copy the fewest slots that any table could', (t) => {
   fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryNodes(crowded), arbitraryReplicas, (before, fresh, replicas) => {
       const after = changedNodes(before, fresh);

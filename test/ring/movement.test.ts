@@ -13,15 +13,15 @@ test('nodes are compared by name, not by index', (t) => {
   t.deepEqual(movement(table(1, 0, 1), ['a', 'b'], table(1, 1, 0), ['b', 'a']), { moved: 0, necessary: 0 });
 });
 
-test('slots that change places between nodes are moved but were not necessary', (t) => {
+test('slots that two nodes swap count as moved, but not as necessary', (t) => {
   t.deepEqual(movement(table(1, 0, 1), ['a', 'b'], table(1, 1, 0), ['a', 'b']), { moved: 2, necessary: 0 });
 });
 
-test('every slot of a replica more per partition is a copy', (t) => {
+test('raising the replication factor by one moves one slot per partition', (t) => {
   t.deepEqual(movement(table(1, 0, 0), ['a'], table(2, 0, 1, 1, 0), ['a', 'b']), { moved: 2, necessary: 2 });
 });
 
-test('a node that left takes nothing along', (t) => {
+test('dropping the slots of a node that left moves nothing', (t) => {
   t.deepEqual(movement(table(2, 0, 1, 0, 1), ['a', 'b'], table(1, 0, 0), ['b']), { moved: 0, necessary: 0 });
 });
 

@@ -25,7 +25,7 @@ test('every node holds its fair share of the slots, rounded down or up', (t) => 
   t.pass();
 });
 
-test('with 256 partitions on up to 25 equal nodes nobody holds more than 5 % over the fair share', (t) => {
+test('with 256 partitions on up to 25 equal nodes no node holds more than 5 % over the fair share', (t) => {
   for (let count = 1; count <= 25; count++) {
     const nodes = Array.from({ length: count }, (_, index) => ({ id: `n${index}`, weight: 1, zone: '', host: '' }));
     const loads = loadsOf(place({ nodes, partitions: 256, replicas: 3 }), nodes);
@@ -58,7 +58,7 @@ test('load stays balanced after any sequence of joins and leaves', (t) => {
   t.pass();
 });
 
-test('a node comes first in the preference lists of its part of its partitions, and second likewise', (t) => {
+test('a node is first in the preference lists of its share of its partitions, and likewise second', (t) => {
   fc.assert(
     fc.property(separateNodes(3, 16), (nodes) => {
       const placement = place({ nodes, partitions: 256, replicas: 3 });

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { place } from 'hash-ring-ts';
 import { arbitraryNodes, crowded, idsOf, ownersOf } from './support/ring-topologies.js';
 
-test('the table does not depend on the order in which nodes are given, before or after a change', (t) => {
+test('the table does not depend on the order in which nodes are given, before or after a reconfiguration', (t) => {
   fc.assert(
     fc.property(
       arbitraryNodes(crowded, 2).chain((nodes) => {

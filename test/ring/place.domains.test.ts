@@ -12,7 +12,7 @@ import {
   ownersOf,
 } from './support/ring-topologies.js';
 
-/** The smallest number per zone with which all replicas find machines. */
+/** The smallest per-zone cap with which all replicas can be placed on machines. */
 function zoneCap(nodes: readonly RingNode[], copies: number): number {
   const machinesOf = new Map<string, Set<string>>();
   for (const node of nodes) {
@@ -48,7 +48,7 @@ test('owners are distinct nodes, on distinct machines while there are others, sp
   t.pass();
 });
 
-test('the rules hold after a change from any topology to any other', (t) => {
+test('the placement rules hold after a reconfiguration from any topology to any other', (t) => {
   fc.assert(
     fc.property(
       arbitraryNodes(crowded),

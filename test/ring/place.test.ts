@@ -18,7 +18,7 @@ test('one node owns every partition once, however many replicas are asked for', 
   t.deepEqual([...placement.owners], new Array(8).fill(0));
 });
 
-test('a cluster of fewer nodes than replicas keeps every partition on all of them, each first in half', (t) => {
+test('with fewer nodes than replicas every node holds every partition, and each of two is first for half', (t) => {
   const placement = place({ nodes: [node('a'), node('b')], partitions: 256, replicas: 3 });
   t.is(placement.replicas, 2);
   t.deepEqual([...countBy(placement.owners).values()], [256, 256]);
@@ -33,7 +33,7 @@ test('a fourth node takes 192 of 768 slots and nothing else moves', (t) => {
   t.deepEqual(movement(before, ids, after, [...ids, 'd']), { moved: 192, necessary: 192 });
 });
 
-test('a node that comes into every partition makes no others exchange theirs', (t) => {
+test('a new node that gets every partition causes no exchanges among the other nodes', (t) => {
   const weigh = (weights: Record<string, number>) =>
     Object.entries(weights).map(([id, weight]) => node(id, { weight }));
   const on = (key: 'host' | 'zone', where: string, nodes: RingNode[]) => {
@@ -82,7 +82,7 @@ test('with three zones every partition has a replica in each, also where a zone 
   }
 });
 
-test('with two zones three replicas are two and one, never all in one zone', (t) => {
+test('with two zones three replicas are split two and one, never all in one zone', (t) => {
   const nodes = ['a1', 'a2', 'a3', 'b1', 'b2', 'b3'].map((id) => node(id, { zone: id.slice(0, 1) }));
   const { owners } = place({ nodes, partitions: 64, replicas: 3 });
   for (let partition = 0; partition < 64; partition++) {
@@ -131,8 +131,8 @@ test('four thousand partitions on a thousand nodes in three zones are placed by 
   t.true(Math.max(...counts.values()) - Math.min(...counts.values()) <= 1);
 });
 
-test('the table of a known topology stays what it is', (t) => {
-  // A changed table would not break a cluster, whose epochs carry theirs, but it would move data in the next one.
+test('the table of a known topology is stable', (t) => {
+  // A different table would not break a cluster, since epochs carry their tables, but the next epoch would move data.
   const nodes = Array.from({ length: 7 }, (_, index) => {
     return node(`node ${index}`, { weight: 1 + (index % 2), zone: `z${index % 4}` });
   });
@@ -141,7 +141,7 @@ test('the table of a known topology stays what it is', (t) => {
   t.is(createHash('sha256').update(Buffer.from(owners)).digest('hex').slice(0, 16), 'b69d2a2348803313');
 });
 
-test('impossible input is refused with a sentence that names it', (t) => {
+test('invalid placement input is refused with a message that names the problem', (t) => {
   const good = { nodes: [node('a')], partitions: 8, replicas: 1 };
   const refusal = (input: object) => t.throws(() => place({ ...good, ...input }), { instanceOf: RangeError })?.message;
   t.is(refusal({ partitions: 12 }), 'partitions must be a power of two from 1 to 65536, not 12');

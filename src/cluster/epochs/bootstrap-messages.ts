@@ -1,11 +1,14 @@
 import { BodyReader, BodyWriter, viewOf, type WireNodeRecord } from '@memdb/protocol';
 
-/** A founder's promise to one set of founders under one leader; made once, durably (docs/design/membership.md#founding). */
+/**
+ * An initial member's durable, one-time promise to bootstrap with one set of members under one leader
+ * (docs/design/membership.md#founding).
+ */
 export interface Pledge {
-  /** UUID of the first founder, which composes epoch 1. */
+  /** UUID of the first initial member, which composes epoch 1. */
   readonly leader: string;
   readonly clusterId: Uint8Array;
-  /** Addresses of all founders, in the order of `cluster.seeds`. */
+  /** Addresses of all initial members, in the order of `cluster.seeds`. */
   readonly initialMembers: readonly string[];
 }
 
@@ -14,7 +17,7 @@ export type NodeRecord = WireNodeRecord;
 
 const CLUSTER_ID_BYTES = 16;
 const TEXT_BYTES_MAX = 255;
-/** Most founders of a cluster; further nodes join later. */
+/** Maximum number of initial members; further nodes join later. */
 const INITIAL_MEMBERS_MAX = 64;
 
 /** Layout: 16 bytes cluster id, then u16 count of texts and each text as u16 length and UTF-8. */

@@ -39,7 +39,7 @@ export interface BootstrapOptions {
   readonly seeds: readonly Address[];
   /** How many of the first seeds form epoch 1. */
   readonly initialMembers: number;
-  /** `cluster.name`. A cluster without disks has it in its id, so that clients can follow its restart. */
+  /** `cluster.name`. A diskless cluster embeds it in its id, so that clients recognise the cluster after a restart. */
   readonly name: string;
   readonly placing: Placing;
   /** The highest format that this node offers. */
@@ -47,9 +47,9 @@ export interface BootstrapOptions {
   readonly store: Store;
   readonly timers: Timers;
   readonly link: PeerLinkContext;
-  /** An epoch that names this node is known and durable. Called once. */
+  /** Called once, when an epoch that includes this node is durable. */
   readonly onBootstrapped: (topology: WireTopology) => void;
-  /** Called if the cluster has removed this node, now or before this start. */
+  /** Called if the cluster has removed this node, now or in an earlier run. */
   readonly onRemoved: (topology: WireTopology) => void;
   /** Called if the cluster has a higher format than this node offers. The process must end. */
   readonly onRefused: (error: MemDbError) => void;
@@ -57,39 +57,38 @@ export interface BootstrapOptions {
 
 type BootstrapState =
   | { readonly kind: 'idle' }
-  /** The only founder asks the other seeds first, because it may have lost its disk while the cluster lives on. */
+  /** A sole initial member first queries the other seeds: it may have lost its disk while the cluster lives on. */
   | { readonly kind: 'inquiring'; readonly unanswered: Set<PeerLink> }
-  /** The first founder collects pledges; `pledged` is keyed by address. `format` is the highest that they all offered. */
+  /** The leader collects pledges; `pledged` is keyed by address. `format` is the highest that they all offered. */
   | { readonly kind: 'leading'; readonly pledge: Pledge; readonly pledged: Map<string, NodeRecord>; format: number }
   /** Epoch 1 is composed and not yet durable. This state keeps it from being composed twice. */
   | { readonly kind: 'composed' }
-  /** Another founder, or a node that is waiting to hear of a cluster. */
+  /** An initial member other than the leader, or a node that is waiting to discover a cluster. */
   | { readonly kind: 'following' }
-  /** Asking to join. `shown` is the newest epoch seen; `hindrance` is the last reason given for waiting, or empty. */
+  /** Requesting to join. `shown` is the newest epoch seen; `hindrance` is the last reported obstacle, or empty. */
   | { readonly kind: 'joining'; readonly shown: WireTopology; readonly hindrance: string }
   | { readonly kind: 'founded' };
 
 const PLEDGE_META = 'pledge';
-/** Meta record with the id of the cluster that this node asked to join. With it the node never founds one. */
+/** Meta record with the id of the cluster that this node asked to join. With it the node never bootstraps one. */
 const JOINING_META = 'joining';
-/** How often a node without a cluster asks its contacts again. */
+/** Interval at which a node without a cluster repeats its requests. */
 const RETRY_MS = 300;
 /** How often a join request is repeated. The cluster drops a request that is not repeated. */
 const JOIN_AGAIN_MS = 1000;
-/** How long the only founder waits for the other seeds, which may know a cluster already. */
+/** How long a sole initial member waits for the other seeds, which may already be in a cluster. */
 const INQUIRE_MS = 1500;
-/** Most members that a joining node contacts beside the seeds, which may die before it is admitted. */
+/** Most members that a joining node contacts in addition to the seeds, which may die before it is admitted. */
 const CONTACTS_MAX = 8;
 
 /**
- * Forms the first epoch exactly once (docs/design/membership.md#founding). The founders are the first entries of the seeds;
- * each pledges once, durably, to that set and its leader; when all have pledged, the leader composes epoch 1.
+ * Forms the first epoch exactly once (docs/design/membership.md#founding). The initial members are the first seeds.
+ * Each pledges once, durably, to that set and its leader; when all have pledged, the leader composes epoch 1.
  *
- * A node that is not a founder, or finds its seeds in a cluster already, asks to join that cluster.
+ * Any other node, and one whose seeds are already in a cluster, asks to join that cluster.
  *
- * Invariants: a founder pledges to one leader and one set only, for the life of its directory; epoch 1 is composed only
- * by a leader that holds the pledges of all; a node without a pledge of its own founds nothing, and one that asked to
- * join does not either.
+ * Invariants: a data directory pledges to only one leader and one set; epoch 1 is composed only by a leader that holds
+ * all pledges; a node that has not pledged, or has asked to join, never bootstraps a cluster.
  */
 export class Bootstrap {
   readonly #options: BootstrapOptions;
@@ -117,7 +116,7 @@ export class Bootstrap {
     return `${unformed} the founders ${missing.join(', ')}`;
   }
 
-  /** Resumes with the epoch of an earlier run, founds a cluster, or waits for one. */
+  /** Resumes with the epoch of an earlier run, bootstraps a cluster, or waits for one. */
   start(): void {
     const { store, seeds, initialMembers, self } = this.#options;
     const known = store.meta(EPOCH_META);
@@ -139,7 +138,7 @@ export class Bootstrap {
     for (const link of this.#links.splice(0)) link.close();
   }
 
-  /** The leader asks this node to pledge. */
+  /** Handles the leader's request to pledge. */
   onPledgeRequest(request: PeerRequest, body: Uint8Array): void {
     const { store, self } = this.#options;
     const asked = decodePledge(body);
@@ -173,7 +172,7 @@ export class Bootstrap {
     else request.refuse('wrong-cluster', refusal);
   }
 
-  /** Asks the other seeds for an existing cluster before founding one alone. Silent seeds only delay the founding. */
+  /** Queries the other seeds for an existing cluster before bootstrapping alone. Silent seeds only delay that. */
   #inquire(names: readonly string[]): void {
     const unanswered = new Set<PeerLink>();
     this.#state = { kind: 'inquiring', unanswered };
@@ -341,7 +340,7 @@ export class Bootstrap {
     const first = composeFirstEpoch(pledge.clusterId, initialMembers, placing, link.random.uint32());
     const topology = withFormat(first, format);
     const encoded = encodeTopology(topology);
-    // A founder that was asked twice pledges twice: its second answer must not make a second epoch 1.
+    // A member that was asked twice pledges twice: its second answer must not make a second epoch 1.
     this.#state = { kind: 'composed' };
     store.putMeta(EPOCH_META, encoded);
     store.syncNow(() => {
@@ -358,7 +357,7 @@ export class Bootstrap {
     const topology = readEpoch(encoded);
     const made = store.meta(PLEDGE_META);
     const pledge = made === undefined ? undefined : decodePledge(made);
-    // A leader may abandon its own founding, since only it can compose epoch 1. A pledge to another leader binds.
+    // A leader may abandon its own bootstrap, since only it can compose epoch 1. A pledge to another leader is binding.
     const isBound = pledge !== undefined && pledge.leader !== self.uuid;
     if (isBound && Buffer.compare(pledge.clusterId, topology.clusterId) !== 0) {
       return `${self.address} has pledged to another cluster than the one its seeds are in`;
@@ -378,14 +377,14 @@ export class Bootstrap {
     return undefined;
   }
 
-  /** Ends the process if the epoch has a higher format than this node offers, and says whether it did. */
+  /** Ends the process if the epoch has a higher format than this node offers. Returns whether it did. */
   #endsAtFormat(topology: WireTopology): boolean {
     const refusal = formatRefusal(topology, this.#options.format);
     if (refusal !== undefined) this.#options.onRefused(new MemDbError('unsupported-version', refusal));
     return refusal !== undefined;
   }
 
-  /** Records durably that this node will never found a cluster, and then asks to join. */
+  /** Records durably that this node will never bootstrap a cluster, and then asks to join. */
   #join(topology: WireTopology): void {
     const { store, link } = this.#options;
     const state = this.#state;

@@ -46,7 +46,7 @@ export type Compose = () => WireTopology | undefined;
 export class EpochProposer {
   readonly #options: EpochProposerOptions;
   #state: ProposerState = { kind: 'idle' };
-  /** The highest ballot counter used or heard of. */
+  /** The highest ballot counter used or seen. */
   #counter = 0;
   /** Number of the current attempt, used to ignore answers to earlier ones. */
   #attempt = 0;
@@ -61,13 +61,13 @@ export class EpochProposer {
     return this.#state.kind === 'idle' ? 0 : this.#state.wanted.epoch;
   }
 
-  /** Whether this attempt is still under way. Answers to any other attempt are too late. */
+  /** Whether this attempt is still in progress. Answers to any other attempt are too late. */
   isTrying(attempt: number): boolean {
     return this.#state.kind === 'trying' && attempt === this.#attempt;
   }
 
   /**
-   * Proposes the epoch after `current`, unless a proposal is under way. Voters may be unreachable for hours, so the
+   * Proposes the epoch after `current`, unless a proposal is in progress. Voters may be unreachable for hours, so the
    * value is composed only once a majority has promised, from the state at that time.
    */
   propose(current: WireTopology, compose: Compose): void {
@@ -86,12 +86,12 @@ export class EpochProposer {
     this.#state = { kind: 'idle' };
   }
 
-  /** Notes another proposer's ballot, so that the next own one is higher. */
+  /** Records another proposer's ballot, so that this node's next ballot is higher. */
   observe(ballot: Ballot): void {
     this.#counter = Math.max(this.#counter, ballot.counter);
   }
 
-  /** A voter answered a prepare of the attempt with that number. */
+  /** Handles a voter's answer to the prepare of that attempt. */
   onPromise(voter: number, attempt: number, answer: EpochAnswer, accepted: EpochAccepted | undefined): void {
     const state = this.#state;
     if (state.kind !== 'trying' || !this.isTrying(attempt)) return;
@@ -99,7 +99,7 @@ export class EpochProposer {
     else this.#take(state, onPromise(state.round, voter, accepted));
   }
 
-  /** A voter answered an accept of the attempt with that number. */
+  /** Handles a voter's answer to the accept of that attempt. */
   onAcceptance(voter: number, attempt: number, answer: EpochAnswer): void {
     const state = this.#state;
     if (state.kind !== 'trying' || !this.isTrying(attempt)) return;

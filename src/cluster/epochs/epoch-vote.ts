@@ -18,11 +18,11 @@ const META = 'epoch-vote';
 /** u32 epoch, ballot promised, ballot accepted (none: zeros), value. */
 const HEADER_BYTES: number = 4 + 16 + 16;
 
-/** Called with the voter's answer once it is durable. Never called if the log has no room for the vote. */
+/** Called with the voter's answer once it is durable. Never called if the log has no space for the vote. */
 export type OnVote = (answer: EpochAnswer, accepted: EpochAccepted | undefined) => void;
 
 /**
- * This node's Paxos acceptor for the next epoch. Its state is in the log before any other node hears of it.
+ * This node's Paxos acceptor for the next epoch. Its state is logged before it is reported to any other node.
  *
  * Invariants: the promised ballot never decreases, even across restarts; a ballot has one value.
  */
@@ -43,7 +43,7 @@ export class EpochVote {
     return epoch === this.#epoch ? this.#state.accepted?.value : undefined;
   }
 
-  /** A proposer asks this node to promise. `current` is the epoch in force here, of which this node is a voter. */
+  /** Handles a prepare. `current` is this node's current epoch, in which it is a voter. */
   onPrepare(current: WireTopology, { epoch, ballot }: EpochProposal, done: OnVote): void {
     this.#turnTo(current, epoch);
     const promised = prepare(this.#state, ballot);
@@ -54,7 +54,7 @@ export class EpochVote {
     this.#keep(promised, () => done({ isRefused: false, promised: ballot }, promised.accepted));
   }
 
-  /** A proposer asks this node to accept. Throws when the value is not a valid next epoch. */
+  /** Handles an accept. Throws when the value is not a valid next epoch. */
   onAccept(current: WireTopology, { epoch, ballot }: EpochProposal, value: Uint8Array, done: OnVote): void {
     const topology = readEpoch(value);
     if (topology.epoch !== epoch || Buffer.compare(topology.clusterId, current.clusterId) !== 0) {

@@ -33,7 +33,7 @@ import { EPOCH_META, nodeOf, readEpoch, votersOf } from './epoch-roles.js';
 import { EpochVote } from './epoch-vote.js';
 import { formatRefusal } from './formats.js';
 
-/** Least time between sending a peer the epoch, or asking for it. Frames with a stale epoch come by the thousand. */
+/** Minimum interval between sending or requesting the epoch, per peer. Stale frames arrive by the thousand. */
 const TELL_AGAIN_MS = 200;
 
 export interface EpochsOptions {
@@ -57,7 +57,7 @@ export interface EpochsOptions {
   readonly isPrepared: (topology: WireTopology, onPrepared: () => void) => boolean;
   /** Called just before an epoch is logged, to append records that must precede it. `lsn` is the end of the log. */
   readonly onLogging: (topology: WireTopology, lsn: number) => void;
-  /** This node has accepted a value for the next epoch, and will hear whether it is decided. */
+  /** Called when this node has accepted a value for the next epoch, which may or may not get decided. */
   readonly onAccepted: () => void;
   /** Called when an epoch is durable and has come into force. */
   readonly onEpoch: (topology: WireTopology) => void;
@@ -88,7 +88,7 @@ export class Epochs {
   #logged: { readonly epoch: number; readonly encoded: Uint8Array };
   /** The last epoch that was decided with this node as the proposer. */
   #decided = 0;
-  /** By member: the epoch that it was last sent, and when it was last asked for its own. */
+  /** By member: the epoch last sent to it, and when its epoch was last requested. */
   readonly #told: Map<number, Told> = new Map();
   readonly #askedMs: Map<number, number> = new Map();
 
@@ -152,14 +152,14 @@ export class Epochs {
     this.#proposer.propose(this.#current, compose);
   }
 
-  /** Whether this node has accepted a value for the next epoch and heard of no decision. */
+  /** Whether this node has accepted a value for the next epoch and knows of no decision. */
   get isUndecided(): boolean {
     return this.#vote.acceptedAs(this.#current.epoch + 1) !== undefined;
   }
 
   /**
    * Proposes the value that this node has accepted. It may have been decided by a proposer that died before announcing
-   * it. The cluster would then stay in the old epoch until the next change is requested.
+   * it. The cluster would then stay in the old epoch until the next reconfiguration is requested.
    */
   proposeAccepted(): void {
     const value = this.#vote.acceptedAs(this.#current.epoch + 1);
@@ -172,7 +172,7 @@ export class Epochs {
 
   /**
    * Logs a decided epoch, and enters it once it is durable. Throws if it contradicts the logged one, because then two
-   * values were decided and the node must not go on.
+   * values were decided and the node must stop.
    */
   learn(encoded: Uint8Array): void {
     const { store, isPrepared, onLogging, telemetry } = this.#options;
@@ -181,7 +181,7 @@ export class Epochs {
     if (topology.epoch < this.#logged.epoch) return;
     if (topology.epoch === this.#logged.epoch) {
       if (!Buffer.from(encoded).equals(this.#logged.encoded)) throw new Error(`epoch ${topology.epoch} has two values`);
-      // Try to enter again: entering waits for partitions to be dropped, and the log may have had no room for that.
+      // Try to enter again: entering waits for partitions to be dropped, and the log may have had no space for that.
       if (this.#current.epoch < topology.epoch) store.syncNow(() => this.#enter(topology, encoded));
       return;
     }
@@ -195,7 +195,7 @@ export class Epochs {
       return;
     }
     if (!isPrepared(topology, () => this.learn(encoded))) return;
-    // If the log has no room, the epoch is fetched again when the next frame carries its number.
+    // If the log is full, the epoch is fetched again when the next frame carries its number.
     const bytes = recordBytes(EPOCH_META.length, encoded.length) * 2;
     if (store.admission(bytes, RecordKind.tombstone) !== 'ok') return;
     onLogging(topology, store.lastLsn);
@@ -204,7 +204,7 @@ export class Epochs {
     store.syncNow(() => this.#enter(topology, encoded));
   }
 
-  /** A member's frame carried this epoch number. The side that is behind gets the newer epoch. */
+  /** Handles the epoch number in a member's frame. The side that is behind gets the newer epoch. */
   onShown(member: number, epoch: number): void {
     if (epoch > this.#current.epoch) this.#ask(member);
     else if (epoch < this.#current.epoch) this.#tell(member, false);
@@ -215,7 +215,7 @@ export class Epochs {
     this.#askedMs.delete(link.number);
   }
 
-  /** epochPrepare, epochAccept or announceEpoch of a peer. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's epochPrepare, epochAccept or announceEpoch. Throws `ProtocolError` when it is malformed. */
   onRequest(request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { opcode } = request;
     if (opcode === Opcode.announceEpoch) {
@@ -287,7 +287,7 @@ export class Epochs {
 
   #enter(topology: WireTopology, encoded: Uint8Array): void {
     if (topology.epoch <= this.#current.epoch) return;
-    // Checked again, because peers went on sending data of the old epoch while this one was being synced.
+    // Checked again, because peers kept sending data of the old epoch while this one was being synced.
     if (!this.#options.isPrepared(topology, () => this.#enter(topology, encoded))) return;
     this.#current = topology;
     this.#encoded = encoded;
@@ -303,14 +303,14 @@ export class Epochs {
 
   /**
    * In a small cluster every node announces the epoch to all others, which costs n² × 2 KB. In a large one, where an
-   * epoch has 100 KB, only the proposer does. A node that it misses hears the number by gossip and asks.
+   * epoch has 100 KB, only the proposer does. A node that it misses learns the number by gossip and fetches the epoch.
    */
   #tellAll({ epoch, nodes }: WireTopology): void {
     if (nodes.length > TELL_ALL_MAX && this.#decided !== epoch) return;
     for (const link of this.#options.links) if (link !== undefined) this.#tell(link.number, true);
   }
 
-  /** Sends a member the epoch in force, unless it was just told. */
+  /** Sends a member the current epoch, unless it was just sent. */
   #tell(member: number, isNew: boolean): void {
     const { turn, links } = this.#options;
     const told = this.#told.get(member);
@@ -320,7 +320,7 @@ export class Epochs {
     links[member]?.send(Opcode.announceEpoch, this.#encoded);
   }
 
-  /** Asks a member for the epoch that it is in. */
+  /** Requests a member's current epoch. */
   #ask(member: number): void {
     const { turn, links } = this.#options;
     const { nowMs } = turn;

@@ -6,8 +6,8 @@ import type { PeerLink } from '../links/peer-link.js';
 /** The rules for a cluster's format (docs/design/membership.md#formats). */
 
 /**
- * The highest format that this node and the peers of all these links offer. A peer that is away counts as offering the
- * first, whatever it offered before: it may have been stopped in order to go back to an older version.
+ * The highest format that this node and the peers of all these links offer. A disconnected peer counts as offering the
+ * first format, whatever it offered before: it may have been stopped for a downgrade.
  */
 export function commonFormat(offered: number, links: readonly (PeerLink | undefined)[]): number {
   return links.reduce((lowest, link) => Math.min(lowest, formatOfFeatures(link?.features ?? 0)), offered);
@@ -20,7 +20,7 @@ export function withFormat(topology: WireTopology, format: number): WireTopology
   return { ...topology, settings: settings.sort((a, b) => (a.name < b.name ? -1 : 1)) };
 }
 
-/** Why a node that offers this format cannot be part of that epoch, for its operator; undefined if it can. */
+/** An operator message if a node that offers this format cannot be part of that epoch; otherwise undefined. */
 export function formatRefusal(topology: WireTopology, offered: number, node = 'this node'): string | undefined {
   const format = formatOf(topology);
   if (format <= offered) return undefined;

@@ -57,7 +57,7 @@ export type Round<V> =
       readonly acceptances: readonly number[];
     }
   | { readonly kind: 'decided'; readonly ballot: Ballot; readonly value: V }
-  /** A voter promised the higher ballot `by`. The proposer gives this one up. */
+  /** A voter promised the higher ballot `by`. The proposer abandons this round. */
   | { readonly kind: 'outbid'; readonly ballot: Ballot; readonly by: Ballot };
 
 /** Begins a round with a ballot that was never used before. The caller sends prepare to every voter. */

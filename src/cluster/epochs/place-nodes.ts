@@ -16,10 +16,10 @@ export interface PlacedBefore {
 }
 
 /**
- * Says which nodes own which partitions (docs/design/membership.md#servers). The ring places servers, and each server
- * shares its copies out among its nodes.
+ * Assigns partitions to nodes (docs/design/membership.md#servers). The ring places servers, and each server divides its
+ * replicas among its nodes.
  *
- * Invariants: no server holds two copies of a partition; which servers hold it does not depend on how many nodes they
+ * Invariants: no server holds two replicas of a partition; which servers hold it does not depend on how many nodes they
  * run.
  */
 export function placeNodes(
@@ -62,11 +62,11 @@ interface ReplicaSlot {
 interface Share {
   readonly node: number;
   readonly held: ReplicaSlot[];
-  /** How many copies the node should hold. */
+  /** How many replicas the node should hold. */
   readonly quota: number;
 }
 
-/** Divides a server's copies evenly among its nodes, moving as few as possible. */
+/** Divides a server's replicas evenly among its nodes, moving as few as possible. */
 function shareOut(copies: readonly ReplicaSlot[], server: readonly WireNode[]): Share[] {
   const kept = server.map(({ number }) => ({ node: number, held: [] as ReplicaSlot[] }));
   const free: ReplicaSlot[] = [];

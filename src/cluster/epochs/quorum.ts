@@ -1,7 +1,7 @@
 import { Consistency } from '@memdb/protocol';
 import type { ReplicaSet } from './replica-sets.js';
 
-/** How many of the current replicas an operation waits for and, while a change is pending, how many of the next. */
+/** How many of the current replicas an operation waits for and, during a reconfiguration, how many of the next. */
 export interface Quorum {
   readonly replicas: number;
   readonly next: number;
@@ -21,7 +21,7 @@ export function quorumOf(set: ReplicaSet, level: number): Quorum {
 
 /**
  * The quorum of a `quorumGet` that asks for `replies` answers: 0 means a majority, 255 all. A read that asks for at
- * least a majority also waits for a majority of the next replicas, so its guarantee holds during a change.
+ * least a majority also waits for a majority of the next replicas, so its guarantee holds during a reconfiguration.
  */
 export function quorumOfReplies(set: ReplicaSet, replies: number): Quorum {
   if (replies === 0) return quorumOf(set, Consistency.quorum);

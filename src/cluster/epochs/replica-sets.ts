@@ -4,14 +4,14 @@ import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import { rowOf } from './epoch-roles.js';
 
 /**
- * A set of replicas; many partitions share one. While a change is pending it holds both the current and the next replicas,
- * and a quorum needs a majority of each (docs/design/membership.md#a-change-has-two-epochs).
+ * A set of replicas; many partitions share one. During a reconfiguration it holds both the current and the next
+ * replicas, and a quorum needs a majority of each (docs/design/membership.md#a-change-has-two-epochs).
  */
 export interface ReplicaSet {
   readonly index: number;
   /** Node numbers, ascending. */
   readonly members: readonly number[];
-  /** Position of this node in `members`, -1 when it owns no replica. */
+  /** Position of this node in `members`; -1 if it is not a replica. */
   readonly selfIndex: number;
   /** Whether this node may coordinate: it is a current replica, not just a next one. */
   readonly coordinates: boolean;
@@ -78,7 +78,7 @@ export class ReplicaSets {
     return this.sets[this.#setOfPartition[partition]];
   }
 
-  /** The current replicas of a key hash, in the order in which they are asked. */
+  /** The preference list of a key hash: its current replicas, in the order in which they are tried. */
   preferenceOfHash(hash: number): Uint16Array {
     return this.preference(partitionOfHash(hash, this.partitions));
   }

@@ -1,6 +1,6 @@
 /**
- * A clock that counts only the time in which this node could listen. While the event loop is busy or the process is
- * paused, answers wait unread in the sockets, and ordinary deadlines would blame the peers. With this clock a node at a
+ * A clock that counts only the time in which this node was responsive. While the event loop is busy or the process is
+ * paused, answers wait unread in the sockets, and ordinary timeouts would blame the peers. With this clock a node at a
  * tenth of its speed gives its peers ten times as long.
  */
 export class AttentiveClock {

@@ -22,7 +22,7 @@ import type { SwimMessage } from './message.js';
 import { Swim, type SwimCounts } from './swim.js';
 
 export interface GossipOptions {
-  /** This node, in its current start. */
+  /** This node, in its current run. */
   readonly self: Member;
   readonly random: Random;
   readonly telemetry: Telemetry;
@@ -31,7 +31,7 @@ export interface GossipOptions {
   /** An open link to a member. If there is none, the message is dropped like a lost datagram. */
   readonly linkTo: (uuid: string) => PeerLink | undefined;
   readonly onChanged: (member: Member, before: Member | undefined) => void;
-  /** Called when gossip reports a later start of this very node. */
+  /** Called when gossip reports a later run of this same node. */
   readonly onSuperseded: (by: Member) => void;
 }
 
@@ -51,7 +51,7 @@ const COUNTED: Readonly<Record<keyof SwimCounts, readonly [name: string, help: s
 
 /**
  * Runs the `Swim` state machine and carries its messages over peer links. It stays silent until the node is admitted
- * (`AdmissionClient`), because peers take any start that gossips for the valid one.
+ * (`AdmissionClient`), because peers accept any run of a node that gossips as the valid one.
  */
 export class Gossip {
   readonly swim: Swim;
@@ -97,7 +97,7 @@ export class Gossip {
     for (const [name, counter] of this.#counters) counter.value = this.swim.counts[name];
   }
 
-  /** Merges members learned outside gossip: from the log, or from the answer to an introduction. */
+  /** Merges members learned outside gossip: from the log, or from the reply to an `introduce` request. */
   hear(members: readonly Member[]): void {
     this.swim.hear(members);
     this.#act();
@@ -122,7 +122,7 @@ export class Gossip {
     this.#act();
   }
 
-  /** Announces on these links that this node stops, so that no member has to suspect it. */
+  /** Announces on these links that this node is stopping, so that no member has to suspect it. */
   leave(links: readonly PeerLink[]): void {
     this.swim.leave();
     for (const link of links) this.greet(link);
@@ -133,7 +133,7 @@ export class Gossip {
     return encodeMembers(this.#allMembers());
   }
 
-  /** A gossip frame of a member. Throws `ProtocolError` when it is malformed. */
+  /** Handles a member's gossip request. Throws `ProtocolError` when it is malformed. */
   onRequest(from: string, request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.#countReceived(end - start + FRAME_HEADER_BYTES);
     const message = readRequest(request, bytes, view, start, end);
@@ -144,7 +144,7 @@ export class Gossip {
     }
     if (message.kind === 'relay') {
       const name = `${from} ${request.correlation}`;
-      // An earlier start of that node used the same sequence number a moment ago: each start counts from 1.
+      // An earlier run of that node used the same sequence number a moment ago: each run counts from 1.
       if (this.#relays.has(name)) {
         request.answer(encodeRelayed(false, []));
         return;

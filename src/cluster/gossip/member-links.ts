@@ -9,7 +9,7 @@ import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from '../links/pe
 export interface Place {
   readonly number: number;
   readonly uuid: string;
-  /** Its "host:port" when the epoch was made. */
+  /** Its "host:port" as recorded in the epoch. */
   readonly address: string;
 }
 
@@ -31,7 +31,7 @@ export interface MemberLinksOptions {
 
 /**
  * Keeps a link to every member of the topology, and tracks which members are reachable. A link is usable for data once
- * gossip knows the start at its other end, which proves that this start was admitted.
+ * gossip knows the peer's current run, which proves that this run was admitted.
  */
 export class MemberLinks {
   /** By member number; holes where there is no member, or it is this node. Indexed on hot paths. */
@@ -41,7 +41,7 @@ export class MemberLinks {
   readonly #places: Map<number, Place> = new Map();
   readonly #numbers: Map<string, number> = new Map();
   readonly #reachable: boolean[] = [];
-  /** By UUID: the address that a restarted member gave in its handshake, until gossip knows that start. */
+  /** By UUID: the address that a restarted member gave in its handshake, until gossip knows of the restart. */
   readonly #hints: Map<string, string> = new Map();
   /** Dial attempts per member since it was last reached or its address changed. */
   readonly #dials: Map<number, number> = new Map();
@@ -56,7 +56,7 @@ export class MemberLinks {
     return this.#places.values();
   }
 
-  /** Number of the member with that UUID; 0 for a stranger. */
+  /** Number of the member with that UUID; 0 for a non-member. */
   numberOf(uuid: string): number {
     return this.#numbers.get(uuid) ?? 0;
   }
@@ -66,7 +66,7 @@ export class MemberLinks {
     return this.links.every((link) => link === undefined || link.generation !== 0);
   }
 
-  /** Whether a request sent to this member now is likely to be answered. This node itself always is. Hot. */
+  /** Whether a request sent to this member now is likely to be answered. Always true for this node. Hot. */
   reachable(number: number): boolean {
     return this.#reachable[number] === true;
   }
@@ -125,7 +125,7 @@ export class MemberLinks {
     this.settle(number);
   }
 
-  /** Decides whether a member's link is usable. Called whenever the link or the member's entry changes. */
+  /** Marks a member's link as usable if it qualifies. Called whenever the link or the member's entry changes. */
   settle(number: number): void {
     const link = this.links[number];
     const peer = link?.peer;

@@ -48,7 +48,7 @@ export class MemberRecords {
     }
   }
 
-  /** False when the log has no room. The next change of the entry tries again. */
+  /** False when the log is full. The next update of the entry tries again. */
   #put(uuid: string, members: readonly Member[]): boolean {
     const name = `${PREFIX}${uuid}`;
     const value = encodeMembers(members);

@@ -6,18 +6,18 @@ import type { Member, MemberState } from '../links/member.js';
  */
 export interface MemberView {
   readonly uuid: string;
-  /** Number in the topology; 0 for a node that only gossip knows, because it is about to join or has gone. */
+  /** Number in the topology; 0 for a node that only gossip knows, because it is about to join or has left. */
   readonly number: number;
   /**
-   * By gossip: `suspect` did not answer and may still refute, `dead` did not in time, `left` said that it stops.
-   * `unknown`: nothing was heard of it since this node started.
+   * The gossip state. `suspect`: missed a probe and may still refute; `dead`: did not refute in time; `left`: announced
+   * its shutdown; `unknown`: no information since this node started.
    */
   readonly state: MemberState | 'unknown';
-  /** Since when it is in that state, Unix milliseconds; 0 when that is not known. */
+  /** When it entered that state, in Unix milliseconds; 0 if unknown. */
   readonly sinceMs: number;
   /** The reason for that state, as a sentence. */
   readonly why: string;
-  /** Whether this node has a usable link to it that answers. */
+  /** Whether this node has a usable, responsive link to it. */
   readonly reachable: boolean;
   /** "host:port" that nodes and clients dial. */
   readonly address: string;
@@ -40,7 +40,7 @@ export interface MemberView {
   readonly logEnd: number;
 }
 
-/** `nameOf` gives the name by which `why` calls the accusing member. */
+/** Builds the status entry of a member. `nameOf` gives the accuser's name for `why`. */
 export function viewOfMember(
   member: Member,
   number: number,

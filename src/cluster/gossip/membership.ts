@@ -28,7 +28,7 @@ export interface MembershipOptions {
   /** Receives the clock readings of the members. */
   readonly clock: MajorityClock;
   readonly events: PeerLinkEvents & {
-    /** A link is up, but the peer may not be admitted yet. Precedes `onUp`, which says that the link is usable. */
+    /** A link is up, but the peer may not be admitted yet. Precedes `onUp`, which reports that the link is usable. */
     onLinked(link: PeerLink): void;
     /** A link went down, usable or not. Follows `onDown`. */
     onUnlinked(link: PeerLink): void;
@@ -43,7 +43,9 @@ export interface MembershipOptions {
   readonly voters: () => readonly string[];
   /** Called when a member's entry has changed. The caller saves it and checks its epoch. */
   readonly onKnown: (member: Member, number: number) => void;
-  /** Gossip knows a new start of a node. The callee closes all connections that `refusalOf` refuses from now on. */
+  /**
+   * Called when gossip learns of a new run of a node. The callee closes the connections that `refusalOf` now refuses.
+   */
   readonly onOtherStart: () => void;
   /** A peer became reachable or unreachable. */
   readonly onLiveness: (number: number, reachable: boolean) => void;
@@ -54,16 +56,16 @@ export interface MembershipOptions {
 }
 
 /**
- * Tracks which nodes are alive, and their addresses. It decides nothing about data
+ * Tracks which nodes are alive, and their addresses. It never affects data placement or quorums
  * (docs/design/membership.md#membership-decides-nothing-about-data).
  *
- * Gossip tells all nodes which members are alive. `MemberLinks` tells which of them this node itself can reach.
+ * Gossip spreads which members are alive. `MemberLinks` tracks which of them this node itself can reach.
  */
 export class Membership {
   /** By member number; holes where there is no member, or it is this node. Indexed on hot paths. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly swim: Swim;
-  /** Whether this node may answer requests (`AdmissionClient`). Turns true once, and stays so. Hot. */
+  /** Whether this node may answer requests (`AdmissionClient`). Never returns to false. Hot. */
   admitted = false;
   readonly #options: MembershipOptions;
   readonly #gossip: Gossip;
@@ -72,7 +74,7 @@ export class Membership {
   readonly #contacts: Contacts;
   readonly #members: MemberLinks;
   readonly #clocks: ClockWatch;
-  /** Addresses that turned out to lead to this very process. */
+  /** Addresses that turned out to lead to this process itself. */
   readonly #own: Set<string> = new Set();
   /** Seeds that were tried. */
   readonly #tried: Set<string> = new Set();
@@ -153,7 +155,7 @@ export class Membership {
     });
   }
 
-  /** What admission still waits for, as the end of a sentence. */
+  /** What admission still waits for, as text that completes "waiting for …". */
   get waitingFor(): string {
     return this.#admissionClient.waitingFor;
   }
@@ -178,7 +180,7 @@ export class Membership {
     this.#admissionClient.review();
   }
 
-  /** Says good-bye and ends all links. */
+  /** Announces that this node is leaving, and closes all links. */
   stop(): void {
     if (this.#timer !== undefined) this.#options.context.timers.stop(this.#timer);
     this.#gossip.leave(this.links.filter((link) => link !== undefined));
@@ -186,7 +188,7 @@ export class Membership {
     this.#contacts.stop();
   }
 
-  /** Whether a request sent to this member now is likely to be answered. This node itself always is. Hot. */
+  /** Whether a request sent to this member now is likely to be answered. Always true for this node. Hot. */
   reachable(number: number): boolean {
     return this.#members.reachable(number);
   }
@@ -217,12 +219,12 @@ export class Membership {
     return [...members, ...others.map((member) => viewOfMember(member, 0, false, nameOf))];
   }
 
-  /** Why a node that authenticated is refused, as a sentence with advice; undefined if it is not refused. */
+  /** The message with which an authenticated node is refused; undefined if it is accepted. */
   refusalOf(start: Start): string | undefined {
     return this.#admissionServer.refusalOf(start);
   }
 
-  /** A peer authenticated on an incoming connection. Its advertised address is a hint until gossip has newer news. */
+  /** A peer authenticated on an incoming connection. Its advertised address is a hint until gossip catches up. */
   onPeer(start: Start & { readonly advertisedAddress: string }): void {
     const { uuid, generation, advertisedAddress } = start;
     if (this.#members.numberOf(uuid) === 0 || advertisedAddress === '') return;
@@ -231,7 +233,7 @@ export class Membership {
     this.#members.onHint(uuid, advertisedAddress);
   }
 
-  /** A frame of gossip, or an introduction. Throws `ProtocolError` when it is malformed. */
+  /** Handles a gossip or `introduce` request. Throws `ProtocolError` when it is malformed. */
   onRequest(from: Start, request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (request.opcode !== Opcode.introduce) {
       this.#gossip.onRequest(from.uuid, request, bytes, view, start, end);
@@ -253,7 +255,7 @@ export class Membership {
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     switch (frameOpcode(view, start)) {
       case Opcode.ping:
-        // The ping precedes the introduction, so this node has a member's clock before that member's vote to admit it.
+        // The ping is sent before `introduce`, so this node has a member's clock before that member's vote to admit it.
         this.#clocks.onAnswer(link, view, start, end);
         return true;
       case Opcode.introduce:
@@ -340,7 +342,7 @@ export class Membership {
 
   /**
    * Contacts seeds to find members that moved while this node was down. Even when no member is missing each seed is
-   * tried once, so that a seed of another cluster is logged as a mistake.
+   * tried once, so that a seed that belongs to another cluster is logged as a misconfiguration.
    */
   #trySeeds(nowMs: number): void {
     if (nowMs - this.#seedMs < SEED_MS) return;

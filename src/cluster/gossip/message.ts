@@ -8,7 +8,7 @@ export type SwimMessage =
   /** A direct probe. Answered by `ack`. */
   | { readonly kind: 'ping'; readonly sequence: number; readonly members: readonly Member[] }
   | { readonly kind: 'ack'; readonly sequence: number; readonly members: readonly Member[] }
-  /** Asks to probe `target`. Always answered by `relayed`, so silence hints at trouble with the asker itself. */
+  /** Requests a probe of `target`. Always answered by `relayed`, so silence suggests that the requester is at fault. */
   | {
       readonly kind: 'relay';
       readonly sequence: number;
@@ -30,5 +30,5 @@ export type SwimAction =
   | { readonly kind: 'send'; readonly to: string; readonly message: SwimMessage }
   /** Something about another member changed; `before` is undefined when it was not known. */
   | { readonly kind: 'changed'; readonly member: Member; readonly before: Member | undefined }
-  /** A later start of this very node is known, so this process must stop. */
+  /** A later run of this same node is known, so this process must stop. */
   | { readonly kind: 'superseded'; readonly by: Member };

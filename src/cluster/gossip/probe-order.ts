@@ -1,13 +1,13 @@
 import type { Random } from '../../ports/random.js';
 
 /**
- * Which member to probe next (SWIM, section 4.3): each once, in an order drawn anew each time around, so that a death
- * is noticed within a bounded time and not only on average. A newcomer is put at a random place.
+ * Chooses the member to probe next (SWIM, section 4.3): round-robin, reshuffled for each pass, so that a failure is
+ * detected within a bounded time and not only on average. A new member is inserted at a random position.
  */
 export class ProbeOrder {
   readonly #random: Random;
   readonly #order: string[] = [];
-  /** A member to probe next, out of turn. */
+  /** A member to probe next, ahead of the regular order. */
   #soon: string | undefined;
   #next = 0;
 
@@ -33,7 +33,7 @@ export class ProbeOrder {
     if (at < this.#next) this.#next--;
   }
 
-  /** Probes this member next, once, out of turn. A later call replaces an earlier one. */
+  /** Probes this member next, once, ahead of the regular order. A later call replaces an earlier one. */
   soon(uuid: string): void {
     this.#soon = uuid;
   }

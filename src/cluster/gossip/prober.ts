@@ -10,7 +10,7 @@ type Probe =
       readonly target: string;
       readonly sequence: number;
       readonly relays: number;
-      /** Relays that answered that they did not reach the target either. */
+      /** How many relays reported that they could not reach the target either. */
       refusals: number;
     }
   | { readonly kind: 'answered' };
@@ -79,7 +79,7 @@ export class Prober {
     this.#options.answerRelay(relayed.replyTo, relayed.askerSequence, true);
   }
 
-  /** A relay says whether it reached the target. */
+  /** Handles a relay's report of whether it reached the target. */
   relayAnswered(sequence: number, reached: boolean): void {
     const probe = this.#probe;
     if (probe.kind !== 'relayed' || probe.sequence !== sequence) return;
@@ -87,7 +87,7 @@ export class Prober {
     else probe.refusals++;
   }
 
-  /** Another member asks whether a target can be reached from here. */
+  /** Probes a target on behalf of another member. */
   probeFor(replyTo: string, askerSequence: number, target: string, nowMs: number): void {
     if (this.#relayed.size === RELAYED_MAX) {
       this.#options.answerRelay(replyTo, askerSequence, false);

@@ -11,13 +11,13 @@ interface Suspicion {
   /** Number of further accusers that bring the timeout down to `minMs`. */
   readonly wanted: number;
   readonly accusers: Set<string>;
-  /** When the suspect itself was heard last. */
+  /** When traffic from the suspect last arrived. */
   heardMs: number;
 }
 
 /**
- * The open suspicions and their deadlines (Lifeguard, LHA-Suspicion). A suspect has long to refute while it has one
- * accuser, which may itself be the faulty node. The time shrinks with each independent accuser.
+ * The open suspicions and their timeouts (Lifeguard, LHA-Suspicion). The timeout is long while there is only one
+ * accuser, which may itself be the faulty node. It shrinks with each independent accuser.
  */
 export class Suspicions {
   readonly #of: Map<string, Suspicion> = new Map();

@@ -11,7 +11,7 @@ import { Rumors } from './rumors.js';
 import { Suspicions } from './suspicions.js';
 
 export interface SwimOptions {
-  /** This node, in its current start. */
+  /** This node, in its current run. */
   readonly self: Member;
   readonly random: Random;
   /** Whether a member must be remembered however long it has been dead. */
@@ -99,7 +99,7 @@ export class Swim {
     return this.#order.size + 1;
   }
 
-  /** The members that have to answer a probe now. */
+  /** The members whose answer to a probe is outstanding. */
   get probing(): string[] {
     return this.#probers.flatMap(({ target }) => target ?? []);
   }
@@ -235,8 +235,8 @@ export class Swim {
   }
 
   /**
-   * Turns `dead` into `suspect` for a member that is present here. After a network partition the other side believes
-   * that all nodes on this side are dead, and they must get the chance to refute that.
+   * Turns `dead` into `suspect` for a member that is alive or suspect here. After a network partition the other side
+   * believes that all nodes on this side are dead, and they must get the chance to refute that.
    */
   #unlessHeardFrom(heard: Member): Member {
     const held = this.#others.get(heard.uuid);
@@ -265,7 +265,7 @@ export class Swim {
     }
   }
 
-  /** Whether both entries say that the member is suspect, in the same start and incarnation. */
+  /** Whether both entries mark the member as suspect, in the same run and incarnation. */
   #isSuspectIn(held: Member, heard: Member): boolean {
     return (
       held.claim.state === 'suspect' &&
@@ -361,7 +361,7 @@ export class Swim {
   }
 }
 
-/** Whether a change is worth a rumor. Load and health change constantly, and travel with the member's own messages. */
+/** Whether an update needs a rumor. Load and health change constantly, and travel with the member's own messages. */
 function isNews(member: Member, before: Member | undefined): boolean {
   if (before === undefined || compareStarts(member, before) !== 0 || member.claim !== before.claim) return true;
   const a = member.profile;

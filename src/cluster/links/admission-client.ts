@@ -22,18 +22,19 @@ export interface AdmissionClientOptions {
   readonly self: () => Member;
   /** UUIDs of the nodes that vote on the next epoch. */
   readonly voters: () => readonly string[];
-  /** Called with the member list of a peer that welcomed this node. */
+  /** Called with the member list of a peer that accepted this node. */
   readonly onTold: (members: readonly Member[]) => void;
-  /** Called once, when a majority of the voters has welcomed this start. */
+  /** Called once, when a majority of the voters has accepted this run. */
   readonly onAdmitted: () => void;
-  /** Called when a member refuses this start. The process must end. */
+  /** Called when a member refuses this run. The process must end. */
   readonly onRefused: (error: MemDbError) => void;
 }
 
 /**
- * Before a starting node answers requests, a majority of the voters must confirm that its data directory is not a copy
- * or an older state, which would have lost later promises (docs/design/membership.md#copied-directories). Members that it
- * meets afterwards are asked too, and a refusal by any of them ends the process.
+ * Gets a starting node admitted. Before it answers requests, a majority of the voters must confirm that its data
+ * directory is not a copy or an older state, which would have lost later promises
+ * (docs/design/membership.md#copied-directories). Members that connect later are asked too, and a refusal by any of
+ * them ends the process.
  *
  * Invariant: once admitted, always admitted, until the process ends.
  */
@@ -41,7 +42,7 @@ export class AdmissionClient {
   admitted = false;
   readonly #options: AdmissionClientOptions;
   readonly #welcomedBy: Set<string> = new Set();
-  /** When a member that has not welcomed this node may be asked again. */
+  /** When a member that has not accepted this node may be asked again. */
   readonly #againMs: WeakMap<PeerLink, number> = new WeakMap();
   #lists = 0;
 
@@ -49,21 +50,21 @@ export class AdmissionClient {
     this.#options = options;
   }
 
-  /** What admission still waits for, as the end of a sentence. */
+  /** What admission still waits for, as text that completes "waiting for …". */
   get waitingFor(): string {
     const voters = this.#options.voters();
     const missing = majorityOf(voters.length) - this.#votes();
     return `${missing} more of the members that decide (${voters.length}) to confirm that this node is still itself; if they run at new addresses, cluster.seeds has to name one of those`;
   }
 
-  /** Admits this node if enough voters have welcomed it. Also called at the start and when the voters change. */
+  /** Admits this node if enough voters have accepted it. Also called at startup and when the voters change. */
   review(): void {
     if (this.admitted || this.#votes() < majorityOf(this.#options.voters().length)) return;
     this.admitted = true;
     this.#options.onAdmitted();
   }
 
-  /** Introduces this node to the peer, unless the peer has welcomed it or was asked recently. */
+  /** Sends the peer an `introduce` request, unless it has accepted this node or was asked recently. */
   ask(link: PeerLink, nowMs: number): void {
     if (link.peer === undefined || this.#welcomedBy.has(link.peer.identity)) return;
     if (nowMs < (this.#againMs.get(link) ?? 0)) return;
@@ -71,12 +72,12 @@ export class AdmissionClient {
     link.send(Opcode.introduce, encodeIntroduction(this.#options.self(), this.#lists < LISTS_WANTED));
   }
 
-  /** Lets the next connection of this link ask at once. */
+  /** Clears the retry delay, so that the request is sent as soon as the link reconnects. */
   onDown(link: PeerLink): void {
     this.#againMs.delete(link);
   }
 
-  /** The answer of a member. Throws `ProtocolError` when it is malformed. */
+  /** Handles a member's reply to `introduce`. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, nowMs: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     const uuid = link.peer?.identity;

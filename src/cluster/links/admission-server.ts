@@ -1,14 +1,14 @@
 import { isPresent, type Member, type StartCount } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
-/** Time that a rival has to answer a ping. */
+/** Time that a possibly conflicting process (`Rival`) has to answer a ping. */
 const ALIVE_WITHIN_MS = 1000;
 /** When a newcomer claims this node's address, the answer waits this long for this node's own admission. */
 const ADMITTED_WITHIN_MS = 5000;
-/** Most introductions that wait at once. Further ones are decided immediately, from what is known. */
+/** Most admission requests that wait at once. Further ones are decided immediately, from what is known. */
 const WAITING_MAX = 64;
 
-/** One start of a node, as far as a handshake tells. */
+/** One run of a node, as identified in a handshake. */
 export interface Start extends StartCount {
   readonly uuid: string;
 }
@@ -35,7 +35,7 @@ interface Rival {
   question: number;
 }
 
-/** An introduction whose answer waits until the rivals have answered or timed out. */
+/** An admission request whose answer waits until the rivals have answered or timed out. */
 interface Waiting {
   readonly self: Member;
   readonly rivals: readonly Rival[];
@@ -44,8 +44,9 @@ interface Waiting {
 }
 
 /**
- * Answers the introductions of starting nodes (docs/design/membership.md#copied-directories). A start is welcome if it is
- * the node's latest, its log has lost nothing, the previous process is gone, and no live node has its address.
+ * Answers the admission requests (`introduce`) of starting nodes (docs/design/membership.md#copied-directories). A run
+ * is accepted if it is the node's latest, its log has lost nothing, the previous process is gone, and no live node has
+ * its address.
  */
 export class AdmissionServer {
   readonly #options: AdmissionServerOptions;
@@ -55,7 +56,7 @@ export class AdmissionServer {
     this.#options = options;
   }
 
-  /** A sentence that says why this start is stale or a copy; undefined if nothing speaks against it. */
+  /** A message that says why this run is stale or a copy; undefined if it is neither. */
   refusalOf({ uuid, generation, bootNonce }: Start): string | undefined {
     const held = this.#options.memberOf(uuid);
     if (held === undefined || generation > held.generation) return undefined;
@@ -66,7 +67,7 @@ export class AdmissionServer {
     return `Another process was started as start ${generation} of node ${uuid}: one of their data directories is a copy of the other. ${WHAT_TO_DO}`;
   }
 
-  /** Calls `decide` with a refusal, or undefined for a welcome: at once, or within a few seconds. */
+  /** Calls `decide` with a refusal, or with undefined to accept: at once, or within a few seconds. */
   onIntroduced(self: Member, nowMs: number, decide: (refusal: string | undefined) => void): void {
     const refusal = this.refusalOf(self) ?? this.#logRefusal(self);
     const taken = refusal ?? this.#addressRefusal(self);
@@ -86,7 +87,7 @@ export class AdmissionServer {
     this.#waiting.push({ self, rivals, untilMs: nowMs + ALIVE_WITHIN_MS, decide });
   }
 
-  /** Decides the waiting introductions whose rivals have answered, disconnected or timed out. */
+  /** Decides the waiting requests whose rivals have answered, disconnected or timed out. */
   tick(nowMs: number): void {
     this.#waiting = this.#waiting.filter(({ self, rivals, untilMs, decide }) => {
       const taken = this.#addressRefusal(self);

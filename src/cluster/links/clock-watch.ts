@@ -32,7 +32,7 @@ export class ClockWatch {
     options.context.telemetry.gauge('clock_ahead_seconds', help, () => options.clock.aheadMs / 1000);
   }
 
-  /** A member answered a `ping`, with its clock. */
+  /** Handles a member's answer to a `ping`, which carries its clock. */
   onAnswer(link: PeerLink, view: DataView, start: number, end: number): void {
     const wasRecent = link.clock?.isRecent === true;
     link.onAnswer(
@@ -54,7 +54,7 @@ export class ClockWatch {
 
   hear(): void {
     const { self, clock, context, links, reachable } = this.#options;
-    // The nodes of a server read one clock, which counts once.
+    // The nodes of a server share one clock, which counts once.
     const clocks = new Map<string, ReportedClock>();
     for (const link of links) {
       if (link?.isUp !== true || link.clock === undefined || link.peer === undefined) continue;

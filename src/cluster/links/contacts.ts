@@ -2,11 +2,11 @@ import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
 import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from './peer-link.js';
 
-/** Most contacts at a time. */
+/** Maximum number of temporary links. */
 const CONTACTS_MAX = 8;
 /** An unused contact is closed after this time. */
 const IDLE_MS = 10_000;
-/** A contact that does not connect is closed after this time, to make room for the next. */
+/** A contact that does not connect is closed after this time, to free its slot. */
 const FRUITLESS_MS = 3000;
 
 interface Contact {
@@ -41,7 +41,7 @@ export class Contacts {
     return link;
   }
 
-  /** The open contact to a node, at whatever address. */
+  /** The open link to that node, at whatever address. */
   to(uuid: string): PeerLink | undefined {
     for (const { link } of this.#contacts.values()) if (link.peer?.identity === uuid) return link;
     return undefined;

@@ -4,7 +4,7 @@ import { TICK_MS } from './timing.js';
 /** A link is pinged after this long without incoming bytes. */
 const QUIET_MS = 300;
 /**
- * A peer counts as unreachable, and is asked last, when a ping is unanswered for this long. That is 1.1 to 1.5 s after
+ * A peer counts as unreachable, and is tried last, when a ping is unanswered for this long. That is 1.1 to 1.5 s after
  * its last bytes. SWIM takes several rounds, during which requests would wait for a dead peer.
  */
 const SILENT_MS = 800;
@@ -21,7 +21,7 @@ const ASKED_PER_TICK_MAX = 50;
 /** A longer gap between ticks means that this process was paused. That time does not count against any peer. */
 const LATE_MS = 3 * TICK_MS;
 
-/** Finds links that are up and do not answer. A link that breaks is noticed at once, without this. */
+/** Detects links that are connected but unresponsive. A closed connection is noticed at once, without this. */
 export class LinkWatch {
   readonly #silent: Set<PeerLink> = new Set();
   #lastMs = 0;

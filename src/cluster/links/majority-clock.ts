@@ -2,7 +2,7 @@ import type { Clock } from '../../ports/clock.js';
 
 /** The last reading of a member's clock. */
 export interface ReportedClock {
-  /** Unix milliseconds; 0 from a release that does not tell its clock. */
+  /** Unix milliseconds; 0 from a release that does not report its clock. */
   readonly wallMs: number;
   /** The member read its clock between these two times of this node's monotonic clock. */
   readonly askedMs: number;
@@ -13,34 +13,35 @@ export interface ReportedClock {
 
 /** While the local clock is within this distance of the majority's, it is used as it is. A reading may be a second old. */
 export const CLOCKS_AGREE_MS = 2000;
-/** A longer wait for a reading is taken for a jump of the local monotonic clock, which must not excuse a wrong time. */
+/** A longer round trip is treated as a jump of the local monotonic clock, and must not widen the tolerance. */
 const ROUND_TRIP_MS_MAX = 5000;
 
 /**
  * The wall clock by which values expire. It follows the majority of the cluster's clocks, so one wrong clock has no
  * effect.
  *
- * Invariant: a value expires when a majority of the clocks of this node and its connected members have passed the
- * deadline, and not before. A node without connections uses its own clock; it cannot affect other nodes then.
+ * Invariant: a value expires when a majority of the clocks of this node and its connected members have passed its
+ * expiry, and not before. A node without connections uses its own clock; it cannot affect other nodes then.
  *
- * A late answer leaves open when its clock was read. The local clock counts as wrong only if no such time fits it, and
- * is then replaced by the time that lets values live longest. So no delay makes a value expire early.
+ * A clock reading may have been taken at any time during its round trip. The local clock counts as wrong only if it
+ * fits no such time, and is then replaced by the time that lets values live longest. So no delay makes a value expire
+ * early.
  *
  * When an even number of clocks splits in half, a value lives longer: it expires by the slower half, and its time to
  * live starts by the faster half.
  */
 export class MajorityClock {
   readonly #own: Clock;
-  /** For `wallMs`, in Unix milliseconds. */
+  /** The correction for `wallMs`, in Unix milliseconds. */
   #over: Correction = NONE;
-  /** For `beginMs`, as offsets from the local monotonic clock. */
+  /** The correction for `beginMs`, as offsets from the local monotonic clock. */
   #begun: Correction = NONE;
 
   constructor(own: Clock) {
     this.#own = own;
   }
 
-  /** Values with a deadline up to this time have expired. */
+  /** The agreed time. Values whose expiry is at or before it have expired. */
   wallMs(): number {
     return corrected(this.#over, this.#own.wallMs());
   }
@@ -51,7 +52,7 @@ export class MajorityClock {
     return nowMs + corrected(this.#begun, this.#own.wallMs() - nowMs);
   }
 
-  /** The local monotonic clock, read anew: the time of a turn may be from before a pause of the process. */
+  /** Reads the local monotonic clock. The time cached for the turn may be from before a pause of the process. */
   monotonicMs(): number {
     return this.#own.monotonicMs();
   }

@@ -1,8 +1,8 @@
 /** At the same incarnation, a later state in this list overrides an earlier one. */
 export const MEMBER_STATES = ['alive', 'suspect', 'dead', 'left'] as const;
 /**
- * `suspect`: it did not answer another member, directly or through others, and may still refute that. `dead`: it did
- * not in time. `left`: it said that it stops.
+ * `suspect`: it missed direct and indirect probes, and may still refute that. `dead`: it did not refute in time.
+ * `left`: it announced its shutdown.
  */
 export type MemberState = (typeof MEMBER_STATES)[number];
 
@@ -45,28 +45,28 @@ export interface Profile {
   readonly logEnd: number;
 }
 
-/** Identifies one start of a node. */
+/** Identifies one run of a node. */
 export interface StartCount {
   /** Restart count of its data directory. */
   readonly generation: number;
-  /** Random for this start, 16 hexadecimal digits: tells two starts with the same count apart. */
+  /** Random for each run, 16 hexadecimal digits. Distinguishes two runs with the same restart count. */
   readonly bootNonce: string;
 }
 
-/** One start of one node as gossip knows it. */
+/** Gossip's entry for one run of a node. */
 export interface Member extends StartCount {
   readonly uuid: string;
   readonly claim: Claim;
   readonly profile: Profile;
 }
 
-/** Positive when `a` is the later start of a node. */
+/** Positive when `a` is the later run of a node. */
 export function compareStarts(a: StartCount, b: StartCount): number {
   return a.generation - b.generation || compareTexts(a.bootNonce, b.bootNonce);
 }
 
 /**
- * Positive when claim `a` overrides `b`, for the same start. The incarnation decides, then the state. The remaining
+ * Positive when claim `a` overrides `b`, for the same run. The incarnation decides, then the state. The remaining
  * keys only make the order total, so that merging does not depend on arrival order: the earlier claim stays.
  */
 export function compareClaims(a: Claim, b: Claim): number {
@@ -84,14 +84,14 @@ export function compareClaims(a: Claim, b: Claim): number {
  */
 export function mergeMembers(held: Member, heard: Member): Member {
   const later = compareStarts(held, heard);
-  // A later start makes everything about an earlier one void, its death included.
+  // A later run supersedes everything known about an earlier one, including its death.
   if (later !== 0) return later > 0 ? held : heard;
   const claim = compareClaims(held.claim, heard.claim) >= 0 ? held.claim : heard.claim;
   const profile = held.profile.version >= heard.profile.version ? held.profile : heard.profile;
   return claim === held.claim && profile === held.profile ? held : { ...held, claim, profile };
 }
 
-/** Whether the member may answer: it is probed, and counted when timeouts are computed. */
+/** Whether the member is alive or suspect. Such members are probed, and counted when timeouts are computed. */
 export function isPresent({ claim }: Member): boolean {
   return claim.state === 'alive' || claim.state === 'suspect';
 }

@@ -32,7 +32,7 @@ export type LinkState =
   | { readonly kind: 'closed' };
 
 export interface PeerLinkEvents {
-  /** The peer proved its key; frames may be sent. */
+  /** The peer has authenticated; frames may be sent. */
   onUp(link: PeerLink, peer: ClientHandshakeResult): void;
   /** The connection ended; the link dials again by itself. Called only after `onUp`. */
   onDown(link: PeerLink, reason: string): void;
@@ -49,10 +49,10 @@ export interface PeerLinkContext {
   readonly telemetry: Telemetry;
   readonly turn: Turn;
   readonly lamport: LamportClock;
-  /** The epoch this node is in, carried by every frame; 0 before founding. */
+  /** This node's current epoch, carried by every frame; 0 before bootstrap. */
   readonly epoch: () => number;
   readonly handshake: () => ClientHandshakeOptions;
-  /** Why this node has no connection with that authenticated peer; undefined if the peer is welcome. */
+  /** Why this node refuses a connection with that authenticated peer; undefined if it accepts one. */
   readonly refusalOf: (peer: ClientHandshakeResult) => string | undefined;
   /** A link is in this set from `open` until it is ended for good. The node flushes these at the end of each turn. */
   readonly openLinks: Set<PeerLink>;
@@ -72,7 +72,7 @@ const NO_BODY: Uint8Array = new Uint8Array(0);
 /** One authenticated outgoing connection to a peer, kept up for ever: it dials again whenever it ends. */
 export class PeerLink implements ConnectionHandler {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
-  /** When something last arrived, monotonic milliseconds. */
+  /** When bytes last arrived, in monotonic milliseconds. */
   heardMs = 0;
   /** Number of the last ping that was answered; 0 for none. */
   answered = 0;
@@ -87,11 +87,11 @@ export class PeerLink implements ConnectionHandler {
   readonly number: number;
   /**
    * The restart count of the member at the other end while the link is usable for data, and otherwise 0. While it is
-   * not 0, all replies on this link come from that start, and the member's earlier starts are fenced for good: none of
+   * not 0, all replies on this link come from that run, and the member's earlier runs are fenced for good: none of
    * their frames is handled any more, on any connection (docs/design/membership.md#fencing-earlier-starts).
    */
   generation = 0;
-  /** How this node introduced itself in the last handshake. */
+  /** The options that this node used in the last handshake. */
   dialledWith: ClientHandshakeOptions | undefined;
   #state: LinkState = { kind: 'closed' };
   readonly #whereIs: () => Address;
@@ -222,7 +222,7 @@ export class PeerLink implements ConnectionHandler {
     this.out.bytes.set(body, at);
   }
 
-  /** Whether it is time to ask for the clock of the peer again. */
+  /** Whether the next reading of the peer's clock is due. */
   asksClock(nowMs: number): boolean {
     return this.#clockAsked === undefined && nowMs - (this.clock?.askedMs ?? Number.NEGATIVE_INFINITY) > CLOCK_ASKED_MS;
   }
@@ -241,7 +241,7 @@ export class PeerLink implements ConnectionHandler {
     return question;
   }
 
-  /** Handles the answer to a ping, which has come by `heardMs`. An older release echoes the zeros in place of its clock. */
+  /** Handles the answer to a ping, received by `heardMs`. An older release echoes the zeros in place of its clock. */
   onAnswer(question: number, view: DataView, start: number, end: number, heardMs: number): void {
     this.answered = Math.max(this.answered, question);
     const asked = this.#clockAsked;
@@ -262,7 +262,7 @@ export class PeerLink implements ConnectionHandler {
     if (this.#connection.retainedBytes() > PEER_RETAINED_BYTES_MAX) this.reset('the peer stopped reading');
   }
 
-  /** Bytes on their way that the kernel has not taken. */
+  /** Bytes written to the connection that the kernel has not accepted yet. */
   get retainedBytes(): number {
     return this.#connection?.retainedBytes() ?? 0;
   }

@@ -1,6 +1,6 @@
 import type { ErrorCodeName } from '@memdb/protocol';
 
-/** A request of another node, which is answered once: at once or later. */
+/** An incoming request from another node. It is answered exactly once, immediately or later. */
 export interface PeerRequest {
   readonly opcode: number;
   /** The correlation id that the other node chose. */

@@ -1,22 +1,22 @@
-/** How often failure detection checks its deadlines. */
+/** How often failure detection checks its timeouts. */
 export const TICK_MS = 200;
 
 /** Length of a SWIM round: one probe, including its indirect probes. */
 export const ROUND_MS = 1000;
 
 /**
- * Probes under way at once, evenly spread over the round. With one, a death among 100 goes unnoticed for more than
- * three rounds in one case of twenty, with two in one of four hundred.
+ * Concurrent probes, evenly spread over the round. Among 100 nodes, a failure goes undetected for more than three
+ * rounds in 1 of 20 cases with one probe, and in 1 of 400 with two.
  */
 export const PROBES_AT_ONCE = 2;
 
-/** Wait for the direct answer to a probe before others are asked; they have the rest of the round. */
+/** Timeout of a direct probe. Indirect probes then have the rest of the round. */
 export const DIRECT_MS = 400;
 
-/** A relay says within this time whether it reached the target: well before the asker's round ends. */
+/** A relay reports within this time whether it reached the target: well before the requester's round ends. */
 export const RELAY_MS = 400;
 
-/** Members that are asked to probe a target for a node that got no answer itself (SWIM, section 3.1). */
+/** Number of members that are asked for an indirect probe (SWIM, section 3.1). */
 export const RELAYS = 3;
 
 /**
@@ -26,13 +26,13 @@ export const RELAYS = 3;
 const SUSPICION_ROUNDS = 4.5;
 /** Factor on that time while no other member confirms the suspicion (Lifeguard, LHA-Suspicion). */
 const SUSPICION_SPREAD = 6;
-/** Independent accusers beside the first that bring the time down to the shortest. */
+/** Number of further independent accusers that bring the suspicion timeout down to its minimum. */
 export const CONFIRMATIONS = 3;
 
-/** A rumor is told so many times for each doubling of the cluster. */
+/** A rumor is retransmitted this many times for each doubling of the cluster size. */
 const TELLINGS = 3;
 
-/** Time between two full exchanges, in clusters of up to 32; rarer in larger ones, since it costs in proportion. */
+/** Interval of full state exchanges in clusters of up to 32. Longer in larger ones, where each costs more. */
 const EXCHANGE_MS = 20_000;
 
 /** How often one dead member is contacted. After a network partition each side believes the other dead. */
@@ -55,7 +55,7 @@ export function tellings(present: number): number {
   return TELLINGS * Math.ceil(Math.log2(present + 1));
 }
 
-/** Time between two full exchanges that a node begins. */
+/** Interval at which a node starts a full state exchange. */
 export function exchangeMs(present: number): number {
   return EXCHANGE_MS * Math.max(1, Math.ceil(Math.log2(Math.max(1, present / 32))) + 1);
 }

@@ -4,10 +4,10 @@ import type { Store } from '../../storage/store.js';
 const META = 'filled-partitions';
 
 /**
- * Records in the log which partitions this node has filled for a change. The record names the epoch that began the
- * change, so it cannot be mistaken for progress of another change.
+ * Logs which partitions this node has filled (copied from their replicas) for a reconfiguration. The record names the
+ * epoch that began the reconfiguration, so it cannot be mistaken for the progress of another one.
  *
- * Layout: u32 epoch that began the change, then a bit for each partition.
+ * Layout: u32 epoch that began the reconfiguration, then a bit for each partition.
  */
 export class FillLedger {
   readonly #store: Store;
@@ -16,7 +16,7 @@ export class FillLedger {
     this.#store = store;
   }
 
-  /** The partitions that were filled for the change that began with that epoch. */
+  /** The partitions that were filled for the reconfiguration that began with that epoch. */
   read(begun: number): number[] {
     const kept = this.#store.meta(META);
     if (kept === undefined) return [];

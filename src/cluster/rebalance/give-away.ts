@@ -15,8 +15,9 @@ export interface GivingAwayOptions extends HandoverOptions {
 const DROP_BYTES: number = recordBytes(32, 8);
 
 /**
- * Disposes of partitions that this node holds but does not own (docs/design/membership.md#former-owners). A partition that
- * it used to own is handed over and then dropped. One that it fetched for an aborted change is dropped at once.
+ * Disposes of partitions that this node holds but does not own (docs/design/membership.md#former-owners). A partition
+ * that it used to own is handed over and then dropped. One that it fetched for an aborted reconfiguration is dropped at
+ * once.
  *
  * Invariant: a current or next replica never drops the partition.
  */
@@ -53,7 +54,7 @@ export class GivingAway {
     return former.map(({ partition }) => partition);
   }
 
-  /** `filling`: the epoch that began the change for which this node fills partitions; 0 for none. */
+  /** `filling`: the epoch that began the reconfiguration for which this node fills partitions; 0 for none. */
   onEpoch(topology: WireTopology, filling: number): void {
     this.#topology = topology;
     const { owners, replicas } = topology;
@@ -96,7 +97,7 @@ export class GivingAway {
     return [...this.#dropping].some((partition) => isReplicaOf(next, this.#options.self, partition));
   }
 
-  /** Starts to drop the leftovers of aborted changes. True if there are none. */
+  /** Starts to drop the leftovers of aborted reconfigurations. True if there are none. */
   #dropLeftovers(topology: WireTopology, filling: number): boolean {
     const leftovers = leftoversBefore(topology, this.#options.self, filling);
     const held = leftovers.filter((partition) => !this.#isClean(partition));
@@ -112,7 +113,7 @@ export class GivingAway {
     );
   }
 
-  /** False when the log has no room for the drop record. */
+  /** False when the log has no space for the drop record. */
   #drop(partition: number): boolean {
     const { store } = this.#options;
     if (this.#dropping.has(partition)) return true;

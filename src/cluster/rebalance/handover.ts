@@ -35,7 +35,7 @@ export interface HandoverOptions {
   readonly isPending: (partition: number) => boolean;
 }
 
-/** The next step with the current replica. */
+/** The next step with the replica that is being served. */
 type Step =
   | { readonly kind: 'stream' }
   | { readonly kind: 'compare' }
@@ -45,8 +45,8 @@ type Step =
 /**
  * Hands a partition that this node used to own to each of its replicas in turn. First the replica must acknowledge the
  * stream of all writes that this node coordinated. Then the two compare digests, because this node may also hold writes
- * from a node that is gone, or from before the replica's time. For each bucket that differs the replica lists its versions
- * and is sent the missing ones.
+ * from a node that is gone, or from before the replica had the partition. For each bucket that differs the replica
+ * lists its versions and is sent the missing ones.
  *
  * Invariant: `isDone` means that every replica durably holds all of this node's versions in the partition, or newer ones.
  */
@@ -132,7 +132,7 @@ export class Handover {
     else this.#failed = true;
   }
 
-  /** After a failure, moves the current replica to the end of the list and pauses. */
+  /** After a failure, moves this replica to the end of the list and pauses. */
   #rotate(nowMs: number): void {
     const replica = this.#replicas.shift();
     if (replica !== undefined) this.#replicas.push(replica);
@@ -179,7 +179,7 @@ export class Handover {
   }
 }
 
-/** The body of a `repair` request. A record already has key, deadline and value in the order that it needs. */
+/** The body of a `repair` request. A record already stores key, expiry and value in the required order. */
 function repairOf({ bytes, view }: Segment, offset: number): Uint8Array {
   const kindLength = recordKindLength(view, offset);
   const rest = bytes.subarray(offset + RECORD_HEADER_BYTES, offset + lengthOf(kindLength));

@@ -48,8 +48,8 @@ type Step =
  * Copies one partition from its current replicas, one after the other, until it holds the data of enough of them
  * (docs/design/membership.md#moving-partitions). An empty partition is first copied in pages, from any source. Then digests
  * are compared, and the source lists its versions in the buckets that differ. Once this node has each listed version or a
- * newer one, it takes over the source's promises, and the source is verified. Concurrent writes cannot keep this from
- * ending, because they also go to the next replicas.
+ * newer one, it copies the source's Paxos promises, and the source counts as verified. Concurrent writes cannot keep
+ * this from ending, because they also go to the next replicas.
  *
  * Invariant: for each replica in `verified`, this node has all that the replica held and had promised when it entered the
  * pending epoch.
@@ -89,7 +89,7 @@ export class PartitionFill {
     return this.#isAsking;
   }
 
-  /** Called for a new epoch within the same change. Open requests were dropped; the copied data still counts. */
+  /** Called for a new epoch of the same reconfiguration. Open requests were dropped; the copied data still counts. */
   onEpoch(): void {
     this.#isAsking = false;
     this.#droppedLsn = undefined;
@@ -175,7 +175,8 @@ export class PartitionFill {
     this.#droppedLsn ??= droppedLsn();
     this.#isAsking = this.#options.asks.ask(source, opcode, body, nowMs, (answer) => {
       this.#isAsking = false;
-      // A node drops the partition before it enters an epoch that aborts the change. It must not adopt a floor then.
+      // A node drops the partition before it enters an epoch that aborts the reconfiguration. It must not adopt a purge
+      // watermark after that.
       if (answer !== undefined && droppedLsn() === this.#droppedLsn) done(answer);
       else this.#fail(source, nowMs);
     });
@@ -199,7 +200,8 @@ export class PartitionFill {
     const { partition } = this.plan;
     const theirs = decodeAuditTable(view, start, end, ANTI_ENTROPY_TABLE_WORDS);
     this.#sourceWatermark = theirs.floor;
-    // First, or a state that this source has purged, and another has sent, would keep a later plain version out.
+    // Adopt the watermark first. Otherwise a serial state that this source has purged, and another source has sent,
+    // would block a later plain version.
     if (!partitionVersions.adoptSerialWatermark(partition, theirs.floor)) {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;
       return;
@@ -240,7 +242,7 @@ export class PartitionFill {
     else this.#step = { kind: 'wait', lacking: rest, then };
   }
 
-  /** Goes on with the list if it has more, and otherwise with the promises. */
+  /** Continues the list if it has more, and otherwise moves on to the promises. */
   #goOn(then: Step | undefined): void {
     this.#step = then ?? { kind: 'promises', place: firstPlace(this.plan) };
   }
@@ -262,7 +264,7 @@ export class PartitionFill {
     this.#restart();
   }
 
-  /** Stores received records. False when there is no room; the request is then repeated later. */
+  /** Stores received records. False when there is no space; the request is then repeated later. */
   #ingest(bytes: Uint8Array, view: DataView, start: number, end: number, nowMs: number): boolean {
     if (!ingestRecords(this.#options.store, bytes, view, start, end, true)) {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;

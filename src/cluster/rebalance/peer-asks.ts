@@ -27,12 +27,12 @@ interface Ask {
   readonly dueMs: number;
 }
 
-/** Low 16 bits of the correlation id of a handover's repairs. Reads never use it (`replicas/questions.ts`). */
+/** Low 16 bits of the correlation id of a handover's repairs. Reads never use it (`replicas/quorum-requests.ts`). */
 export const REPAIR_SLOT = 0xffff;
 
 /**
- * Open requests to peers about moving partitions. Each gets an answer or a failure exactly once, unless the epoch
- * changes first. Then all requests are dropped without a callback, and the callers ask again.
+ * In-flight requests to peers, for partition transfers and purges. Each gets an answer or a failure exactly once,
+ * unless the epoch changes first. Then all requests are dropped without a callback, and the callers repeat them.
  *
  * Invariant: an answer counts only if it was given in the epoch of its request (docs/design/membership.md#epochs).
  */

@@ -30,25 +30,25 @@ export interface ReceivingOptions {
 }
 
 /**
- * The receiving side of a change. Fills the partitions that this node gains, and verifies those that it keeps while
- * their other replicas change. It works on several partitions at once, with one source each, at a limited rate.
+ * The receiving side of a reconfiguration. Fills the partitions that this node gains, and verifies those that it keeps
+ * while their other replicas change. It works on several partitions at once, with one source each, at a limited rate.
  *
- * Invariants: a partition counts as full only when it has the data of enough replicas (`FillPlan`), that data is synced,
- * and so is a lease of the Lamport clock above every stamp that those replicas had seen. They may have purged deletions
- * up to there, so this node must never stamp a write below it. "Full" holds for one change only.
+ * Invariants: a partition counts as full only when it has the data of enough replicas (`FillPlan`), that data is
+ * synced, and so is a lease of the Lamport clock above every stamp that those replicas had seen. They may have purged
+ * deletions up to there, so this node must never stamp a write below it. "Full" holds for one reconfiguration only.
  */
 export class Receiving {
   readonly budget: ByteBudget = new ByteBudget(TRANSFER_BYTES_PER_SECOND);
   readonly #options: ReceivingOptions;
   readonly #ledger: FillLedger;
   readonly #bytes: Counter;
-  /** The value of `#bytes` when the pending change, or the last one, began. */
+  /** The value of `#bytes` when the pending reconfiguration, or the last one, began. */
   #bytesBefore = 0;
   readonly #filled: Counter;
   #topology: WireTopology;
-  /** The epoch that began the change that is pending; 0: none is. */
+  /** The epoch that began the pending reconfiguration; 0 if none is pending. */
   #begun = 0;
-  /** All fills of this change, by partition. */
+  /** All fills of this reconfiguration, by partition. */
   #fills: Map<number, PartitionFill> = new Map();
   /** Partitions that count as full. */
   #full: Set<number> = new Set();
@@ -72,7 +72,7 @@ export class Receiving {
     this.#begin(topology);
   }
 
-  /** The epoch that began the pending change; 0 if none is pending. */
+  /** The epoch that began the pending reconfiguration; 0 if none is pending. */
   get begun(): number {
     return this.#begun;
   }
@@ -89,7 +89,7 @@ export class Receiving {
     return this.#full.has(partition);
   }
 
-  /** Bytes received for the pending change, or for the last one. */
+  /** Bytes received for the pending reconfiguration, or for the last one. */
   get bytesTaken(): number {
     return this.#bytes.value - this.#bytesBefore;
   }
@@ -149,7 +149,7 @@ export class Receiving {
     // Like repairs, transfers may exceed the memory limit, because they only restore acknowledged writes.
     if (store.admission(recordBytes(0, 0), RecordKind.tombstone) !== 'ok') return;
     if (fill.advance(nowMs, reachable)) return;
-    // No source can be asked, so another partition gets the turn.
+    // No source is available, so another partition takes this slot.
     this.#active.delete(fill);
     this.#waiting.push(fill);
   }

@@ -8,15 +8,15 @@ export interface FillPlan {
   readonly sources: readonly number[];
   /**
    * How many current replicas' data this node needs, so that every majority of them includes one
-   * (docs/design/membership.md#moving-partitions). For an even number half is enough. That matters with two copies, where
-   * the change that removes a dead replica has only one source left.
+   * (docs/design/membership.md#moving-partitions). For an even number half is enough. That matters with replication
+   * factor 2, where removing a dead replica leaves only one source.
    */
   readonly needed: number;
   /** Whether this node is a current replica. Its own data then counts towards `needed`. */
   readonly isReplica: boolean;
 }
 
-/** The partitions of which a node becomes a replica by the pending change, or stays one while others change. */
+/** The partitions that a node gains in the pending reconfiguration, or keeps while their other replicas change. */
 export function fillPlans(topology: WireTopology, self: number): FillPlan[] {
   const { pending, owners, replicas, partitions } = topology;
   if (pending === undefined) return [];
@@ -35,7 +35,7 @@ export function fillPlans(topology: WireTopology, self: number): FillPlan[] {
   return plans;
 }
 
-/** Partitions that a node used to own and has to hand over, because it may hold the only copy of a write. */
+/** Partitions that a node used to own and has to hand over, because it may hold a write that no other node has. */
 export function formerPartitions(topology: WireTopology, self: number): number[] {
   const mine = topology.former.filter(
     ({ partition, node }) => node === self && !isReplicaOf(topology, self, partition),
@@ -45,8 +45,8 @@ export function formerPartitions(topology: WireTopology, self: number): number[]
 
 /**
  * The partitions that a node must have dropped before it enters `topology`. Any data in them is left from an aborted
- * change and must not be served later, since deletions that hide it may have been purged. `filling` is the epoch that
- * began the change for which the node is filling partitions; 0 for none.
+ * reconfiguration and must not be served later, since deletions that hide it may have been purged. `filling` is the
+ * epoch that began the reconfiguration for which the node is filling partitions; 0 for none.
  *
  * Partitions of which it is a listed former replica are kept, because they are not purged. A removed node never owns
  * anything again, and keeps all its data for inspection.
@@ -65,7 +65,7 @@ export function leftoversBefore(topology: WireTopology, self: number, filling: n
   return leftovers;
 }
 
-/** Whether a node owns a partition, or will after the pending change. */
+/** Whether a node is a replica of a partition, now or after the pending reconfiguration. */
 export function isReplicaOf({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
   if (rowOf(owners, replicas, partition).includes(node)) return true;
   return pending !== undefined && rowOf(pending.owners, pending.replicas, partition).includes(node);

@@ -49,10 +49,10 @@ interface Job {
   readonly epoch: number;
   /** Where the next slice begins. */
   place: TransferPlace;
-  /** The page is to have the promises of serial keys, and no other records. */
+  /** Whether the page carries only the Paxos promises of serial keys. */
   readonly isPromises: boolean;
   slices: number;
-  /** For a list: its buckets, and the floor of the node that asks. */
+  /** For a list: its buckets, and the requester's purge watermark. */
   readonly buckets: Buckets;
   readonly watermark: Watermark;
   readonly records: OutgoingBuffer;
@@ -63,8 +63,8 @@ const TWO_32 = 4294967296;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * The sending side of a change: gives a partition's next replicas pages of records or promises, and lists of versions.
- * It reads the index one slice at a time, so that no client operation waits for long.
+ * The sending side of a reconfiguration: serves pages of records or promises, and lists of versions, to a partition's
+ * next replicas. It reads the index one slice at a time, so that no client operation waits for long.
  *
  * Invariants: it answers only as a current replica in the pending epoch, and only once the records are synced.
  */
@@ -90,7 +90,7 @@ export class TransferSource {
     this.#jobs.length = 0;
   }
 
-  /** A transferPage or transferList request of the current epoch. Throws `ProtocolError` when it is malformed. */
+  /** Handles a transferPage or transferList of the current epoch. Throws `ProtocolError` when it is malformed. */
   onRequest(request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const list =
       request.opcode === Opcode.transferList ? decodeTransferListRequest(bytes, view, start, end) : undefined;
@@ -122,7 +122,7 @@ export class TransferSource {
     }
   }
 
-  /** Whether a change is pending and this node is a current replica of the partition. */
+  /** Whether a reconfiguration is pending and this node is a current replica of the partition. */
   #speaksOf(partition: number): boolean {
     const { pending, owners, replicas } = this.#topology;
     return pending !== undefined && rowOf(owners, replicas, partition).includes(this.#options.self);
@@ -162,7 +162,7 @@ export class TransferSource {
 
   /**
    * Lists the window's versions in the requested buckets. Each record is verified in full, because a damaged stamp that
-   * looks older would never be fetched. After a page's worth of bytes the rest is left to the next slice.
+   * looks older would never be fetched. Yields to the event loop after `TRANSFER_PAGE_BYTES`.
    */
   #list(job: Job, window: ScanWindow): boolean {
     const { versions } = job;
@@ -187,7 +187,7 @@ export class TransferSource {
     return this.#goOn(job, window.end);
   }
 
-  /** Moves the job on to `position`. True if the answer is complete or long enough, and was finished. */
+  /** Advances the job to `position`. Finishes it, and returns true, if the answer is complete or long enough. */
   #goOn(job: Job, position: number): boolean {
     if (position === TWO_32) return this.#finish(job, undefined);
     job.place = { partition: job.place.partition, position, after: NO_BYTES };

@@ -43,9 +43,9 @@ export interface TransfersOptions {
 }
 
 /**
- * Moves partitions to new replicas while the cluster serves (docs/design/membership.md#moving-partitions). This node fills
- * the partitions that it gains, answers other nodes that do so, and hands over those it lost. Only epochs decide
- * ownership.
+ * Moves partitions to new replicas while the cluster keeps serving (docs/design/membership.md#moving-partitions). This
+ * node fills the partitions that it gains, answers other nodes that do so, and hands over those it lost. Only epochs
+ * decide ownership.
  */
 export class Transfers {
   readonly #options: TransfersOptions;
@@ -55,7 +55,7 @@ export class Transfers {
   readonly #givingAway: GivingAway;
   /**
    * By former replica: the partitions that it still holds, by its last report in this epoch. Until it has released a
-   * partition it may have the only copy of a write, so the partition is not purged and epochs keep listing that node.
+   * partition it may hold a write that no other node has, so the partition is not purged and epochs keep listing it.
    */
   readonly #reported: Map<number, ReadonlySet<number>> = new Map();
   #topology: WireTopology;
@@ -81,12 +81,12 @@ export class Transfers {
     return { partitions, filled, bytesTaken, isDrained: this.isDrained };
   }
 
-  /** Whether this node is ready for the pending change to be committed. */
+  /** Whether this node is ready for the pending reconfiguration to be committed. */
   get isComplete(): boolean {
     return this.#receiving.filled === this.#receiving.partitions;
   }
 
-  /** Whether a partition that this node fills for the pending change is complete. */
+  /** Whether a partition that this node fills for the pending reconfiguration is complete. */
   isFull(partition: number): boolean {
     return this.#receiving.isFull(partition);
   }
@@ -107,7 +107,7 @@ export class Transfers {
     return this.#reported.get(node)?.has(partition) === false;
   }
 
-  /** How many bytes this node may take in a second, from now on. */
+  /** Sets the rate limit for incoming transfers. */
   set bytesPerSecond(value: number) {
     this.#receiving.budget.bytesPerSecond = value;
   }
@@ -139,7 +139,7 @@ export class Transfers {
     return true;
   }
 
-  /** A request of a member, made in the present epoch. Throws `ProtocolError` when it is malformed. */
+  /** Handles a member's request of the current epoch. Throws `ProtocolError` when it is malformed. */
   onRequest(request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (request.opcode === Opcode.transferProgress) request.answer(encodeTransferProgress(this.progress()));
     else this.#source.onRequest(request, bytes, view, start, end);
@@ -174,7 +174,7 @@ export class Transfers {
     this.#timer = timers.start(TRANSFER_TICK_MS, this.#tick);
   };
 
-  /** Reports the partitions still to be handed over to all members, on every change and at intervals. */
+  /** Reports the partitions still to be handed over to all members, whenever they change and at intervals. */
   #tell(nowMs: number): void {
     const { self, links } = this.#options;
     if (!this.#topology.former.some(({ node }) => node === self)) return;

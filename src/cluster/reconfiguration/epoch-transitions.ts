@@ -52,8 +52,8 @@ export function withoutReleased(topology: WireTopology, isReleased: (entry: Wire
 }
 
 /**
- * The epoch that begins a change of replicas: pending when data has to move, committed at once when none has to. All
- * requests become one change.
+ * The epoch that begins a reconfiguration: pending if data has to move, and otherwise committed at once. All requests
+ * become one reconfiguration.
  *
  * Throws RangeError when a request is refused (`refusalOf`), or no node would be left.
  */
@@ -65,7 +65,7 @@ export function beginReconfiguration(
   return proposeReconfiguration(topology, [], requests);
 }
 
-/** `before`: changes carried over from the pending change. Their joining nodes are already in `topology`. */
+/** `before`: steps carried over from the pending reconfiguration. Their joining nodes are already in `topology`. */
 function proposeReconfiguration(
   topology: WireTopology,
   before: readonly WireChange[],
@@ -101,8 +101,8 @@ function proposeReconfiguration(
 }
 
 /**
- * The epoch that replaces the pending change by its `kept` part plus the new requests. Joining nodes keep joining. If
- * both lists are empty, the change is aborted.
+ * The epoch that replaces the pending reconfiguration by its `kept` part plus the new requests. Joining nodes keep
+ * joining. If both lists are empty, the reconfiguration is aborted.
  */
 export function amendReconfiguration(
   topology: WireTopology,
@@ -116,12 +116,12 @@ export function amendReconfiguration(
   return next.pending === undefined ? next : { ...next, pending: { ...next.pending, isPaused: pending.isPaused } };
 }
 
-/** The epoch that commits the pending change. The caller has checked that every new replica is complete. */
+/** The epoch that commits the pending reconfiguration. The caller has checked that every new replica is complete. */
 export function commitReconfiguration(topology: WireTopology): WireTopology {
   return committed({ ...topology, epoch: topology.epoch + 1 });
 }
 
-/** The epoch that restores the state before the pending change. Joining nodes are removed for good. */
+/** The epoch that restores the state before the pending reconfiguration. Joining nodes are removed for good. */
 export function abortReconfiguration(topology: WireTopology): WireTopology {
   const joiners = topology.nodes.filter(({ standing }) => standing === 'joining');
   return {
@@ -133,14 +133,14 @@ export function abortReconfiguration(topology: WireTopology): WireTopology {
   };
 }
 
-/** The epoch that pauses or resumes the pending change. */
+/** The epoch that pauses or resumes the pending reconfiguration. */
 export function pauseReconfiguration(topology: WireTopology, isPaused: boolean): WireTopology {
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
   return { ...topology, epoch: topology.epoch + 1, pending: { ...pending, isPaused } };
 }
 
-/** The epoch without nodes that have left and handed over all they had. */
+/** The epoch that removes nodes which have left and handed over all their data. */
 export function retire(topology: WireTopology, numbers: readonly number[]): WireTopology {
   const gone = topology.nodes.filter(({ number, standing }) => standing === 'departing' && numbers.includes(number));
   return withoutNodes({ ...topology, epoch: topology.epoch + 1 }, gone);
@@ -209,7 +209,7 @@ function joinersOf(topology: WireTopology, requests: readonly ReconfigurationReq
   }
   const inOrder = serversOf([...records.values()]).flat();
   return inOrder.map((record, index): WireNode => {
-    // An operator may have changed them for the server since it was configured.
+    // Use the server's current values: an operator may have changed them since it was configured.
     const { weight, zone, host } = siblingsOf(topology.nodes, record.uuid)[0] ?? record;
     return { number: topology.highestNumber + 1 + index, standing: 'joining', ...record, weight, zone, host };
   });
@@ -240,7 +240,7 @@ function changesOf(requests: readonly ReconfigurationRequest[], joiners: readonl
   return changes;
 }
 
-/** The nodes that own something after a change, with the weights and places that they have then. */
+/** The nodes that own partitions after a reconfiguration, with their new weights, zones and hosts. */
 function nextNodes(topology: WireTopology, changes: readonly WireChange[]): WireNode[] {
   const going = new Set(
     changes.flatMap((change) => (change.kind === 'leave' || change.kind === 'remove' ? [change.node] : [])),
@@ -250,7 +250,7 @@ function nextNodes(topology: WireTopology, changes: readonly WireChange[]): Wire
     .map((node) => changedNode(topology, node, changes));
 }
 
-/** Weight, zone and host belong to the server, so a change for one of its nodes applies to all of them. */
+/** Weight, zone and host belong to the server, so changing them for one of its nodes changes them for all. */
 function changedNode(topology: WireTopology, node: WireNode, changes: readonly WireChange[]): WireNode {
   let { weight, zone, host } = node;
   const isSibling = (number: number): boolean => serverOf(nodeOf(topology, number)?.uuid ?? '') === serverOf(node.uuid);
@@ -261,7 +261,7 @@ function changedNode(topology: WireTopology, node: WireNode, changes: readonly W
   return { ...node, weight, zone, host };
 }
 
-/** The replication factor after these changes. */
+/** The replication factor after these reconfiguration steps. */
 export function replicationFactorOf(topology: WireTopology, changes: readonly WireChange[]): number {
   return changes.reduce(
     (factor, change) => (change.kind === 'replicate' ? change.replicationFactor : factor),
@@ -269,7 +269,7 @@ export function replicationFactorOf(topology: WireTopology, changes: readonly Wi
   );
 }
 
-/** Whether every partition has the same replicas after the change, in whatever order. */
+/** Whether every partition keeps the same replicas, in whatever order. */
 function movesNothing(topology: WireTopology, next: Pick<WireTopology, 'owners' | 'replicas'>): boolean {
   for (let partition = 0; partition < topology.partitions; partition++) {
     const now = rowOf(topology.owners, topology.replicas, partition);

@@ -24,7 +24,7 @@ export interface NextEpochFacts {
   /** Nodes that have reported, in the current epoch, that they have handed over all their data. */
   readonly drained: ReadonlySet<number>;
   /**
-   * A change waits for each of its replicas, so no change begins that needs an unreachable one. The operator has to
+   * A reconfiguration waits for each of its replicas, so none begins that needs an unreachable one. The operator has to
    * restart, remove or replace that node.
    */
   readonly reachable: (node: number) => boolean;
@@ -36,8 +36,8 @@ export interface NextEpochFacts {
 
 /**
  * Computes the next epoch, or undefined when there is nothing to do. It takes one step, by priority: raise the format;
- * abort, pause, resume or amend the pending change; commit it; retire drained nodes; change a setting; begin the next
- * change. A pure function: the result is only a proposal until Paxos decides it.
+ * abort, pause, resume or amend the pending reconfiguration; commit it; retire drained nodes; change a setting; begin
+ * the next reconfiguration. A pure function: the result is only a proposal until Paxos decides it.
  */
 export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTopology | undefined {
   if (facts.format > formatOf(topology)) return withFormat({ ...topology, epoch: topology.epoch + 1 }, facts.format);
@@ -75,12 +75,12 @@ function successions(topology: WireTopology, requests: readonly WireRequest[], f
   const gone = topology.nodes.filter(({ number, address }) => addresses.has(address) && !facts.reachable(number));
   return gone.map(({ number, standing }): WireRequest => {
     if (topology.pending === undefined) return { kind: 'replace', node: number };
-    // Free the pending change from the dead node. Its successor joins in the next change.
+    // Take the dead node out of the pending reconfiguration. Its successor joins in the next one.
     return standing === 'joining' ? { kind: 'abort' } : { kind: 'remove', node: number };
   });
 }
 
-/** Unreachable nodes that the change `next` would wait for. Joining nodes count as reachable: they just asked. */
+/** Unreachable nodes that `next` would wait for. Joining nodes count as reachable: they have just sent a request. */
 function awaited(topology: WireTopology, next: WireTopology, { reachable }: NextEpochFacts): number[] {
   return newReplicasOf(next).filter((node) => nodeOf(topology, node) !== undefined && !reachable(node));
 }
@@ -90,7 +90,7 @@ function isBack(topology: WireTopology, node: number, { reachable }: NextEpochFa
   return nodeOf(topology, node) !== undefined && reachable(node);
 }
 
-/** The pending change without the dead replicas that an operator removes. Otherwise it would wait for them for ever. */
+/** The pending reconfiguration without the dead replicas that an operator removes, which would block it for ever. */
 function amendedBy(
   topology: WireTopology,
   requests: readonly WireRequest[],
@@ -111,13 +111,13 @@ export function isReconfiguration(request: WireRequest): request is Reconfigurat
   return !['set', 'pause', 'resume', 'abort'].includes(request.kind);
 }
 
-/** Leaves out `replace` requests that have no matching `join` yet: both must be part of one change. */
+/** Leaves out `replace` requests that have no matching `join` yet: both must be part of one reconfiguration. */
 function withoutUnpaired(requests: readonly ReconfigurationRequest[]): ReconfigurationRequest[] {
   let joins = requests.filter(({ kind }) => kind === 'join').length;
   return requests.filter(({ kind }) => kind !== 'replace' || joins-- > 0);
 }
 
-/** Begins one change for all requests, leaving out those that conflict with earlier ones. */
+/** Begins one reconfiguration for all requests, leaving out those that conflict with earlier ones. */
 function begun(
   topology: WireTopology,
   requests: readonly ReconfigurationRequest[],

@@ -13,7 +13,7 @@ import { withSiblings } from './whole-servers.js';
 const LISTED_MAX = 16;
 
 export interface PreviewFacts {
-  /** Estimated bytes of one copy of a partition. */
+  /** Estimated bytes of one replica of a partition. */
   readonly bytesOf: (partition: number) => number;
   readonly reachable: (node: number) => boolean;
   /** Stands in for the replacement node, which does not exist yet. */
@@ -30,24 +30,24 @@ export interface PreviewOfNode {
   readonly bytesTaken: number;
 }
 
-/** The effect that a change would have. Sent as JSON to operators and tools. */
+/** The effect that a reconfiguration would have. Sent as JSON to operators and tools. */
 export interface ReconfigurationPreview {
   /** The epoch that it is computed from. */
   readonly epoch: number;
-  /** Another change is pending, and this one begins when that is committed. */
+  /** Another reconfiguration is pending, and this one begins when that is committed. */
   readonly waits: boolean;
-  /** Copies of partitions that move, and their bytes. */
+  /** Number of partition replicas that move, and their bytes. */
   readonly copies: number;
   readonly bytes: number;
   readonly nodes: readonly PreviewOfNode[];
-  /** Replicas per partition after the change, and the wanted number. */
+  /** Replicas per partition afterwards, and the configured number. */
   readonly replicas: number;
   readonly replicationFactor: number;
-  /** Partitions with fewer live replicas than a majority: now, or among those after the change. */
+  /** Partitions whose current or next replicas lack a live majority. */
   readonly withoutQuorum: { readonly count: number; readonly partitions: readonly number[] };
 }
 
-/** Throws RangeError with a sentence when the change is refused. */
+/** Throws RangeError with a message for the operator when the reconfiguration is refused. */
 export function previewReconfiguration(
   topology: WireTopology,
   request: WireRequest,
@@ -80,7 +80,7 @@ export function previewReconfiguration(
   };
 }
 
-/** The topology with the change pending, or done where nothing has to move. */
+/** The topology with the reconfiguration pending, or committed if nothing has to move. */
 function changed(
   topology: WireTopology,
   request: ReconfigurationRequest,
@@ -93,7 +93,7 @@ function changed(
   return beginReconfiguration(topology, [...requests, { kind: 'join', record }]);
 }
 
-/** The preview of a request that changes no replicas shows the pending change. */
+/** The preview of a request that changes no replicas shows the pending reconfiguration. */
 function pendingOf(topology: WireTopology, request: WireRequest): WireTopology {
   if (request.kind !== 'set' && topology.pending === undefined) throw new RangeError('no change is pending');
   return topology;

@@ -7,12 +7,12 @@ const ASK_EACH_MS = 2;
 export interface ProgressPollOptions {
   readonly self: number;
   readonly own: () => TransferProgress;
-  /** Sends the question to a node, if it is reachable. The answer arrives at `onProgress`. */
+  /** Sends a progress request to a node, if it is reachable. The answer arrives at `onProgress`. */
   readonly ask: (node: number) => void;
 }
 
 /**
- * Polls the nodes for their progress with the pending change. Only answers given in the current epoch count
+ * Polls the nodes for their progress with the pending reconfiguration. Only answers given in the current epoch count
  * (docs/design/membership.md#epochs).
  */
 export class ProgressPoll {
@@ -31,7 +31,7 @@ export class ProgressPoll {
     this.#progress.clear();
   }
 
-  /** A node answered while it was in `epoch`. */
+  /** Records a node's answer, given in `epoch`. */
   onProgress(node: number, epoch: number, progress: TransferProgress): void {
     if (epoch === this.#epoch) this.#progress.set(node, progress);
   }
@@ -67,7 +67,7 @@ export class ProgressPoll {
   }
 }
 
-/** The nodes that own something after the pending change; none while no change is pending. */
+/** The nodes that own partitions after the pending reconfiguration; empty if none is pending. */
 export function newReplicasOf({ pending }: WireTopology): number[] {
   return pending === undefined ? [] : [...new Set(pending.owners)];
 }

@@ -34,21 +34,21 @@ import { lacksSiblings, olderMemberRefusal } from './whole-servers.js';
 
 /** Interval between steps while this node has work to do for the next epoch. No timer runs while it is idle. */
 const STEP_MS = 100;
-/** Requests to change replicas are collected for this long, so that nodes that start together join together. */
+/** Reconfiguration requests are batched for this long, so that nodes that start together join together. */
 const COLLECT_MS = 250;
 /** Longest wait of a joining process for the other processes of its server, since one of them may never ask. */
 const SIBLINGS_MS = 30_000;
 /** Interval at which waiting requests are forwarded to the driver, until an epoch reflects them. */
 const PASS_ON_MS = 500;
 /**
- * A voter that is not the driver steps in for `STEP_IN_FOR_MS`, once in `STEP_IN_EVERY_MS` × the number of voters. So a
- * stuck driver delays a change by seconds only, and the other voters together send few requests.
+ * A voter that is not the driver acts as one for `STEP_IN_FOR_MS`, once in `STEP_IN_EVERY_MS` × the number of voters.
+ * So a stuck driver delays a reconfiguration by seconds only, and the other voters together send few requests.
  */
 const STEP_IN_EVERY_MS = 5000;
 const STEP_IN_FOR_MS = 1500;
 /** When a dead node returns, the removal of other dead nodes waits this long: an operator restarts them one by one. */
 const RETURN_MS = 10_000;
-/** A voter proposes a value that it accepted again after this long without news. Decisions are announced at once. */
+/** A voter re-proposes a value that it accepted if no decision arrives within this time. Decisions are sent at once. */
 const UNDECIDED_MS = 3000;
 
 export interface ReconfigurerOptions {
@@ -65,7 +65,7 @@ export interface ReconfigurerOptions {
   readonly timers: Timers;
   readonly random: Random;
   readonly telemetry: Telemetry;
-  /** This node's progress with the pending change. */
+  /** This node's progress with the pending reconfiguration. */
   readonly progress: () => TransferProgress;
   /** True if this node is a surplus process of its server. It then keeps asking to leave. */
   readonly leaves: boolean;
@@ -78,8 +78,8 @@ export interface ReconfigurerOptions {
 }
 
 /**
- * Queues requests for changes, and proposes one epoch after another until all requests are reflected. The reachable
- * voter with the lowest number is the driver, and the other nodes forward their requests to it. Any voter may step in:
+ * Queues reconfiguration requests, and proposes one epoch after another until all are reflected. The reachable voter
+ * with the lowest number is the driver, and the other nodes forward their requests to it. Any voter may take over:
  * Paxos decides one value, so two drivers at once are slower but safe.
  */
 export class Reconfigurer {
@@ -113,7 +113,7 @@ export class Reconfigurer {
     return this.#queue.all.map(({ request }) => request);
   }
 
-  /** A sentence that names the unreachable replicas which block the pending or next change, if there are any. */
+  /** A message that names the unreachable replicas which block the pending or next reconfiguration, if any. */
   get hindrance(): string | undefined {
     const { epochs, reachable } = this.#options;
     const { nodes, owners, pending } = epochs.current;
@@ -148,7 +148,7 @@ export class Reconfigurer {
     return undefined;
   }
 
-  /** Why a node that agreed on these features cannot join; undefined if it has the cluster's format. */
+  /** Why a node with these negotiated features cannot join; undefined if it supports the cluster's format. */
   formatRefusal(features: number): string | undefined {
     return formatRefusal(this.#options.epochs.current, formatOfFeatures(features));
   }
@@ -174,7 +174,7 @@ export class Reconfigurer {
     this.#wake();
   }
 
-  /** Handles a peer's reply; false if it is not about changes. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's reply; false if it is not about reconfiguration. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     if (opcode === Opcode.epochChange) return true;
@@ -211,7 +211,9 @@ export class Reconfigurer {
       : `node ${other.number} answers at ${address} already; give each node its own`;
   }
 
-  /** An abort while no change is pending withdraws the queued requests. A forwarded abort is stale, and does not. */
+  /**
+   * With no reconfiguration pending, an abort withdraws the queued requests. A forwarded abort is stale, and does not.
+   */
   #withdraws({ kind }: WireRequest, isPassedOn: boolean): boolean {
     if (kind !== 'abort' || isPassedOn) return false;
     const count = this.#queue.withdraw();
@@ -248,7 +250,9 @@ export class Reconfigurer {
     return this.#queue.all.filter(({ request }) => !areReturning || !isForTheDead(request));
   }
 
-  /** Refuses a pause, resume or abort that would change nothing: the operator may have meant another change. */
+  /**
+   * Refuses a pause, resume or abort that would have no effect: the operator may have meant another reconfiguration.
+   */
   #noEffectRefusal(request: WireRequest): string | undefined {
     const { pending } = this.#options.epochs.current;
     if (pending === undefined) return 'no change is pending';
@@ -292,7 +296,7 @@ export class Reconfigurer {
     return format > current && this.#commonFormat() > current;
   }
 
-  /** The highest format that every node of the epoch offers now, whatever its standing. */
+  /** The highest format that every node of the epoch offers now, including joining and departing nodes. */
   #commonFormat(): number {
     const { self, epochs, format, links, reachable } = this.#options;
     const others = epochs.current.nodes.filter(({ number }) => number !== self);
@@ -302,7 +306,7 @@ export class Reconfigurer {
     );
   }
 
-  /** The lowest voter that can be reached; 0 when none can. */
+  /** The reachable voter with the lowest number; 0 if there is none. */
   #driver(topology: WireTopology): number {
     const { reachable } = this.#options;
     return votersOf(topology).find((voter) => reachable(voter)) ?? 0;

@@ -9,7 +9,7 @@ const JOIN_KEPT_MS = 5000;
 const PASSED_ON_KEPT_MS = 5000;
 /** Lifetime of a request that the very next epoch can reflect. Applied later, it might undo a newer request. */
 const AT_ONCE_KEPT_MS = 15_000;
-/** Lifetime of an operator's request to change replicas. It counts from the end of the pending change, if any. */
+/** Lifetime of an operator's reconfiguration request. It counts from the end of the pending one, if any. */
 const OPERATOR_KEPT_MS = 600_000;
 
 export interface QueuedRequest {
@@ -17,22 +17,23 @@ export interface QueuedRequest {
   /** Arrival and expiry, in monotonic milliseconds. */
   readonly sinceMs: number;
   readonly untilMs: number;
-  /** The epoch that began the change which was pending at arrival; 0 for none. */
+  /** The epoch that began the reconfiguration which was pending at arrival; 0 for none. */
   readonly begun: number;
   /** The cluster's format at arrival. */
   readonly format: number;
-  /** An operator asked this node for a change of replicas, and need not ask again. */
+  /** A reconfiguration request that came directly from an operator, who need not repeat it. */
   readonly isOperators: boolean;
 }
 
 /**
  * Requests that this node received and no epoch reflects yet. Kept in memory only: joining and forwarding nodes repeat
- * their requests, which expire when they stop. An operator's request does not expire while a change is pending.
+ * their requests, which expire when they stop. An operator's request does not expire while a reconfiguration is
+ * pending.
  */
 export class RequestQueue {
   /** By subject, in order of first arrival. A newer request replaces an older one with the same subject. */
   readonly #requests: Map<string, QueuedRequest> = new Map();
-  /** When a change was last seen pending. */
+  /** When a reconfiguration was last seen pending. */
   #pendingMs: number = Number.NEGATIVE_INFINITY;
 
   get size(): number {
@@ -78,7 +79,7 @@ export class RequestQueue {
   sweep(topology: WireTopology, nowMs: number): void {
     if (topology.pending !== undefined) this.#pendingMs = nowMs;
     for (const [subject, { request, untilMs, begun, format, isOperators }] of this.#requests) {
-      // The node may lack the new format. If it has it, it asks again.
+      // The joining node may lack the new format. If it supports it, it repeats its request.
       const isStale = request.kind === 'join' && format !== formatOf(topology);
       const isOver = isAboutPending(request) ? begun !== (topology.pending?.begun ?? 0) : isNodeGone(topology, request);
       const keptUntilMs = isOperators ? Math.max(untilMs, this.#pendingMs + OPERATOR_KEPT_MS) : untilMs;
@@ -91,7 +92,7 @@ export function isAboutPending({ kind }: WireRequest): boolean {
   return kind === 'pause' || kind === 'resume' || kind === 'abort';
 }
 
-/** Whether this is an operator's request to change replicas, which has to wait for the pending change. */
+/** Whether this is an operator's request to change replicas, which has to wait for the pending reconfiguration. */
 function isForReplicas(request: WireRequest): boolean {
   return request.kind !== 'join' && request.kind !== 'set' && !isAboutPending(request);
 }

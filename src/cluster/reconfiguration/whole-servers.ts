@@ -3,7 +3,7 @@ import { nodeOf } from '../epochs/epoch-roles.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { ReconfigurationRequest } from './epoch-transitions.js';
 
-/** Rules for changes that involve servers with several nodes (docs/design/membership.md#servers). */
+/** Rules for reconfigurations that involve servers with several nodes (docs/design/membership.md#servers). */
 
 /**
  * Adds the requests that are implied for the other nodes of a server. When its first node leaves, all leave. When any
@@ -30,8 +30,8 @@ export function withSiblings(
 }
 
 /**
- * Whether this is a join request of a process whose siblings have not all asked yet. They must join in one change,
- * because the first alone would be given the server's whole share, which may not fit into its memory.
+ * Whether this is a join request of a process whose siblings have not all asked yet. They must join together, because
+ * the first alone would be given the server's whole share, which may not fit into its memory.
  */
 export function lacksSiblings(
   topology: WireTopology,
@@ -46,7 +46,7 @@ export function lacksSiblings(
   return joining.length + there.length < processesOf(uuid);
 }
 
-/** Refuses a multi-process server while an older member would give each process its own copy and vote. */
+/** Refuses a multi-process server while a member of an older release would give each process a replica and a vote. */
 export function olderMemberRefusal(uuid: string, links: readonly (PeerLink | undefined)[]): string | undefined {
   if (processesOf(uuid) === 1) return undefined;
   const older = links.find((link) => link?.isUp === true && (link.features & Feature.servers) === 0);

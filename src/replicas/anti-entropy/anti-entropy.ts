@@ -19,7 +19,7 @@ export interface AntiEntropyOptions {
   readonly telemetry: Telemetry;
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
-  /** Versions that this node had coordinated, and lost in a crash, came back. */
+  /** Called when fetched versions include writes that this node coordinated and then lost in a crash. */
   readonly onReturned: () => void;
 }
 
@@ -83,7 +83,7 @@ export class AntiEntropy {
     this.peers[link.number]?.close();
   }
 
-  /** A reply on a peer link to a question of a comparison. */
+  /** Handles a peer's reply to an anti-entropy request. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (frameEpoch(view, start) !== this.#options.sets.epoch) return;
     this.peers[link.number]?.onReply(bytes, view, start, end, this.#options.turn.nowMs);

@@ -1,6 +1,5 @@
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 
-/** What comparisons count. */
 export interface AntiEntropyMetrics {
   readonly cycles: Counter;
   readonly differingBuckets: Counter;

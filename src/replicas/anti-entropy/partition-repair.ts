@@ -4,9 +4,9 @@ import { ANTI_ENTROPY_BUCKETS_LISTED_MAX, ANTI_ENTROPY_LOOKS_UNSTABLE } from '..
 /** The state of the repair of one partition that differs from a peer's. */
 export class PartitionRepair {
   readonly partition: number;
-  /** When its table is compared again. */
+  /** When the bucket digests (the "tables") are compared next. */
   dueMs: number;
-  /** The request that is under way; 0 for none. */
+  /** Correlation id of the request in flight; 0 for none. */
   correlation = 0;
   askedMs = 0;
   /** Buckets still to be listed before the tables are compared again. */
@@ -18,7 +18,7 @@ export class PartitionRepair {
   /** A version was fetched since the tables were last compared. */
   fetched = false;
   looks = 0;
-  /** XOR of the two tables at the last look, two words per bucket. */
+  /** XOR of the two tables at the last check, two words per bucket. */
   #difference: Int32Array | undefined;
 
   constructor(partition: number, dueMs: number) {
@@ -28,8 +28,9 @@ export class PartitionRepair {
 
   /**
    * Compares the tables, chooses the buckets to list, and returns how many differ. It chooses those that differ exactly
-   * as they did at the last look: writes in flight change the difference, a missing version does not. Busy keys can
-   * hide a missing version in their bucket, so after `ANTI_ENTROPY_LOOKS_UNSTABLE` looks any differing bucket is chosen.
+   * as they did at the last check: writes in flight change the difference, a missing version does not. Busy keys can
+   * hide a missing version in their bucket, so after `ANTI_ENTROPY_LOOKS_UNSTABLE` checks any differing bucket is
+   * chosen.
    */
   compare(own: Int32Array, theirs: Int32Array): number {
     const difference = own.map((word, index) => word ^ theirs[index]);

@@ -56,9 +56,9 @@ interface RootsAsked {
  * Compares this node's partitions with one peer's in an endless cycle, and fetches the versions that this node lacks.
  * Each side fetches for itself, so that nothing is pushed onto a replica that is busy or full.
  *
- * If the roots of a partition differ, its table is compared after a moment, and then once more, since writes in flight
- * make short-lived differences. Buckets that still differ are listed, and the newer records are fetched. Timing does
- * not matter to a repair, since the newest stamp wins in any order.
+ * If the roots of a partition differ, its table of bucket digests is compared after a moment, and then once more, since
+ * writes in flight make short-lived differences. Buckets that still differ are listed, and the newer records are
+ * fetched. Timing does not matter to a repair, since the newest stamp wins in any order.
  */
 export class PeerAntiEntropy {
   readonly #options: PeerAntiEntropyOptions;
@@ -105,7 +105,7 @@ export class PeerAntiEntropy {
     }
   }
 
-  /** An answer of the peer. Throws `ProtocolError` when it is malformed. */
+  /** Handles the peer's reply. Throws `ProtocolError` when it is malformed. */
   onReply(bytes: Uint8Array, view: DataView, start: number, end: number, nowMs: number): void {
     const body = start + FRAME_HEADER_BYTES;
     const correlation = frameCorrelation(view, start);
@@ -230,7 +230,7 @@ export class PeerAntiEntropy {
     this.#options.counters.repaired.value += records;
     repair.fetched ||= records !== 0;
     if (records !== 0) this.#options.onFetched(repair.returning);
-    // Without room the partition stays different, and the next cycle tries again.
+    // If the store is full the partition stays different, and the next cycle tries again.
     if (isStored) this.#fetch(link, repair, nowMs);
     else this.#repairs.delete(repair.partition);
   }

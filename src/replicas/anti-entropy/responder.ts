@@ -18,15 +18,15 @@ import { appendMoved } from '../../storage/log/moved-record.js';
 import type { Store } from '../../storage/store.js';
 
 /**
- * Answers the requests with which peers compare: roots, tables, lists and records (docs/design/replication.md#comparison).
+ * Answers peers' anti-entropy requests for roots, tables, lists and records (docs/design/replication.md#comparison).
  *
- * Invariant: an answer leaves only after the log is synced, whatever `storage.durability` is, because partitions
- * are handed over on the strength of it.
+ * Invariant: an answer is sent only after the log is synced, whatever `storage.durability` is, because partition
+ * handover relies on it.
  */
 export class AntiEntropyResponder {
   readonly #store: Store;
   readonly #replies: Replies;
-  /** Answers that wait for the log. */
+  /** Number of answers that wait for a log sync. */
   #held = 0;
 
   constructor(store: Store, replies: Replies) {
@@ -34,7 +34,7 @@ export class AntiEntropyResponder {
     this.#replies = replies;
   }
 
-  /** A request whose body is `[body, end)`. Throws `ProtocolError` when the request is malformed. */
+  /** Handles a request whose body is `[body, end)`. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, opcode: number, correlation: number, view: DataView, body: number, end: number): void {
     if (this.#held >= ANTI_ENTROPY_ANSWERS_HELD_MAX) {
       const message = 'too many answers to comparisons wait for the disk of this node';

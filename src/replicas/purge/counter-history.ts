@@ -1,4 +1,4 @@
-/** The values that this node's Lamport clock had in the recent past. They tell how old a stamp is. */
+/** Recent values of this node's Lamport clock, used to estimate the age of a stamp. */
 export class CounterHistory {
   /** The oldest first. */
   readonly #samples: { readonly atMs: number; readonly counter: number }[] = [];

@@ -13,15 +13,15 @@ import type { Watermark } from '../../storage/index/watermarks.js';
  * purgeWanted  u32 partition; no reply
  */
 
-/** A replica's answer to a survey. */
+/** A replica's answer to a survey, the check of all replicas that precedes a purge. */
 export interface SurveyReply extends Survey {
   /** Its own watermark. */
   readonly watermark: Watermark;
-  /** The sum of the restart counts of all replicas, as far as this one has heard of them. */
+  /** The sum of the restart counts of all replicas, as known to this one. */
   readonly starts: number;
   /** The survey covers its log up to here. */
   readonly lsn: number;
-  /** It lets values go whose deadline is at or before this time. */
+  /** The replica allows purging values whose expiry is at or before this time. */
   readonly cutoffMs: number;
 }
 

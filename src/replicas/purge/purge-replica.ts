@@ -24,13 +24,13 @@ export interface PurgeReplicaOptions {
   /** The LSN of the oldest plain write to these replicas that this node has yet to answer; infinity for none. */
   readonly pendingLsn: (set: ReplicaSet) => number;
   /**
-   * Makes this node give up its ballots below `counter`, except on values that live beyond `cutoffMs`. Returns a counter
-   * that is at or below every version of the serial operations that are in flight in the partition.
+   * Makes this node abandon its ballots below `counter`, except on values that expire after `cutoffMs`. Returns a
+   * counter that is at or below every version of the serial operations that are in flight in the partition.
    */
   readonly closeBallots: (partition: number, counter: number, cutoffMs: number) => number;
 }
 
-/** This node as one of the replicas that must agree on a purge (docs/design/replication.md#purging-deletions). */
+/** This node's part in agreeing on a purge, as a replica (docs/design/replication.md#purging-deletions). */
 export class PurgeReplica {
   readonly history: CounterHistory;
   readonly #options: PurgeReplicaOptions;
@@ -43,10 +43,10 @@ export class PurgeReplica {
   }
 
   /**
-   * Undefined if this node cannot take part now. The reply may leave once the log is synced.
+   * Answers a survey; undefined if this node cannot take part now. The reply may be sent once the log is synced.
    *
    * From here on this node stamps nothing below the request's counter, not even after a restart, and proposes nothing
-   * in a ballot that the purge could end. So whatever it has made below that counter is in this survey.
+   * in a ballot that the purge could end. So the survey covers all its writes below that counter.
    */
   survey(request: SurveyRequest): SurveyReply | undefined {
     const { sets, store, lamport, turn, purgePace, pendingLsn, closeBallots } = this.#options;
@@ -79,7 +79,7 @@ export class PurgeReplica {
     };
   }
 
-  /** False if the log has no room for the floor. */
+  /** Applies an agreed purge. False if the log has no space for the watermark. */
   commit({ partition, watermark, lsn }: PurgeCommit): boolean {
     const erased = this.#options.store.partitionVersions.purge(partition, watermark, lsn);
     this.#purged.value += erased ?? 0;
@@ -87,8 +87,9 @@ export class PurgeReplica {
   }
 
   /**
-   * A node that has crashed may have sent records that its own log lost, and they may still be in flight. A peer ignores
-   * them once it has heard of the restart. So all replicas must have heard of the same restarts.
+   * The sum of the replicas' restart counts. A crashed node may have sent records that its own log lost, and they may
+   * still be in flight. A peer ignores them once it knows of the restart. So all replicas must know of the same
+   * restarts.
    */
   #startsOf({ members }: ReplicaSet): number | undefined {
     const { self, generation, links } = this.#options;

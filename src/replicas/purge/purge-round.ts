@@ -5,12 +5,12 @@ import { higherWatermark, risesAbove, type Watermark } from '../../storage/index
 import type { SurveyReply } from './messages.js';
 
 /**
- * One purge of one partition, as its first replica sees it. It surveys all replicas, and again in the buckets where writes
- * in flight made them differ, until each bucket has been equal once.
+ * One purge of one partition, run by its first replica. It surveys all replicas for their digests, and repeats that for
+ * the buckets where writes in flight made them differ, until each bucket has been equal once.
  */
 export class PurgeRound {
   readonly partition: number;
-  /** Answers are awaited. */
+  /** Whether a survey is in flight. */
   isAsking = false;
   /** By replica: the LSN of its first answer. Later records were not compared in every bucket. */
   lsns: readonly number[] = [];
@@ -23,7 +23,7 @@ export class PurgeRound {
   #forgotten = 0;
   #erasable = 0;
 
-  /** The floor is to rise from `floor` to `counter`. */
+  /** A round that tries to raise the purge watermark from `watermark` to `counter`. */
   constructor(partition: number, counter: number, watermark: Watermark) {
     this.partition = partition;
     this.#counter = counter;
@@ -36,7 +36,7 @@ export class PurgeRound {
     return { partition: this.partition, counter, buckets: this.#buckets, watermark };
   }
 
-  /** Takes the answers of all replicas to `request`, always in the same order. */
+  /** Processes the answers of all replicas to `request`. They must always be in the same order. */
   take(replies: readonly SurveyReply[]): 'agreed' | 'again' | 'over' {
     const [own, ...others] = replies;
     if (++this.#attempts > PURGE_ATTEMPTS_MAX || others.some(({ starts }) => starts !== own.starts)) return 'over';
@@ -60,7 +60,7 @@ export class PurgeRound {
     return hasNoBucket(this.#buckets) ? 'agreed' : 'again';
   }
 
-  /** The floor on which the replicas have agreed. */
+  /** The purge watermark on which the replicas have agreed. */
   get agreed(): Watermark {
     const { serial, cutoffMs } = this.#watermark;
     const counter = Math.max(this.#limit, serial?.counter ?? 0);

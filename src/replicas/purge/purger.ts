@@ -40,16 +40,16 @@ interface Owned {
 }
 
 const NOT_NOW = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
-/** The other replicas ask for a purge when none has come for this many intervals. */
+/** The other replicas request a purge when there has been none for this many intervals. */
 const WANTED_AFTER_INTERVALS = 3;
 const MS_PER_SECOND = 1000;
 
 /**
- * Erases deleted and expired keys, plain and serial (docs/design/replication.md#purging-deletions). The first replica of a
- * partition runs a `PurgeRound`, and tells the other replicas the result.
+ * Erases deleted and expired keys, plain and serial (docs/design/replication.md#purging-deletions). The first replica
+ * of a partition runs a `PurgeRound`, and announces the result to the other replicas.
  *
- * Invariants: a floor rises only by agreement of all replicas, in one epoch. Only one node raises it, and logs it before
- * it tells the others, so of two floors of a partition one covers the other.
+ * Invariants: a purge watermark rises only by agreement of all replicas, in one epoch. Only one node raises it, and
+ * logs it before announcing it, so of any two watermarks of a partition one covers the other.
  */
 export class Purger {
   readonly #options: PurgerOptions;
@@ -60,7 +60,7 @@ export class Purger {
   readonly #rounds: Map<number, PurgeRound> = new Map();
   /** Members that have a gauge already. */
   readonly #measured: Set<number> = new Set();
-  /** Keys that may be surveyed now. */
+  /** Rate limit: how many keys may still be surveyed in this tick. */
   #budget = 0;
   #mortalsAdded = 0;
   #timer: Timer | undefined;
@@ -134,7 +134,7 @@ export class Purger {
     this.#asks.onReply(link, bytes, view, start, end);
   }
 
-  /** A purgeSurvey of this epoch. Throws `ProtocolError` when it is malformed. */
+  /** Handles a purgeSurvey of this epoch. Throws `ProtocolError` when it is malformed. */
   onSurvey(target: ReplyTarget, correlation: number, body: Body): void {
     const { store, replies, turn } = this.#options;
     const request = decodeSurveyRequest(body);
@@ -148,7 +148,7 @@ export class Purger {
     store.whenSynced(() => replies.body(target, Opcode.purgeSurvey, 0, correlation, encodeSurveyReply(reply)));
   }
 
-  /** A purgeCommit or purgeWanted of this epoch. Throws `ProtocolError` when it is malformed. */
+  /** Handles a purgeCommit or purgeWanted of this epoch. Throws `ProtocolError` when it is malformed. */
   onNotice(opcode: number, body: Body): void {
     const commit = opcode === Opcode.purgeCommit ? decodePurgeCommit(body) : undefined;
     const owned = this.#ownedOf(commit?.partition ?? decodePurgeWanted(body), body);
@@ -207,7 +207,7 @@ export class Purger {
       return;
     }
     if (this.#budget <= 0 || this.#rounds.size >= PURGE_ROUNDS_MAX || this.#rounds.has(partition)) return;
-    // Every node surveys for the other first replicas too.
+    // Multiplied, because this node also answers the surveys of the other first replicas.
     this.#budget -= store.partitionVersions.keysOf(partition) * sets.replicationFactor;
     owned.surveyedMs = nowMs;
     this.#owned.delete(partition);

@@ -1,7 +1,7 @@
 import type { Placement, RingNode } from 'hash-ring-ts';
 import { idsOf, loadsOf, machineOf, ownersOf } from './ring-topologies.js';
 
-/** What filling a place that a machine must fill is worth: more than all copies together. */
+/** The reward for filling a slot that a machine must fill: more than the cost of all transfers together. */
 const obliged = 1_000_000;
 
 interface Arc {
@@ -11,10 +11,10 @@ interface Arc {
 }
 
 /**
- * The slow, obvious oracle of movement: the fewest copies with which the loads of `after` can be reached from
+ * A slow, obviously correct oracle: the fewest transfers with which the loads of `after` can be reached from
  * `before` by any table that obeys the same spread over hosts and zones. A minimum-cost flow
- * partition → zone → host → node by successive shortest paths. Where a machine must hold several copies, every other
- * holds all but one of them, or as many as it has nodes.
+ * partition → zone → host → node by successive shortest paths. Where one machine must hold n > 1 replicas, every other
+ * holds at least n - 1, or as many as it has nodes.
  */
 export function fewestCopies(
   before: Placement,
@@ -80,7 +80,7 @@ class Network {
     this.#out[to]?.push(this.#arcs.push({ to: from, room: 0, cost: -cost }) - 1);
   }
 
-  /** The cost of the cheapest of the largest flows. */
+  /** The cost of the minimum-cost maximum flow. */
   cheapestFlow(source: number, sink: number): number {
     let cost = 0;
     for (let path = this.#cheapestPath(source, sink); path !== undefined; path = this.#cheapestPath(source, sink)) {

@@ -8,7 +8,7 @@ export interface Layout {
   readonly hostsMax: number;
 }
 
-/** Few nodes on few machines in few zones: rules collide often. */
+/** Few nodes on few machines in few zones, so that the placement rules often conflict. */
 export const crowded: Layout = { nodesMax: 16, zonesMax: 4, hostsMax: 8 };
 
 /** Random nodes with distinct ids: equal, whole or odd weights; a host is in one zone; some nodes name no host. */
@@ -42,7 +42,7 @@ export function separateNodes(nodesMin: number, nodesMax: number): fc.Arbitrary<
     .map((nodes) => nodes.map(({ id, weight }) => ({ id, weight, zone: '', host: '' })));
 }
 
-/** A cluster after many changes at once: every other node of `before` stays, as what the node in its place in `fresh` is. */
+/** `fresh`, with every second node given the id of the node at its index in `before`: many changes at once. */
 export function changedNodes(before: readonly RingNode[], fresh: readonly RingNode[]): RingNode[] {
   // The new names are longer than those of `arbitraryNodes`, so that none is taken.
   return fresh.map((node, index) => ({ ...node, id: (index % 2 === 0 && before[index]?.id) || `a new node ${index}` }));
