@@ -1,10 +1,10 @@
 /**
- * What would let the outside world into code that must run the same way twice
- * (docs/design/life-of-a-write.md#the-outside-world-comes-in-through-ports). Time, chance, files and sockets come in
- * through the ports, so that a whole cluster can run on virtual time from one seed.
+ * The sources of nondeterminism ("ambient uses") that deterministic code must avoid
+ * (docs/design/life-of-a-write.md#the-outside-world-comes-in-through-ports). Time, randomness, files and sockets come
+ * in through the ports, so that a whole cluster can run on virtual time from one seed.
  */
 
-/** Names of the runtime that are not to be mentioned at all. */
+/** Forbidden globals. */
 export const ambientGlobals: ReadonlySet<string> = new Set([
   'setTimeout',
   'setInterval',
@@ -13,7 +13,7 @@ export const ambientGlobals: ReadonlySet<string> = new Set([
   'fetch',
 ]);
 
-/** Members of the runtime's objects that are not to be used; the objects have others that are harmless. */
+/** Forbidden members of globals whose other members are harmless. */
 export const ambientMembers: ReadonlyMap<string, ReadonlySet<string>> = new Map([
   ['Date', new Set(['now'])],
   ['Math', new Set(['random'])],
@@ -22,7 +22,7 @@ export const ambientMembers: ReadonlyMap<string, ReadonlySet<string>> = new Map(
   ['globalThis', ambientGlobals],
 ]);
 
-/** Modules that are not to be imported, with or without `node:`, nor anything below them. */
+/** Forbidden modules, with or without `node:`, including their subpaths. */
 export const ambientModules: ReadonlySet<string> = new Set([
   'fs',
   'net',
@@ -38,7 +38,7 @@ export const ambientModules: ReadonlySet<string> = new Set([
   'worker_threads',
 ]);
 
-/** The names of node:crypto that make randomness; its hashes are functions like any other. */
+/** The exports of node:crypto that use randomness. Its hashes are deterministic, and allowed. */
 export const ambientCrypto: ReadonlySet<string> = new Set([
   'default',
   '*',
@@ -51,7 +51,7 @@ export const ambientCrypto: ReadonlySet<string> = new Set([
   'webcrypto',
 ]);
 
-/** The real ports, and the process that puts them together. */
+/** Only the real port implementations, and the code that wires them up, are exempt. */
 export function mayUseAmbient(path: string): boolean {
   return (
     path === 'src/main.ts' ||

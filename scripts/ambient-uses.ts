@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 import { parseSync } from '@swc/core';
 import { ambientCrypto, ambientGlobals, ambientMembers, ambientModules } from './ambient-rules.js';
 
-/** A place where code reaches around the ports. */
+/** A direct use of clocks, randomness, files or sockets that bypasses the ports. */
 export interface AmbientUse {
   /** Line of the source, from 1. */
   readonly line: number;
@@ -44,7 +44,7 @@ function visit(value: unknown, report: (node: SyntaxNode, what: string) => void)
   }
 }
 
-/** The uses that this very node makes. */
+/** The uses in this node itself, without its children. */
 function usesAt(node: SyntaxNode): string[] {
   switch (node.type) {
     case 'Identifier': {

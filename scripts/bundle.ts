@@ -1,6 +1,6 @@
 /**
- * `npm run build`, after the compiler: puts what `bin/memdb.js` runs into few files, in `dist/program/`. The runtime takes
- * half a millisecond and more for each module that it finds, reads and links, and a node has 300 of them
+ * Part of `npm run build`, after the compiler: bundles what `bin/memdb.js` runs into `dist/program/`. Node.js takes
+ * at least half a millisecond to resolve, read and link each module, and a node has 300 of them
  * (docs/decisions/starting-fast.md). Source maps lead back to the sources.
  */
 import { spawnSync } from 'node:child_process';
@@ -12,7 +12,7 @@ import { type BuildOptions, build, type OutputFile } from 'esbuild';
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const folder = 'dist/program';
 
-/** What is started by its path: the program, the thread that makes files, and the one that runs scripts. */
+/** The entry points: the program, the disk worker thread, and the script thread. */
 const entries = ['main.js', 'platform/disk-worker.js', 'script-thread-main.js'];
 
 const common = {
@@ -22,7 +22,7 @@ const common = {
   target: 'node20',
   sourcemap: true,
   sourcesContent: false,
-  // Names stay: they are what a profile and a stack show. The rest is read faster when it is shorter.
+  // Identifiers are kept for profiles and stack traces. The rest is minified, so that it parses faster.
   minifyWhitespace: true,
   minifySyntax: true,
   // Native and optional.
@@ -36,18 +36,18 @@ const commands = await build({
   entryPoints: entries.map((entry) => `dist/src/${entry}`),
   outbase: 'dist/src',
   outdir: folder,
-  // Modules that look for a file beside them are in platform/: there they find it as they do uncompiled.
+  // Modules that load a file beside them are in platform/, so the relative paths also hold in the bundle.
   chunkNames: 'platform/[name]-[hash]',
-  // What a command loads on demand stays apart, and nothing is there twice.
+  // Lazily loaded code stays in separate chunks, and no code is duplicated.
   splitting: true,
   format: 'esm',
-  // Packages that are CommonJS ask for modules of the runtime. The names are none that a module has.
+  // CommonJS packages need `require` for built-in modules. The banner's names collide with none in a module.
   banner: {
     js: "import { createRequire as $makeRequire } from 'node:module'; const require = $makeRequire(import.meta.url);",
   },
 });
 
-/** A node alone, as one function: the engine keeps what it compiled of a script, and of a module it does not. */
+/** The server alone, as one function: V8's code cache works for a script, but not for an ES module. */
 const server = await build({
   ...common,
   entryPoints: ['dist/src/server-main.js'],
@@ -59,12 +59,12 @@ const server = await build({
 });
 
 write([...server.outputFiles, ...commands.outputFiles]);
-// The bundle's `readLua` finds it here, and need not add the meter again.
+// Lets the bundle's `readLua` load Lua already metered, instead of instrumenting it again.
 const { readLua } = await import(new URL('../src/platform/lua-file.js', import.meta.url).href);
 writeFileSync(join(root, folder, 'platform/lua.wasm'), readLua());
 keepCompiled();
 
-/** Entries come last, so that whoever starts meanwhile finds what they import; files of earlier builds go after that. */
+/** Writes entry points last, so that a concurrent start finds their imports. Then removes files of earlier builds. */
 function write(files: readonly OutputFile[]): void {
   const isEntry = ({ path }: OutputFile): boolean => entries.includes(relative(join(root, folder), path));
   for (const file of [...files.filter((file) => !isEntry(file)), ...files.filter(isEntry)]) {
@@ -79,7 +79,7 @@ function write(files: readonly OutputFile[]): void {
   }
 }
 
-/** Has the node's program run once, up to where it would open its log. */
+/** Fills V8's code cache by running the server once, up to where it would open its log. */
 function keepCompiled(): void {
   const words = ['server', '--config', 'etc/memdb/memdb.toml', '--print-config'];
   const options = { cwd: root, encoding: 'utf8', env: {} } as const;

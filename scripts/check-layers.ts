@@ -1,6 +1,6 @@
 /**
- * `npm run check`: no layer imports a higher one, and nothing reaches around the ports. Looks at the working directory,
- * prints what it finds and exits 1 on any finding, also when it had nothing to look at.
+ * `npm run check`: no layer imports a higher one, and no code bypasses the ports. Checks the working directory,
+ * prints its findings, and exits with 1 if there are any or if it found no sources.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * `npm run build`, last: puts the dashboard together, in `clustermanager/dist/dashboard/`, unless it is newer than its
- * sources, and beside the program that `bundle.ts` makes. It is built ahead of time, so that a manager needs no build tools.
+ * Last step of `npm run build`: builds the dashboard into `clustermanager/dist/dashboard/` unless it is up to date,
+ * and copies it beside the output of `bundle.ts`. It is built ahead of time, so that a manager needs no build tools.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, rmSync, statSync } from 'node:fs';

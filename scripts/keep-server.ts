@@ -1,5 +1,5 @@
 /**
- * Runs a command line of `memdb server` and keeps what the engine compiled for it (`bin/kept-program.js`). `bundle.ts` starts
+ * Runs a `memdb server` command line and saves V8's code cache for it (`bin/kept-program.js`). `bundle.ts` starts
  * it in a process of its own.
  */
 import { createRequire } from 'node:module';

@@ -15,7 +15,7 @@ export interface LayerReport {
 }
 
 /**
- * Follows the imports of everything in `folders` of the working directory and holds them against the rules in
+ * Follows the imports of everything in `folders` of the working directory and checks them against the rules in
  * `.dependency-cruiser.cjs` of this repository.
  */
 export async function layerViolations(folders: readonly string[]): Promise<LayerReport> {

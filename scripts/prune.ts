@@ -1,4 +1,4 @@
-/** `npm run build`, after the compiler, which leaves the output of deleted sources behind. A deleted test would still run. */
+/** Part of `npm run build`: removes the compiled output of deleted sources, or a deleted test would still run. */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
-/** The folders whose code is shipped: what layers and ports are about. */
+/** The folders of shipped code, to which the layer and port rules apply. */
 export const sourceFolders: readonly string[] = [
   'src',
   'protocol/src',

@@ -23,11 +23,11 @@ export const CHECK_INTERVAL_MS = 1000;
 /** More connections than this are refused. Each takes about 20 KB. */
 export const CONNECTIONS_MAX = 4096;
 
-/** Shorter bodies and values need no `Room`: all connections together can hold only 64 MiB of them. */
+/** Smaller bodies and values bypass `MemoryBudget`: all connections together can hold only 64 MiB of them. */
 export const LONG_BYTES_MIN: number = 16 * 1024;
-/** The budget of `Room`. Real use is higher, since a body exists two or three times while it is parsed. */
+/** The size of `MemoryBudget`. Real use is higher, since a body exists two or three times while it is parsed. */
 export const BUDGET_BYTES_MAX: number = 256 * 1024 * 1024;
-/** A request that has held `Room` for longer is disconnected when others need the memory. */
+/** A request that has held a reservation for longer is disconnected when others need the memory. */
 export const BUDGET_HELD_MS_MAX = 10_000;
 /** Limit for the values in the replies to one batch; further values are left out. JSON may take 6 times as much. */
 export const REPLIES_BYTES_MAX: number = 16 * 1024 * 1024;
@@ -39,18 +39,18 @@ export const WATCH_BEGIN_MS = 2000;
 /** Operations in a batch. */
 export const BATCH_OPERATIONS_MAX = 1000;
 /**
- * JSON is counted before it is parsed, since an item of two bytes may take a hundred in memory. These are the most items
- * of a request whose fields are all known (a batch has up to seven per operation), of one with a value of any shape,
- * and of one with Redis commands.
+ * JSON items are counted before parsing, since an item of two bytes may take a hundred in memory. These are the limits
+ * for requests with a fixed schema (a batch has up to seven items per operation), with an arbitrary JSON value, and
+ * with Redis commands.
  */
 export const JSON_FIELD_ITEMS_MAX: number = 16 * BATCH_OPERATIONS_MAX;
 export const JSON_VALUE_ITEMS_MAX = 1_000_000;
 export const JSON_COMMAND_ITEMS_MAX = 100_000;
-/** A word of a command may be a key, which with its plan and its reply takes up to this much memory. */
+/** Memory reserved per argument of a Redis command: each may be a key, with its own plan and reply. */
 export const WORD_BYTES = 2000;
-/** Further words of one request need `Room`. */
+/** Arguments per request that need no reservation in `MemoryBudget`. */
 export const WORDS_FREE: number = 10 * BATCH_OPERATIONS_MAX;
-/** Answers to adds that are kept for repeats, 500 bytes each. */
+/** Responses to adds that are cached for idempotent retries, 500 bytes each. */
 export const ADD_ANSWERS_MAX = 100_000;
 /** An add with an idempotency key is retried this long, so that its outcome is rarely unknown. */
 export const ADD_TIMEOUT_MS = 25_000;
@@ -58,18 +58,18 @@ export const ADD_TIMEOUT_MS = 25_000;
 /** Most gRPC connections, each of which carries many calls. Further ones are refused. */
 export const GRPC_CONNECTIONS_MAX = 1024;
 /**
- * Most concurrent calls of one connection; clients queue further ones without a word. It is twice the number of watches
+ * Most concurrent calls of one connection; clients silently queue further ones. It is twice the number of watches
  * that a manager serves, so that calls never wait for a watch to end.
  */
 export const GRPC_CALLS_MAX = 4096;
-/** Most streams that need no token, of health and reflection, on all connections together. */
+/** Most unauthenticated streams (health and reflection) on all connections together. */
 export const GRPC_OPEN_STREAMS_MAX = 4096;
 /** The HTTP/2 flow-control window of a call and of a connection. It is large for links with high latency. */
 export const GRPC_WINDOW_BYTES: number = 1024 * 1024;
 /** Longest timeout that a caller's deadline can give an operation. */
 export const CALL_TIMEOUT_MS_MAX = 25_000;
 
-/** At a stop: the time for requests in flight, which covers the longest operation, and then for reading the answers. */
+/** Shutdown timeouts: first for requests in flight (covers the longest operation), then for sending responses. */
 export const STOP_WORK_MS: number = CALL_TIMEOUT_MS_MAX + 1000;
 export const STOP_READ_MS = 2000;
 
@@ -82,7 +82,7 @@ export const LOGIN_REFILL_ALL_MS = 250;
 /** Addresses whose failures are remembered, 100 bytes each. */
 export const LOGIN_ADDRESSES_MAX = 4096;
 
-/** Answers to actions that are kept for repeats, and for how long. */
+/** Responses to admin actions that are cached for idempotent retries. */
 export const IDEMPOTENT_ANSWERS_MAX = 1000;
 /** Most answers have 1 KiB. A failed `cas` returns up to 64 KiB of the value, which JSON may make 6 times as long. */
 export const IDEMPOTENT_BYTES_MAX: number = 16 * 1024 * 1024;

@@ -11,7 +11,7 @@ export interface ManagerTelemetry {
   metricsText(): Promise<string>;
 }
 
-/** A key that both sides of a connection to a node hold. */
+/** A pre-shared key that authenticates connections to nodes. */
 export interface SharedKey {
   readonly id: string;
   readonly secret: Uint8Array;
@@ -57,11 +57,11 @@ export interface CommandRunner {
   ): Promise<readonly CommandReply[] | Error>;
 }
 
-/** Who may use a manager. It can change while the manager runs. */
+/** The credentials that a manager accepts. They can change while it runs. */
 export interface ManagerAccess {
   /** The admin keys that are accepted at login. The manager connects to the nodes with the first that they accept. */
   readonly adminKeys: readonly SharedKey[];
-  /** The same for data. Without a client key the manager serves none. */
+  /** Like `adminKeys`, for the data routes. Without a client key the manager serves no data. */
   readonly clientKeys: readonly SharedKey[];
   /** A bearer token that is always accepted; none when undefined. */
   readonly token: string | undefined;

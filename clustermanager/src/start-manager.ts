@@ -18,7 +18,7 @@ import { StaticFiles } from './platform/static-files.js';
 import { realWorld, type World } from './platform/world.js';
 import { IdempotentAnswers } from './requests/idempotency.js';
 
-/** A manager that serves. */
+/** A running manager. */
 export interface Manager {
   /** Where it listens. */
   readonly address: Address;
@@ -28,7 +28,7 @@ export interface Manager {
   readonly connected: Promise<void>;
   /** Replaces the certificate. Throws, and keeps the old one, if the new one does not match its key. */
   setTls(tls: { readonly cert: string; readonly key: string }): void;
-  /** Replaces keys and configured tokens. What was opened with one that is gone ends. */
+  /** Replaces keys and configured tokens. Ends the watches and live feeds that used a removed one. */
   setAccess(access: ManagerAccess): void;
   /** Answers the requests that it has accepted, ends watches and feeds, and closes. */
   close(): Promise<void>;

@@ -3,8 +3,8 @@ import { dirname, join, relative } from 'node:path';
 import { copy, inStaging, pack, readManifest } from './staging.js';
 
 /**
- * The client with its types. The protocol, which nobody else publishes, goes with it: a name that is not registered would be
- * asked of the registry, and answered by whoever registers it.
+ * Packs the client with its types. The protocol package is bundled, since it is not published: otherwise npm would
+ * look it up in the registry, where anybody could claim the name.
  */
 export function packClient(target: string): void {
   inStaging((staging) => {
@@ -37,5 +37,5 @@ export function packClient(target: string): void {
   });
 }
 
-/** The maps are left out, and their sources are not there. */
+/** Source maps are left out, since their sources are not shipped. */
 const sourceMap = /\n\/\/# sourceMappingURL=.*\n?$/;

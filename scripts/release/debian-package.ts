@@ -13,8 +13,8 @@ const SCRIPTS: readonly string[] = ['config', 'postinst', 'prerm', 'postrm'];
 const TEMPLATES = 'templates';
 
 /**
- * A package for Debian and Ubuntu of this machine's architecture, whose compiled LZ4 goes with it. Returns what is missing for
- * it here.
+ * Builds a Debian and Ubuntu package for this machine's architecture, with the compiled LZ4. Returns what this
+ * machine lacks to build it, if anything.
  */
 export function packDebian(target: string): string | undefined {
   const { status, stdout } = spawnSync('dpkg', ['--print-architecture'], { encoding: 'utf8' });

@@ -6,7 +6,7 @@ import { copy, inStaging, pack, readManifest } from './staging.js';
 /** Native code that speeds things up; both ship what they compiled, so that no install script has to run. */
 const OPTIONAL: readonly string[] = ['lz4-napi', 'bufferutil'];
 
-/** The command line, the node, the manager and its dashboard, as the bundler put them together: nothing else is needed. */
+/** Copies the bundle, which is self-contained: command line, node, manager and dashboard. */
 export function copyProgram(folder: string): void {
   mkdirSync(join(folder, 'dist'), { recursive: true });
   copy('bin', join(folder, 'bin'));

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Of the checkout. */
+/** The root of the checkout. */
 export const root: string = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** What a package.json says that packages take over. */
+/** The fields of a package.json that released packages inherit. */
 export interface Manifest {
   readonly version: string;
   readonly description: string;

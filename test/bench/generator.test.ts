@@ -58,7 +58,7 @@ test('bench: a node answers the commands of serial and churn as the generator ex
   }
 });
 
-test('bench: a pool of cas that is sent twice creates other keys only with fresh keys', async (t) => {
+test('bench: resending a pool of cas requests creates new keys only under withFreshKeys', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const wire = memdbSerialWire(() => new MemdbOpening(CREDENTIALS));
@@ -78,7 +78,7 @@ test('bench: an error reply fails the load, with the command and the reply', asy
   await t.throwsAsync(run(load, 1), { message: /^INCR \(key:0+\) was answered "-ERR value is not an integer/ });
 });
 
-test('bench: fresh keys stay fresh from one job to the next, and sliding keys are used again', async (t) => {
+test('bench: fresh keys never repeat across jobs, and sliding keys are reused', async (t) => {
   const run = await generatorAtNode(t);
   const fresh = repeat(FRESH, write(['INCR', KEY], integer(1)));
   await run(fresh, 20);
@@ -107,7 +107,7 @@ test('bench: WAITAOF follows each pipeline that writes, and is not counted', asy
   t.is(result?.operations, 6);
 });
 
-test('bench: only the expected reply is accepted, and only once it is whole', (t) => {
+test('bench: only the expected reply is accepted, and only once it is complete', (t) => {
   const cases: [Reply, right: string, ...wrong: string[]][] = [
     [OK, '+OK', '$-1', '-OOM'],
     [NIL, '$-1', '+OK'],

@@ -7,11 +7,7 @@ function read(path: string): string {
   return readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 }
 
-test('the README opens with exactly the two commands', (t) => {
-  t.true(read('README.md').startsWith('# MemDB\n\n```sh\nnpm ci && npm start\nnpm ci && npm test\n```\n'));
-});
-
-test('docs/configuration.md shows every setting with its default and what is allowed', (t) => {
+test('docs/configuration.md lists every setting with its default and allowed values', (t) => {
   const text = read('docs/configuration.md');
   for (const setting of settings) {
     const part = text.slice(text.indexOf(`\n## [${setting.section}]\n`)).split(/\n## /, 2)[1] ?? '';

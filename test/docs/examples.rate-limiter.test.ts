@@ -2,7 +2,7 @@ import type { Client } from '@memdb/client';
 import test from 'ava';
 import { RateLimiter } from '../../examples/rate-limiter.js';
 
-/** One key in memory: what the recipe asks of a client. */
+/** A fake client with one key in memory, and only the methods that the recipe calls. */
 function oneKey(): Client {
   let held: string | undefined;
   const db = {
@@ -16,7 +16,7 @@ function oneKey(): Client {
   return db as unknown as Client;
 }
 
-test('a whole burst can be drawn, one by one or at once, whatever the rate', async (t) => {
+test('the rate limiter example grants a full burst, singly or at once, at any rate', async (t) => {
   for (const perSecond of [1, 6, 7, 11, 13, 150, 999]) {
     for (const burst of [1, 2, 3, 10]) {
       const one = new RateLimiter(oneKey(), 'limit', { perSecond, burst });

@@ -25,7 +25,7 @@ function read(path: string): string {
   return readFileSync(join(repository, path), 'utf8');
 }
 
-/** Names of the headings of a page, as GitHub makes them. */
+/** The anchors of a page's headings, as GitHub generates them. */
 function headings(page: string): string[] {
   const outsideOfCode = read(page).replace(/^```[\s\S]*?^```/gm, '');
   return [...outsideOfCode.matchAll(/^#+ (.*)$/gm)].map(([, text = '']) =>
@@ -43,7 +43,7 @@ function linksOfPage(from: string): Link[] {
   );
 }
 
-/** Files and folders that a page names in its text, from the root of the repository or beside the page. */
+/** Files and folders that a page mentions, relative to the repository root or to the page. */
 function filesOfPage(from: string): Link[] {
   const named = /`((?:src|test|protocol|ring|clients|clustermanager|examples|scripts|bench|bin|etc|docs)\/[\w./-]*)`/g;
   return [...read(from).matchAll(named)].map(([, file = '']) => {
@@ -52,7 +52,7 @@ function filesOfPage(from: string): Link[] {
   });
 }
 
-/** What comments name from the root of the repository: pages, their headings, and tests that show why. */
+/** The pages, headings and tests that comments refer to, relative to the repository root. */
 function linksOfSource(from: string): Link[] {
   const named = /(?<![\w./-])((?:docs|protocol|test)\/[\w./-]+\.(?:md|test\.ts))(?:#([\w-]+))?/g;
   return [...read(from).matchAll(named)].map(([, file = '', heading]) => ({ from, file, heading }));
@@ -74,25 +74,25 @@ function broken(links: readonly Link[]): string[] {
     .map(({ from, file, heading }) => `${from}: ${file}${heading === undefined ? '' : `#${heading}`}`);
 }
 
-test('links of pages lead to files and headings that there are', (t) => {
+test('links in the docs point to existing files and headings', (t) => {
   const links = pages.flatMap(linksOfPage);
   t.true(links.length > 50);
   t.deepEqual(broken(links), []);
 });
 
-test('files and folders that pages name are there', (t) => {
+test('files and folders mentioned in the docs exist', (t) => {
   const links = pages.flatMap(filesOfPage);
   t.true(links.length > 20);
   t.deepEqual(broken(links), []);
 });
 
-test('pages, headings and tests that comments name are there', (t) => {
+test('pages, headings and tests mentioned in comments exist', (t) => {
   const links = sources.flatMap(linksOfSource);
   t.true(links.length > 50);
   t.deepEqual(broken(links), []);
 });
 
-test('no file has marks that a merge left', (t) => {
+test('no file contains merge conflict markers', (t) => {
   t.deepEqual(
     files.filter((path) => /^(<{7}|>{7}) /m.test(read(path))),
     [],

@@ -10,13 +10,13 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 
-/** Names of metrics in a text, without `memdb_` and without what a histogram or a rule adds. */
+/** The metric names in a text, without `memdb_` and without the affixes of histograms and rules. */
 function namesIn(text: string): string[] {
   const found = text.matchAll(/\bmemdb_([a-z_]+)/g);
   return [...new Set([...found].map(([, name = '']) => name.replace(/_(bucket|count|sum)$/, '')))];
 }
 
-/** All that a node of a cluster of three registers once it has served, and refused. */
+/** All metrics that a node of a three-node cluster registers after serving and refusing requests. */
 function exported(): Set<string> {
   const cluster = new SimCluster(new SimWorld(1), {
     nodes: 3,
@@ -32,14 +32,14 @@ function exported(): Set<string> {
   session.set('n1', '', 'refused');
   const telemetry = new JsonTelemetry();
   registerTlsMetrics(telemetry, { expiresMs: 0 }, () => 0);
-  // Those of nodes that serve clients of Redis. It does not listen, and needs nothing else.
+  // Registers the Redis metrics. The server does not listen, so it needs no other options.
   new RedisServer({ telemetry } as unknown as RedisServerOptions);
   const { counters, gauges, histograms } = telemetry.reading();
   const process = [counters, gauges, histograms].flatMap(Object.keys).map((name) => name.replace(/\{.*/, ''));
   return new Set([...cluster.ports('n1').telemetry.names, ...process, ...namesIn(joinMetrics([]))]);
 }
 
-test('dashboards and alert rules speak of metrics that there are, and every metric is explained', (t) => {
+test('dashboards and alert rules use only existing metrics, and every metric is documented', (t) => {
   const names = exported();
   const panels = namesIn(read('etc/grafana/memdb-dashboard.json'));
   const rules = namesIn(read('etc/prometheus/memdb-alerts.yml'));
@@ -61,7 +61,7 @@ test('dashboards and alert rules speak of metrics that there are, and every metr
   );
 });
 
-test('a value that is overwritten is live no more, and dead until compaction frees it', (t) => {
+test('an overwritten value counts as dead bytes until compaction frees it', (t) => {
   const cluster = new SimCluster(new SimWorld(2), { nodes: 3 });
   cluster.start();
   cluster.awaitReady();
@@ -74,7 +74,7 @@ test('a value that is overwritten is live no more, and dead until compaction fre
   t.true(bytes('dead') > dead + 4000);
 });
 
-test('the jobs that alert rules ask for are those that the example of a configuration makes', (t) => {
+test('alert rules use only jobs that the example Prometheus configuration defines', (t) => {
   const asked = [...read('etc/prometheus/memdb-alerts.yml').matchAll(/job="([^"]+)"/g)].map(([, job]) => job);
   const made = [...read('docs/metrics.md').matchAll(/job_name: (\S+)/g)].map(([, job]) => job);
   t.true(asked.length > 0);

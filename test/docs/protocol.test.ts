@@ -390,7 +390,7 @@ const SECOND: WireMember = {
   },
 };
 
-/** What writes each example that is one frame, or for the topology one body. */
+/** The serial state that the examples of PROTOCOL.md encode. */
 const SERIAL_STATE: SerialState = {
   promised: { counter: 2 ** 32 + 42, node: 2, generation: 6 },
   accepted: { counter: 2 ** 32 + 40, node: 2, generation: 6 },
@@ -731,7 +731,7 @@ test('the code reads the replies and batches of PROTOCOL.md', (t) => {
   );
 });
 
-test('the code reads the frames by which epochs are decided in PROTOCOL.md', (t) => {
+test('the code reads the epoch consensus frames of PROTOCOL.md', (t) => {
   const body = <Result>(name: string, decode: Decoder<Result>): Result => {
     const { bytes, view, start, end } = placed(example(name));
     return decode(bytes, view, start + 28, end);
@@ -749,7 +749,7 @@ test('the code reads the frames by which epochs are decided in PROTOCOL.md', (t)
   });
 });
 
-test('the code reads the frames of changes and transfers of PROTOCOL.md', (t) => {
+test('the code reads the reconfiguration and transfer frames of PROTOCOL.md', (t) => {
   const body = <Result>(name: string, decode: Decoder<Result>): Result => {
     const { bytes, view, start, end } = placed(example(name));
     return decode(bytes, view, start + 28, end);
@@ -855,13 +855,13 @@ test('the code reads the scan frames of PROTOCOL.md', (t) => {
 
 type Decoder<Result> = (bytes: Uint8Array, view: DataView, start: number, end: number) => Result;
 
-test('the code reads the trace of PROTOCOL.md, and logs its id as it says', (t) => {
+test('the code reads the trace of PROTOCOL.md, and logs its id as documented', (t) => {
   const { bytes, view, start, end } = placed(example('trace').subarray(FRAME_HEADER_BYTES));
   t.deepEqual(decodeTrace(bytes, view, start, end), trace);
   t.is(requestIdOf(trace), '000200050000004d');
 });
 
-test('the code reads the kill of PROTOCOL.md, and refuses one that is cut or unclear', (t) => {
+test('the code reads the kill frame of PROTOCOL.md, and refuses a truncated or invalid one', (t) => {
   const { bytes, view, start, end } = placed(example('kill'));
   t.deepEqual(decodeKill(bytes, view, start, end), kill);
   const whole = example('kill');
@@ -905,7 +905,7 @@ test('the code reads the stream frames of PROTOCOL.md', (t) => {
   t.deepEqual([pressureNode(pressure, 28), pressureKeys(pressure, 28)], [2, 1000]);
 });
 
-test('the code reads the audit frames of PROTOCOL.md', (t) => {
+test('the code reads the anti-entropy frames of PROTOCOL.md', (t) => {
   const read = <T>(name: string, decode: (view: DataView, start: number, end: number) => T): T => {
     const bytes = example(name);
     return decode(viewOf(bytes), 28, bytes.length);
@@ -940,7 +940,7 @@ test('the gossip of PROTOCOL.md reads back', (t) => {
   t.deepEqual(read('gossip-relayed', decodeRelayed), { reached: true, members: [] });
 });
 
-test('the error table of PROTOCOL.md is the table of the code', (t) => {
+test('the error table of PROTOCOL.md matches the code', (t) => {
   const rows = [...document.matchAll(/^\| (\d+) +\| ([a-z-]+) +\| (not-applied|unknown) +\| (yes|no) +\|/gm)];
   t.is(rows.length, Object.keys(ErrorCode).length);
   for (const [, number, name, outcome, retryable] of rows) {
@@ -950,7 +950,7 @@ test('the error table of PROTOCOL.md is the table of the code', (t) => {
   }
 });
 
-test('the opcode table of PROTOCOL.md is the table of the code', (t) => {
+test('the opcode table of PROTOCOL.md matches the code', (t) => {
   const rows = [...document.matchAll(/^\| 0x([0-9a-f]{2}) +\| (\w+) +\|/gm)];
   t.deepEqual(Object.fromEntries(rows.map(([, number, name]) => [name, Number.parseInt(number, 16)])), { ...Opcode });
 });
@@ -1017,7 +1017,7 @@ function publicKey(raw: Uint8Array): ReturnType<typeof createPublicKey> {
   return createPublicKey({ key: der, format: 'der', type: 'spki' });
 }
 
-test('the proofs of PROTOCOL.md follow from its formulas, computed by OpenSSL', (t) => {
+test('the handshake proofs of PROTOCOL.md match its formulas as computed by OpenSSL', (t) => {
   const hello = example('hello').subarray(28);
   const welcome = example('welcome').subarray(28, 28 + 116);
   const sha512 = (...parts: readonly (Uint8Array | string)[]): Buffer => {

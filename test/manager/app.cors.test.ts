@@ -18,7 +18,7 @@ function corsOf({ headers }: Response): string[] {
   return [...headers.keys()].filter((name) => name.startsWith('access-control-'));
 }
 
-test('CORS is off unless origins are configured: no page of another origin is let read or send anything', async (t) => {
+test('CORS is off unless origins are configured', async (t) => {
   const app = managerApp({});
   const asked = await ask(app, 'OPTIONS', preflight);
   t.true(asked.status >= 400);
@@ -29,7 +29,7 @@ test('CORS is off unless origins are configured: no page of another origin is le
   t.is(told.headers.get('cross-origin-resource-policy'), 'same-origin');
 });
 
-test('a configured origin may ask and read, also refusals; another one may not', async (t) => {
+test('CORS admits a configured origin, also to error responses, and no other origin', async (t) => {
   const app = managerApp({ admin: { change: async () => {} } }, { corsOrigins: [ORIGIN] });
   const asked = await ask(app, 'OPTIONS', preflight);
   t.is(asked.status, 204);

@@ -22,7 +22,7 @@ async function documentOf(app: ManagerApp): Promise<OpenApi> {
   return (await (await app.send(new Request('http://manager/openapi.json'))).json()) as OpenApi;
 }
 
-test('the OpenAPI document is valid, and names each operation, its problems and who may ask', async (t) => {
+test('the OpenAPI document is valid and gives each operation an id, errors and a security scheme', async (t) => {
   const document = await documentOf(managerApp({}));
   const { valid, errors } = await new Validator().validate({ ...document });
   t.true(valid, JSON.stringify(errors));
@@ -42,7 +42,7 @@ test('the OpenAPI document is valid, and names each operation, its problems and 
   t.true(names.size > 20);
 });
 
-test('the manual names every option and every field that a request may have', async (t) => {
+test('the manual documents every query option and body field of the REST API', async (t) => {
   const pages = ['manager', 'http'].map((name) => new URL(`../../../docs/${name}.md`, import.meta.url));
   const text = pages.map((page) => readFileSync(page, 'utf8')).join('');
   const { paths } = await documentOf(managerApp({}));
@@ -59,7 +59,7 @@ test('the manual names every option and every field that a request may have', as
   );
 });
 
-test('a method that a path does not take is answered with those that it takes, all that it documents', async (t) => {
+test('an unsupported method gets 405 with the documented methods in Allow', async (t) => {
   const app = managerApp({});
   const { paths } = await documentOf(app);
   for (const [template, operations] of Object.entries(paths)) {
@@ -70,13 +70,13 @@ test('a method that a path does not take is answered with those that it takes, a
     const response = await app.send(new Request(`http://manager${path}`, { method: 'PATCH', headers }));
     t.is(response.status, 405, path);
     const allowed = (response.headers.get('Allow') ?? '').split(', ');
-    // A key may end in /add, so that the path takes what values take.
+    // A key may end in /add, so this path also allows the methods of values.
     if (path.endsWith('/kv/1/add')) t.true(allowed.includes('POST'));
     else t.deepEqual(allowed, methods.sort(), path);
     t.is(response.headers.get('Content-Type'), 'application/problem+json');
     t.is(((await response.json()) as { code: string }).code, 'method-not-allowed');
   }
-  // Reading too, where there is only something to do.
+  // GET on a POST-only route.
   const read = await app.call('GET', '/nodes/1/kill');
   t.deepEqual([read.status, read.headers.get('Allow')], [405, 'POST']);
   const probe = await app.send(new Request('http://manager/livez', { method: 'POST' }));

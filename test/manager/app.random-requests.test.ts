@@ -7,7 +7,7 @@ import { managerApp, TOKEN } from '../harness/support/manager-app.js';
 const CODES = Object.keys(ErrorCode) as ErrorCodeName[];
 const stamp = { counter: 1, node: 1 };
 
-/** A client that fails in every way that there is, one after the other, and does what is asked in between. */
+/** A client that cycles through all error codes, and succeeds in between. */
 function moody(): object {
   let turn = 0;
   const answer = (value: unknown) => async (): Promise<unknown> => {
@@ -119,7 +119,7 @@ function asJson(document: unknown): Buffer {
   return Buffer.from(JSON.stringify(document, (_key, held) => (typeof held === 'bigint' ? `${held}` : held)) ?? '');
 }
 
-test('whatever is sent to the REST API, it answers with a document or a problem, and never fails itself', async (t) => {
+test('the REST API answers random requests with JSON, and never with an internal error', async (t) => {
   const app = managerApp(moody());
   const statuses = new Map<number, number>();
   const method = fc.constantFrom('GET', 'POST', 'PUT', 'DELETE', 'PATCH', 'HEAD', 'OPTIONS');

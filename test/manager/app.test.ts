@@ -3,7 +3,7 @@ import { NOTICE_MS } from '@memdb/clustermanager/parts/limits.js';
 import test from 'ava';
 import { managerApp } from '../harness/support/manager-app.js';
 
-/** A node that is killed is gone at once; the others miss it after so many looks, or never. */
+/** A killed node exits at once. Each other node notices after its number of polls, or never. */
 function dying(looks: Readonly<Record<number, number>>): object {
   const asked = new Map<number, number>();
   let onNode: (event: object) => void = () => {};
@@ -24,7 +24,7 @@ function dying(looks: Readonly<Record<number, number>>): object {
   return { on, off: () => {}, admin: { status, kill } };
 }
 
-test('kill waits until all other nodes miss the one that ended, and says when the first did; but not for ever', async (t) => {
+test('kill waits a bounded time for all nodes to detect the exit, and reports the first detection', async (t) => {
   const soon = await (await managerApp(dying({ 1: 2, 2: 5 })).call('POST', '/nodes/3/kill')).json();
   t.like(soon, { node: 3, graceful: false, endedAfterMs: 0, noticedAfterMs: 200, noticedBy: [1, 2] });
   const app = managerApp(dying({ 1: 2 }));
@@ -33,7 +33,7 @@ test('kill waits until all other nodes miss the one that ended, and says when th
   t.is(app.nowMs, NOTICE_MS);
 });
 
-test('who wants to kill a node that is away is told which, and why it cannot be asked', async (t) => {
+test('killing an unreachable node fails with an error that names the node and the reason', async (t) => {
   const failure = new MemDbError('unavailable', 'No node of the cluster answered.', { outcome: 'not-applied' });
   const app = managerApp({ on: () => {}, off: () => {}, admin: { kill: () => Promise.reject(failure) } });
   const ask = async (): Promise<Record<string, unknown>> =>
@@ -45,7 +45,7 @@ test('who wants to kill a node that is away is told which, and why it cannot be 
   t.is(detail, 'Node 3 (h:1) is dead: it cannot be asked to end. Nodes 1 and 2 do not hear from it.');
 });
 
-/** A client that keeps what is asked of the cluster. */
+/** A client that records reconfiguration requests. */
 function asking(failure?: MemDbError): { client: object; asked: object[] } {
   const asked: object[] = [];
   const note = async (change: object): Promise<object> => {
@@ -56,7 +56,7 @@ function asking(failure?: MemDbError): { client: object; asked: object[] } {
   return { client: { admin: { change: note, preview: note } }, asked };
 }
 
-test('leave, remove, replace, pause, resume and abort ask the cluster, and say what was asked', async (t) => {
+test('leave, remove, replace, pause, resume and abort are forwarded to the cluster and audited', async (t) => {
   const { client, asked } = asking();
   const app = managerApp(client);
   const cases: [string, string, object][] = [
@@ -94,7 +94,7 @@ test('leave, remove, replace, pause, resume and abort ask the cluster, and say w
   for (const { actor } of app.audit) t.is(actor, 'configured-token');
 });
 
-test('a dead node is not asked to hand over, which would never end; it can be removed', async (t) => {
+test('a dead node can be removed but cannot leave, since its handover would never finish', async (t) => {
   const { client, asked } = asking();
   const app = managerApp(client);
   Object.assign(app.context.watcher.node('3') ?? {}, { state: 'dead' });
@@ -110,7 +110,7 @@ test('a dead node is not asked to hand over, which would never end; it can be re
   t.deepEqual(asked, [{ kind: 'remove', node: 3 }]);
 });
 
-test('what the cluster refuses is a problem with its code, outcome and sentence, and stands in the audit log', async (t) => {
+test('a refused reconfiguration returns the code, outcome and message of the error, and is audited', async (t) => {
   const failures: [MemDbError, number][] = [
     [new MemDbError('bad-request', 'nothing is pending', { outcome: 'not-applied' }), 400],
     [new MemDbError('unavailable', 'no majority of voters', { outcome: 'not-applied' }), 503],
@@ -144,7 +144,7 @@ test('what the cluster refuses is a problem with its code, outcome and sentence,
   }
 });
 
-test('a serial add is asked for as such, answers with the new value, and a repeat under its key adds nothing', async (t) => {
+test('a serial counter add returns the new value, and a retry with its idempotency key adds nothing', async (t) => {
   const asked: unknown[] = [];
   let held = 40n;
   const counter = (name: string) => ({
@@ -184,7 +184,7 @@ test('a serial add is asked for as such, answers with the new value, and a repea
   );
 });
 
-test('a serial operation of unknown outcome is named in its problem, and what became of it is told under that name', async (t) => {
+test('a serial operation with an unknown outcome returns an id that /operations/resolve accepts', async (t) => {
   const lost = new MemDbError('timeout', 'no answer', { outcome: 'unknown', operationId: 'AAAB' });
   const resolved: string[] = [];
   const app = managerApp({
@@ -210,7 +210,7 @@ test('a serial operation of unknown outcome is named in its problem, and what be
   t.deepEqual(resolved, ['AAAB', 'x']);
 });
 
-test('conflicts come from all nodes that tell them, with since when none of those has forgotten any', async (t) => {
+test('/conflicts merges the lists of all responding nodes and reports since when it is complete', async (t) => {
   const version = { stamp: { counter: 1, node: 1 }, value: Buffer.from('v'), valueBytes: 1 };
   const conflict = (atMs: number): object => ({ atMs, key: Buffer.from('k'), winner: version, loser: version });
   const lists: Record<number, object> = {
@@ -233,7 +233,7 @@ test('conflicts come from all nodes that tell them, with since when none of thos
       [150, 1],
     ],
   );
-  // A key that is no text, and one that is.
+  // One binary key, one text key.
   const bytes = { ...conflict(950), key: Uint8Array.of(255, 0) };
   lists[3] = { sinceMs: 400, conflicts: [bytes, conflict(700)] };
   t.deepEqual(
@@ -244,7 +244,7 @@ test('conflicts come from all nodes that tell them, with since when none of thos
   t.deepEqual(await ask(), { total: 0, sinceMs: null, toldBy: [], conflicts: [] });
 });
 
-test('an action with an idempotency key is done once, also when it failed, and the key is for that request alone', async (t) => {
+test('an admin action runs once per idempotency key, and the key is refused for other requests', async (t) => {
   const { client, asked } = asking();
   const app = managerApp(client);
   const key = { 'Idempotency-Key': 'once' };
@@ -265,7 +265,7 @@ test('an action with an idempotency key is done once, also when it failed, and t
   t.is((await app.call('POST', '/topology/abort', undefined, { 'Idempotency-Key': 'x'.repeat(129) })).status, 400);
 });
 
-test('a repeat is answered also when the node has left, and tries again when the cluster could not do it at first', async (t) => {
+test('a retried action is answered after its node has left, and runs again after a retryable error', async (t) => {
   const { client, asked } = asking();
   const app = managerApp(client);
   const key = { 'Idempotency-Key': 'once' };
@@ -293,7 +293,7 @@ test('a repeat is answered also when the node has left, and tries again when the
   t.deepEqual([await put(), await put()], [503, 200]);
 });
 
-test('a comparison that fails tells what the key holds: bytes that are no text as they are, and long ones cut', async (t) => {
+test('a failed compare-and-set returns the current value, in base64 if binary, truncated if long', async (t) => {
   let held: Uint8Array | undefined = Uint8Array.of(255, 255);
   const stamp = { counter: 1, node: 1 };
   const app = managerApp({ compareAndSet: async () => ({ applied: false, actual: 'text', actualBytes: held, stamp }) });
@@ -308,7 +308,7 @@ test('a comparison that fails tells what the key holds: bytes that are no text a
   t.is(await actual(), null as unknown as object);
 });
 
-test('wrong keys are limited, the right one is let in again when the time is over, and both are audited', async (t) => {
+test('failed logins are rate-limited for a while, and logins are audited', async (t) => {
   const app = managerApp({});
   const login = async (adminKey: string): Promise<Response> => await app.call('POST', '/login', { adminKey });
   for (let attempt = 0; attempt < 5; attempt++) t.is((await login('wrong')).status, 401);

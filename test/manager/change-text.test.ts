@@ -23,7 +23,7 @@ function pending(changes: Pending['changes'], isPaused = false): Pending {
   return { begun: 2, isPaused, changes, replicas: 1, owners: new Uint16Array([1, 3]) };
 }
 
-test('the event feed tells of a change what it is, that it waits or goes on, and what came of it', (t) => {
+test('the event feed describes the start, pause, resumption and result of a reconfiguration', (t) => {
   const tell = (before: ClusterTopology, after: ClusterTopology): string => {
     const { kind, message } = describeChange(before, after);
     return `${kind} ${message}`;
@@ -47,7 +47,7 @@ test('the event feed tells of a change what it is, that it waits or goes on, and
   t.is(tell(left, topology(5, [1])), 'epoch Epoch 5 is in force.');
 });
 
-test('a node that joins is no fault, a paused change neither; and nobody lags behind one that has left', (t) => {
+test('a joining node or paused reconfiguration keeps health ok, and departed peers show no lag', (t) => {
   const { nodes: all, ...rest } = topology(2, [1, 2, 3], { pending: pending([{ kind: 'join', node: 3 }], true) });
   const nodes = all.map((node) => (node.number === 3 ? { ...node, standing: 'joining' as const } : node));
   const member = (number: number): object => ({ number, reachable: number > 0, stream: 'live', lagRecords: 0 });

@@ -16,7 +16,7 @@ type Theme = Readonly<Record<string, string>>;
 
 const nodes = (...zones: string[]): ZonedNode[] => zones.map((zone, at) => ({ number: at + 1, zone }));
 
-test('with several zones a colour is that of the zone, in another shade for each of its nodes', async (t) => {
+test('with several zones, each zone has a hue and each of its nodes a shade of it', async (t) => {
   const { nodeColors, zoneColor, zonesOf } = await dashboardModule<NodeColors>('node-colors.ts');
   const all = nodes('b', 'a', 'b', 'c', 'a', 'a');
   const zones = zonesOf(all);
@@ -27,13 +27,13 @@ test('with several zones a colour is that of the zone, in another shade for each
   t.is(new Set(colors).size, all.length, 'no two nodes look the same');
   t.is(color(4), zoneColor(zones, 'c'), 'alone in its zone');
   t.is(new Set(zones.map((zone) => zoneColor(zones, zone))).size, zones.length);
-  // Who joins a zone does not take the colour of another one.
+  // A joining node does not change the colours in other zones.
   t.is(nodeColors([...all, { number: 7, zone: 'b' }])(4), color(4));
   t.is(nodeColors([...all, { number: 7, zone: '' }])(4), color(4));
   t.not(nodeColors(nodes('', 'a'))(1), nodeColors(nodes('', 'a'))(2), 'no zone is a zone of its own beside others');
 });
 
-test('with one zone, or none, a colour is that of the node, which keeps it', async (t) => {
+test('with at most one zone, each node has a fixed colour by its number', async (t) => {
   const { nodeColors, zonesOf } = await dashboardModule<NodeColors>('node-colors.ts');
   for (const all of [nodes('', '', ''), nodes('a', 'a', 'a'), []]) {
     t.deepEqual(zonesOf(all), []);
@@ -43,7 +43,7 @@ test('with one zone, or none, a colour is that of the node, which keeps it', asy
   }
 });
 
-/** The colours of a theme, by name; the dark one changes some of the light ones. */
+/** The colours of both themes, by name. The dark theme overrides some of the light one. */
 function themes(): { light: Theme; dark: Theme } {
   const css = dashboardStyles();
   const block = (selector: string): Theme => {
@@ -55,7 +55,7 @@ function themes(): { light: Theme; dark: Theme } {
   return { light, dark: { ...light, ...block(':root[data-theme="dark"]') } };
 }
 
-/** Red, green and blue of a colour as light, 0 to 1. */
+/** Linear RGB components of a colour, 0 to 1. */
 function light(hex: string): readonly [number, number, number] {
   const part = (at: number): number => {
     const value = Number.parseInt(hex.slice(at, at + 2), 16) / 255;
@@ -77,7 +77,7 @@ function contrast(theme: Theme, front: string, back: string): number {
 
 const TONES = ['good', 'warning', 'critical', 'info'];
 
-test('texts and marks have the contrast that WCAG AA asks for, in the light theme and in the dark one', (t) => {
+test('text and graphics meet WCAG AA contrast in the light and dark themes', (t) => {
   const texts = [
     ...['page', 'card', 'grid'].flatMap((back) => [`text ${back}`, `muted ${back}`]),
     ...TONES.flatMap((tone) => [`${tone} card`, `${tone} ${tone}-back`, `text ${tone}-back`, `muted ${tone}-back`]),
@@ -86,7 +86,7 @@ test('texts and marks have the contrast that WCAG AA asks for, in the light them
   for (const [name, theme] of Object.entries(themes())) {
     const drawn = Object.keys(theme).filter((token) => /^(hue|series)-\d+$/.test(token));
     t.is(drawn.length, 20);
-    // Bounds of fields, the ring around what has the focus, arcs and lines: 3 to 1. Texts: 4.5 to 1.
+    // Field borders, focus rings, arcs and lines need 3:1. Text needs 4.5:1.
     const marks = ['accent card', 'accent page', 'control card', ...drawn.map((token) => `${token} card`)];
     for (const [pairs, least] of [
       [texts, 4.5],
@@ -114,7 +114,7 @@ function oklab(hex: string): readonly number[] {
   ];
 }
 
-test('no two lines of a chart look alike, whichever operations it shows', (t) => {
+test('all chart line colours are distinguishable from each other', (t) => {
   for (const [name, theme] of Object.entries(themes())) {
     const lines = Object.keys(theme).filter((token) => token.startsWith('series-'));
     for (const [at, one] of lines.entries()) {

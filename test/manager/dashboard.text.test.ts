@@ -1,14 +1,14 @@
 import test from 'ava';
 import { dashboardModule } from '../harness/support/dashboard-module.js';
 
-test('stored text is shown as it is, and what would act in it by its code', async (t) => {
+test('the dashboard shows stored text verbatim but escapes control characters', async (t) => {
   const { showText } = await dashboardModule<{ showText: (text: string) => string }>('format.ts');
   for (const text of ['user:1', '<b>two  spaces</b>\nline\t✓', 'שלום', '😀']) t.is(showText(text), text);
   t.is(showText('name\u202Egnp.exe'), 'name\\u202egnp.exe');
   t.is(showText('\u009b31m\0'), '\\u009b31m\\u0000');
 });
 
-test('every key has a path, also dots and the names that every object of JavaScript has', async (t) => {
+test('the dashboard builds a valid path for keys such as ".", ".." and "__proto__"', async (t) => {
   type KeyPath = (name: string, isBase64url: boolean, action?: string) => string;
   const { keyPath } = await dashboardModule<{ keyPath: KeyPath }>('api.ts');
   for (const name of ['constructor', 'toString', '__proto__']) t.is(keyPath(name, false), `/keys/${name}`);

@@ -6,7 +6,7 @@ interface OpenApi {
   readonly paths: Readonly<Record<string, Readonly<Record<string, object>>>>;
 }
 
-/** All operations of the OpenAPI document, each with a path that it answers. */
+/** All operations of the OpenAPI document, each with a matching path. */
 async function operationsOf(app: ManagerApp): Promise<{ method: string; path: string }[]> {
   const { paths } = (await (await app.send(new Request('http://manager/openapi.json'))).json()) as OpenApi;
   return Object.entries(paths).flatMap(([path, operations]) =>
@@ -23,7 +23,7 @@ async function codeOf(response: Response): Promise<string> {
 
 const stamp = { counter: 7, node: 2 };
 
-test('no route for data opens without a bearer token: not for a cookie, nor for a token in the address', async (t) => {
+test('data routes require a bearer token, and accept none in a cookie or URL', async (t) => {
   const app = managerApp({});
   const operations = (await operationsOf(app)).filter(({ path }) => !path.startsWith('/api/'));
   t.true(operations.length >= 16);
@@ -43,7 +43,7 @@ test('no route for data opens without a bearer token: not for a cookie, nor for 
   }
 });
 
-test('a client key opens data, and nothing of the administration', async (t) => {
+test('a client key grants access to data routes but not to admin routes', async (t) => {
   const app = managerApp({ getVersion: async () => ({ bytes: Buffer.from('v'), stamp }) });
   const login = await app.call('POST', '/login', { clientKey: `app:${app.clientKey}` }, { Authorization: '' });
   const { token, name } = (await login.json()) as { token: string; name: string };
@@ -62,7 +62,7 @@ test('a client key opens data, and nothing of the administration', async (t) => 
   t.is(await codeOf(await app.call('POST', '/login', {}, wrong)), '400 bad-request');
 });
 
-test('a manager without a client key says what to add, and administers as before', async (t) => {
+test('a manager without a client key refuses data requests with advice, and serves admin routes', async (t) => {
   const app = managerApp({ set: async () => {} }, { hasClientKey: false });
   const response = await app.ask('GET', '/v1/kv/k');
   t.is(response.status, 501);
@@ -70,7 +70,7 @@ test('a manager without a client key says what to add, and administers as before
   t.is((await app.call('PUT', '/keys/k', { value: 'v' })).status, 200);
 });
 
-test('the status says whether a failed request may have been done, and when to ask again', async (t) => {
+test('the HTTP status shows whether a failed request may have been applied, and when to retry', async (t) => {
   let error = new MemDbError('unavailable', 'no majority');
   const fail = (): Promise<never> => Promise.reject(error);
   const app = managerApp({ set: fail, getVersion: fail, contains: fail, relayChange: fail, change: fail });
@@ -83,7 +83,7 @@ test('the status says whether a failed request may have been done, and when to a
   const unknown = await put();
   t.is(unknown.headers.get('Retry-After'), null);
   t.like(await unknown.json(), { status: 504, code: 'connection-lost', outcome: 'unknown' });
-  // No answer to a read has any effect.
+  // A read that times out has no effect.
   error = new MemDbError('timeout', 'no answer', { outcome: 'not-applied' });
   t.is(await codeOf(await app.ask('GET', '/v1/kv/k')), '503 timeout');
   error = new MemDbError('value-too-large', 'too long');
@@ -98,7 +98,7 @@ test('the status says whether a failed request may have been done, and when to a
   t.regex(((await refusedCommand.json()) as { error: string }).error, /array/);
 });
 
-test('an add with an Idempotency-Key counts once, and its repeats have the same answer', async (t) => {
+test('an add with an Idempotency-Key counts once, and its retries get the same response', async (t) => {
   let sum = 0n;
   let error: MemDbError | undefined;
   const change = async (_key: Uint8Array, { then }: { then: { add: bigint } }): Promise<object> => {
@@ -113,7 +113,7 @@ test('an add with an Idempotency-Key counts once, and its repeats have the same 
   t.deepEqual([await first.text(), await second.text()], ['5', '5']);
   t.is(await codeOf(await add('{"amount":6}')), '422 idempotency-key-reused');
   t.is(await (await app.ask('POST', '/v1/kv/visits/add')).text(), '6');
-  // What had no effect is tried again, and what may have had one is not.
+  // A request that was not applied runs again; one with an unknown outcome does not.
   error = new MemDbError('unavailable', 'no majority');
   t.is((await add('{}', 'later')).status, 503);
   const lost = new MemDbError('timeout', 'no answer', { outcome: 'unknown' });
@@ -125,14 +125,14 @@ test('an add with an Idempotency-Key counts once, and its repeats have the same 
   t.is(sum, 7n);
 });
 
-test('what is sent in an ordinary way is taken as meant, and the rest is refused with what to do', async (t) => {
+test('data routes accept common request variants, and refuse malformed ones with advice', async (t) => {
   const stored: unknown[] = [];
   const set = async (key: string | Uint8Array, value: string | Uint8Array, options: object): Promise<void> => {
     stored.push([`${Buffer.from(key)}`, `${Buffer.from(value)}`, options]);
   };
   const app = managerApp({ set, change: async () => ({ applied: false, stamp }) });
   const last = (): unknown => stored.at(-1);
-  // curl says that a body is a form.
+  // curl labels a body as a form by default.
   const form = { 'Content-Type': 'application/x-www-form-urlencoded' };
   t.is((await app.ask('POST', '/set', '{"key":"k","value":{"a":[1,true]},"ttl":"5m"}', form)).status, 204);
   t.deepEqual(last(), ['k', '{"a":[1,true]}', { ttlMs: 300_000 }]);
@@ -167,7 +167,7 @@ test('what is sent in an ordinary way is taken as meant, and the rest is refused
   t.is(await codeOf(await app.ask('PUT', '/v1/kv/k', 'x'.repeat(1024 * 1024 + 1))), '413 body-too-large');
 });
 
-test('values are no pages: they go out as bytes, with their version and their end', async (t) => {
+test('values are served as octet streams with ETag and Expires, never as HTML', async (t) => {
   const expiresAt = new Date(Date.UTC(2030, 0, 1));
   const app = managerApp({ getVersion: async () => ({ bytes: Buffer.from('<script>'), stamp, expiresAt }) });
   for (const path of ['/v1/kv/k', '/get?key=k', '/key/k']) {
@@ -182,7 +182,7 @@ test('values are no pages: they go out as bytes, with their version and their en
   }
 });
 
-test('a failure among writes of several keys does not say that nothing was done', async (t) => {
+test('a partly failed multi-key write reports an unknown outcome', async (t) => {
   const refuse = async (key: Uint8Array): Promise<void> => {
     if (`${Buffer.from(key)}` === 'bad') throw new MemDbError('key-too-large', 'too long');
   };
@@ -202,14 +202,14 @@ test('a failure among writes of several keys does not say that nothing was done'
   }
 });
 
-test('a command whose key others change all the time is answered as one to send again', async (t) => {
+test('a Redis command over HTTP fails as retryable under constant contention on its key', async (t) => {
   const app = managerApp({ getVersion: async () => ({ stamp }), relayChange: async () => ({ applied: false }) });
   const problem = (await (await app.ask('POST', '/', '["INCRBYFLOAT","k",1]')).json()) as { error: string };
   t.like(problem, { status: 503, outcome: 'not-applied', retryable: true });
   t.regex(problem.error, /^TRYAGAIN others change this key/);
 });
 
-test('without a majority, a read and a write have the errors that they have at the Redis port', async (t) => {
+test('without a majority, Redis commands over HTTP fail as they do on the Redis port', async (t) => {
   const refuse = (): Promise<never> => Promise.reject(new MemDbError('unavailable', 'no majority'));
   const app = managerApp({ getVersion: refuse, set: refuse });
   t.deepEqual(await (await app.ask('POST', '/pipeline', '[["GET","a"],["SET","b",1]]')).json(), [
@@ -218,7 +218,7 @@ test('without a majority, a read and a write have the errors that they have at t
   ]);
 });
 
-test('a command does not overtake one that has failed on another of its keys', async (t) => {
+test('a pipelined command waits for an earlier multi-key command that failed on another key', async (t) => {
   const stored: string[] = [];
   const set = async (key: Uint8Array, value: Uint8Array): Promise<void> => {
     if (key.length === 0) throw new MemDbError('key-empty', 'empty');
@@ -229,7 +229,7 @@ test('a command does not overtake one that has failed on another of its keys', a
   t.deepEqual(stored, ['slow', 'last']);
 });
 
-test('no condition is ignored: it holds, or the request is refused', async (t) => {
+test('a write condition is either enforced or refused, never ignored', async (t) => {
   const levels: unknown[] = [];
   const app = managerApp({
     change: async () => ({ applied: false, stamp }),
@@ -290,7 +290,7 @@ test('operations of a batch on one key keep their order', async (t) => {
   t.deepEqual(done, ['delete', 'set']);
 });
 
-test('a request without a body may call it JSON', async (t) => {
+test('a request without a body may have a JSON Content-Type', async (t) => {
   const app = managerApp({ change: async () => ({ sum: 1n }), contains: async () => true, delete: async () => {} });
   const json = { 'Content-Type': 'application/json' };
   t.is((await app.ask('POST', '/v1/kv/a/add', undefined, json)).status, 200);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { managerApp } from '../harness/support/manager-app.js';
 
-/** A client whose key has a value until `expiresAt`, and that notes what it is told to store. */
+/** A client whose key expires at `expiresAt`, and that records the options of writes. */
 function holding(expiresAt: Date | undefined): { readonly stored: unknown[]; readonly client: object } {
   const stored: unknown[] = [];
   const client = {
@@ -16,7 +16,7 @@ function holding(expiresAt: Date | undefined): { readonly stored: unknown[]; rea
   return { stored, client };
 }
 
-test('an edited value expires when the one before would have, if that is asked for', async (t) => {
+test('PUT with keepExpiry keeps the expiry of the previous value', async (t) => {
   const { stored, client } = holding(new Date(1_800_000_090_000));
   const app = managerApp(client);
   const put = (body: object): Promise<Response> => app.call('PUT', '/keys/k', { value: 'new', ...body });
@@ -32,7 +32,7 @@ test('an edited value expires when the one before would have, if that is asked f
   t.is(stored.length, 3);
 });
 
-test('a value that is set because it was unchanged may keep its time, too', async (t) => {
+test('compare-and-set with keepExpiry keeps the expiry of the previous value', async (t) => {
   const { stored, client } = holding(new Date(1_800_000_090_000));
   const change = { expected: { value: 'old' }, next: { value: 'new' } };
   const compare = async (more: object): Promise<number> =>
@@ -42,7 +42,7 @@ test('a value that is set because it was unchanged may keep its time, too', asyn
   t.is(await compare({ keepExpiry: true, ttlMs: 5 }), 400);
 });
 
-test('a value that stays does so when it is edited, and a key tells when its value expires', async (t) => {
+test('keepExpiry leaves a persistent value persistent, and GET /keys reports the expiry', async (t) => {
   const { stored, client } = holding(undefined);
   const app = managerApp(client);
   t.is((await app.call('PUT', '/keys/k', { value: 'new', keepExpiry: true })).status, 200);

@@ -47,7 +47,7 @@ async function failureOf(call: Promise<unknown>): Promise<{ readonly code: Code;
   return { code: error.code, failure };
 }
 
-test('no failure whose outcome is unknown has the code that clients repeat, and each says what became of the call', async (t) => {
+test('gRPC errors carry their outcome, and an unknown outcome never gets a code that clients retry', async (t) => {
   let failure = new MemDbError('timeout', 'late');
   const set = (): Promise<void> => Promise.reject(failure);
   const { port } = await grpcServer(t, { set });
@@ -71,7 +71,7 @@ test('no failure whose outcome is unknown has the code that clients repeat, and 
   t.is(results[0]?.failure?.code, 'internal');
 });
 
-test('data wants a token; health and reflection do not', async (t) => {
+test('gRPC data calls require a token, health checks do not', async (t) => {
   const { port } = await grpcServer(t, { getVersion: async () => ({ bytes: key, stamp }) });
   for (const token of ['', 'wrong']) {
     const db = createClient(KeyValue, transportTo(port, token));
@@ -88,7 +88,7 @@ test('data wants a token; health and reflection do not', async (t) => {
   t.is((await createClient(Health, transportTo(port, '')).check({})).status, Status.NOT_SERVING);
 });
 
-test('a deadline bounds the operation, and consistency and time to live reach it', async (t) => {
+test('the deadline, consistency and TTL of a gRPC call are passed to the operation', async (t) => {
   const given: object[] = [];
   const set = async (_key: unknown, _value: unknown, options: object): Promise<void> => void given.push(options);
   const { port } = await grpcServer(t, { set });
@@ -106,7 +106,7 @@ test('a deadline bounds the operation, and consistency and time to live reach it
   t.is(code, Code.InvalidArgument);
 });
 
-test('requests have the limits of those over HTTP', async (t) => {
+test('gRPC requests have the same size limits as HTTP requests', async (t) => {
   const { port } = await grpcServer(t, { set: async () => {} });
   const db = createClient(KeyValue, transportTo(port));
   const keys = Array.from({ length: BATCH_OPERATIONS_MAX + 1 }, () => key);
@@ -116,7 +116,7 @@ test('requests have the limits of those over HTTP', async (t) => {
   t.deepEqual([tooLong.code, tooLong.failure.code], [Code.InvalidArgument, 'body-too-large']);
 });
 
-test('long values share their room with those over HTTP', async (t) => {
+test('gRPC and HTTP share one memory budget for large values', async (t) => {
   const long = new Uint8Array(VALUE_BYTES_MAX);
   const { port, app } = await grpcServer(t, { getVersion: async () => ({ bytes: long, stamp }), set: async () => {} });
   const db = createClient(KeyValue, transportTo(port));
@@ -130,7 +130,7 @@ test('long values share their room with those over HTTP', async (t) => {
   t.is((await db.get({ key })).value?.length, VALUE_BYTES_MAX);
 });
 
-test('an add with an idempotency key counts once, and the key is not for another one', async (t) => {
+test('a gRPC add counts once per idempotency key, and the key is refused for other requests', async (t) => {
   let sum = 0n;
   const change = async (_key: unknown, { then }: { then: { add: bigint } }) => {
     sum += then.add;
@@ -146,7 +146,7 @@ test('an add with an idempotency key counts once, and the key is not for another
   t.deepEqual([code, failure.code], [Code.InvalidArgument, 'idempotency-key-reused']);
 });
 
-test('health follows the cluster, and its watch ends with the manager', async (t) => {
+test('gRPC health follows readiness, and its watch ends when the manager stops', async (t) => {
   const { port, app } = await grpcServer(t, {});
   const health = createClient(Health, transportTo(port, ''));
   const seen: Status[] = [];
@@ -158,7 +158,7 @@ test('health follows the cluster, and its watch ends with the manager', async (t
   t.deepEqual(seen, [Status.NOT_SERVING, Status.SERVING]);
 });
 
-test('a call that is under way ends before the manager does', async (t) => {
+test('closing the gRPC listener lets a call in flight finish', async (t) => {
   let finish = (): void => {};
   let began = (): void => {};
   const hasBegun = new Promise<void>((resolve) => {
@@ -178,10 +178,10 @@ test('a call that is under way ends before the manager does', async (t) => {
   await closed;
 });
 
-test('a call ends whose request does not go on, whose response nobody takes, or which was refused before its end', async (t) => {
+test('a gRPC call is closed if its upload stalls, its response is not read, or it is refused early', async (t) => {
   const long = new Uint8Array(VALUE_BYTES_MAX);
   const { port } = await grpcServer(t, { getVersion: async () => ({ bytes: long, stamp }) });
-  // Takes less than a value has.
+  // The flow-control window is smaller than the value.
   const session = connect(`http://127.0.0.1:${port}`, { settings: { initialWindowSize: 1000 } });
   t.teardown(() => session.destroy());
   const call = (token: string): ClientHttp2Stream => {
@@ -203,7 +203,7 @@ test('a call ends whose request does not go on, whose response nobody takes, or 
   t.deepEqual([standing.rstCode, untaken.rstCode], [constants.NGHTTP2_CANCEL, constants.NGHTTP2_CANCEL]);
 });
 
-test('with TLS the port speaks HTTP/2 and HTTP/1.1, in every protocol, and takes a new certificate', async (t) => {
+test('the gRPC port with TLS serves all protocols over HTTP/2 and 1.1, and reloads its certificate', async (t) => {
   const [first, second] = [await makeTlsPair('first'), await makeTlsPair('second')];
   if (first === undefined || second === undefined) {
     t.log('skipped: there is no openssl to make a certificate');

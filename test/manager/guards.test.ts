@@ -10,7 +10,7 @@ const NOW_MS = 1_800_000_000_000;
 const DAY_MS = 86_400_000;
 const RPC = '/memdb.v1.KeyValue';
 
-/** A client that notes each write as key, value and expiry. */
+/** A client that records each write as key, value and expiry. */
 function recorder() {
   const writes: [string, string, unknown][] = [];
   type Bytes = Uint8Array | string;
@@ -54,7 +54,7 @@ function manager() {
   return { writes, ask };
 }
 
-test('a request that would be stored as something else is refused, at each route that takes it', async (t) => {
+test('every route refuses a request whose data would be altered or misread', async (t) => {
   const { writes, ask } = manager();
   const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
   const batch = (fields: string): string => `{"operations":[{"do":"set","key":"k",${fields}}]}`;
@@ -126,14 +126,14 @@ test('a JSON value is stored as it was written', async (t) => {
   ]);
 });
 
-test('a command of a pipeline that cannot be sent fails alone', async (t) => {
+test('a malformed command in an HTTP pipeline does not fail the others', async (t) => {
   const { writes, ask } = manager();
   const answer = await ask('POST /pipeline', '[["SET","a","\\ud800"],["SET","b","Ada"],["GET","b"]]');
   t.regex(answer, /^200 \[\{"error":"ERR [^}]*surrogate[^}]*\},\{"result":"OK"\},\{"result":"v"\}\]$/);
   t.deepEqual(writes, [['b', 'Ada', undefined]]);
 });
 
-test('each route reads ordinary spellings of a time, and takes an expiry beyond ten years', async (t) => {
+test('every route accepts common duration formats, and an expiry beyond ten years', async (t) => {
   const { writes, ask } = manager();
   const far = new Date(NOW_MS + 5000 * DAY_MS);
   const expiries = (): unknown[] => writes.splice(0).map(([, , expiry]) => expiry);
@@ -157,7 +157,7 @@ test('each route reads ordinary spellings of a time, and takes an expiry beyond 
   t.deepEqual(expiries(), [far, far, far, 1001]);
 });
 
-test('each route that stores a value takes a deadline as it is, but not beside a ttl or without its zone', async (t) => {
+test('write routes accept expiresAt, but not together with ttl or without a time zone', async (t) => {
   const { writes, ask } = manager();
   const store = (expiry: Record<string, string>): Promise<string[]> =>
     Promise.all([
@@ -178,7 +178,7 @@ test('each route that stores a value takes a deadline as it is, but not beside a
   );
 });
 
-test('a GET with If-Match is answered only with that version', async (t) => {
+test('a GET with If-Match fails with 412 unless the version matches', async (t) => {
   const { ask } = manager();
   for (const line of ['GET /v1/kv/k', 'GET /get?key=k']) {
     t.regex(await ask(line, '', { 'If-Match': '"6-2"' }), /^412 .*condition-failed/);
@@ -213,7 +213,7 @@ test('the entries of a request are counted before they are decoded', async (t) =
   t.is(writes.length, 1000);
 });
 
-test('a path is about exactly its key, or is refused', async (t) => {
+test('a path addresses exactly its key, without URL normalization, or is refused', async (t) => {
   const { writes, client } = recorder();
   const server = await managerServer(t);
   Object.assign(server.app.context.link.client ?? {}, client);
@@ -233,7 +233,7 @@ test('a path is about exactly its key, or is refused', async (t) => {
   );
 });
 
-test('an upload is invited only once its headers are accepted', async (t) => {
+test('100 Continue is sent only after the headers are accepted', async (t) => {
   const server = await managerServer(t);
   for (const [path, token, length, status] of [
     ['/v1/kv/k', DATA_TOKEN, 1, 100],

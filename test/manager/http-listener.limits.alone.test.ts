@@ -11,10 +11,10 @@ import { DATA_TOKEN, TOKEN } from '../harness/support/manager-app.js';
 import { type ManagerServer, managerServer, untilEnded } from '../harness/support/manager-server.js';
 import { makeTlsPair } from '../harness/support/tls-pair.js';
 
-/** What a busy machine may add. */
+/** Allowance for a busy machine. */
 const SLACK_MS = 8000;
 
-/** Sends a byte of `rest` now and then, as one does who wants to hold a connection for long, until the other side ends it. */
+/** Sends `rest` one byte at a time, like a slowloris client, until the server closes the connection. */
 async function trickle(socket: Socket, first: string, rest: string): Promise<{ text: string; tookMs: number }> {
   const startedMs = performance.now();
   socket.write(first);
@@ -27,7 +27,7 @@ async function trickle(socket: Socket, first: string, rest: string): Promise<{ t
   return { text, tookMs: performance.now() - startedMs };
 }
 
-/** A status line, and so much time at most. */
+/** Asserts a 408 or no response at all, within the request timeout. */
 function endsInTime(t: ExecutionContext, { text, tookMs }: { text: string; tookMs: number }, what: string): void {
   t.regex(text, /^(HTTP\/1\.1 408 |$)/, what);
   t.true(tookMs < REQUEST_TIMEOUT_MS + CHECK_INTERVAL_MS + SLACK_MS, `${what}: ${Math.round(tookMs)} ms`);
@@ -47,11 +47,11 @@ async function holdsOut(t: ExecutionContext, server: ManagerServer): Promise<voi
   }
 }
 
-test('whoever sends nothing, or a header or a body byte by byte, is cut off in time', async (t) => {
+test('a client that is silent, or sends headers or body byte by byte, is disconnected in time', async (t) => {
   await holdsOut(t, await managerServer(t));
 });
 
-test('a long value that goes on may take longer than any short request', async (t) => {
+test('an upload that keeps making progress may outlast the request timeout', async (t) => {
   const server = await managerServer(t);
   let stored = 0;
   const set = async (_key: unknown, value: Uint8Array): Promise<void> => {
@@ -74,7 +74,7 @@ test('a long value that goes on may take longer than any short request', async (
   t.is(stored, length);
 });
 
-test('the same over TLS, and whoever never speaks TLS at all', async (t) => {
+test('slow TLS clients, and those that never start the handshake, are disconnected in time', async (t) => {
   const tls = await makeTlsPair('slow');
   if (tls === undefined) {
     t.log('skipped: there is no openssl to make a certificate');
@@ -88,7 +88,7 @@ test('the same over TLS, and whoever never speaks TLS at all', async (t) => {
   endsInTime(t, end, 'no handshake');
 });
 
-test('headers and bodies that are too long are refused before they are kept, with or without a length', async (t) => {
+test('oversized headers and bodies are refused before buffering, with or without Content-Length', async (t) => {
   const server = await managerServer(t);
   const headers = { Authorization: `Bearer ${TOKEN}`, 'Content-Type': 'application/json' };
   const long = await fetch(`${server.url}/livez`, { headers: { 'X-Long': 'x'.repeat(HEADER_BYTES_MAX) } });
@@ -104,7 +104,7 @@ test('headers and bodies that are too long are refused before they are kept, wit
     const told = await fetch(`${server.url}/api/v1${path}`, { method, headers, body });
     t.deepEqual([told.status, ((await told.json()) as { code: string }).code], [413, 'body-too-large'], path);
   }
-  // In chunks without end: nothing says how much will come.
+  // An endless chunked body, without a Content-Length.
   const socket = await server.open();
   socket.write('POST /api/v1/login HTTP/1.1\r\nHost: manager\r\nContent-Type: application/json\r\n');
   socket.write('Transfer-Encoding: chunked\r\n\r\n');
@@ -120,7 +120,7 @@ test('headers and bodies that are too long are refused before they are kept, wit
   t.regex(await ended, /^HTTP\/1\.1 413 /);
 });
 
-test('a request line that means nothing is refused, and the next one is answered', async (t) => {
+test('a malformed request line is refused, and the server keeps serving', async (t) => {
   const server = await managerServer(t);
   for (const line of [
     'GET // HTTP/1.1',

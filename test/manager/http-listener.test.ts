@@ -4,7 +4,7 @@ import { HttpListener } from '@memdb/clustermanager/parts/platform/http-listener
 import test from 'ava';
 import { makeTlsPair } from '../harness/support/tls-pair.js';
 
-test('the manager speaks HTTPS, shows a new certificate once it has one, and keeps the old when the key does not fit', async (t) => {
+test('the HTTPS listener switches to a new certificate, unless it does not match its key', async (t) => {
   const [first, second] = [await makeTlsPair('first'), await makeTlsPair('second')];
   if (first === undefined || second === undefined) {
     t.log('skipped: there is no openssl to make a certificate');

@@ -4,7 +4,7 @@ import test from 'ava';
 
 const answer = (body: string) => ({ status: 200, contentType: 'application/json', body, mayRetry: false });
 
-test('a repeat gets the answer of the first and does nothing, also while the first is under way', async (t) => {
+test('a retry gets the response of the first request without running, even while that is in flight', async (t) => {
   const answers = new IdempotentAnswers(() => 0);
   let acts = 0;
   const act = async () => answer(String(++acts));
@@ -18,7 +18,7 @@ test('a repeat gets the answer of the first and does nothing, also while the fir
   t.is((await answers.answer('you', 'k', 'POST /a', act)).body, '3');
 });
 
-test('a key that came with another request is refused, and kept answers have an end and a bound', async (t) => {
+test('a reused idempotency key is refused, and cached responses expire and are bounded in number', async (t) => {
   let nowMs = 0;
   const answers = new IdempotentAnswers(() => nowMs);
   let acts = 0;
@@ -32,7 +32,7 @@ test('a key that came with another request is refused, and kept answers have an 
   t.is((await answers.answer('me', 'k', 'POST /a', act)).body, '1005');
 });
 
-test('what failed without any effect is tried again, and so is what could not begin', async (t) => {
+test('a request that failed without effect, or threw, runs again on retry', async (t) => {
   const answers = new IdempotentAnswers(() => 0);
   const ask = (act: () => Promise<ReturnType<typeof answer>>) => answers.answer('me', 'k', 'POST /a', act);
   t.is((await ask(async () => ({ ...answer('later'), mayRetry: true }))).body, 'later');
@@ -41,13 +41,13 @@ test('what failed without any effect is tried again, and so is what could not be
   t.is((await ask(async () => answer('again'))).body, 'done');
 });
 
-test('kept answers are bounded in bytes; one that is under way is kept all the same', async (t) => {
+test('the idempotency cache is bounded in bytes, but never evicts a request in flight', async (t) => {
   const answers = new IdempotentAnswers(() => 0);
   const ask = (key: string, act: () => Promise<ReturnType<typeof answer>>) => answers.answer('me', key, 'POST /a', act);
   const long = 'x'.repeat(IDEMPOTENT_BYTES_MAX / 8);
   let end = (_: ReturnType<typeof answer>): void => {};
   const slow = ask('slow', () => new Promise((resolve) => (end = resolve)));
-  // Text takes two bytes a letter: four of them are all that there is room for.
+  // Text counts two bytes per character, so only four of these fit.
   for (const key of ['1', '2', '3', '4', '5']) await ask(key, async () => answer(long));
   const isKept = async (key: string): Promise<boolean> => (await ask(key, async () => answer('new'))).body === long;
   t.deepEqual([await isKept('2'), await isKept('5')], [true, true]);

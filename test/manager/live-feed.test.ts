@@ -8,16 +8,16 @@ import { TOKEN } from '../harness/support/manager-app.js';
 import { type ManagerServer, managerServer, untilEnded, upgradeRequest } from '../harness/support/manager-server.js';
 import { makeTlsPair, type Pair } from '../harness/support/tls-pair.js';
 
-/** Far beyond what the system buffers of one connection. */
+/** Far more than the kernel buffers for one connection. */
 const TOLD_BYTES_MAX = 64 * 1024 * 1024;
 const MESSAGE_BYTES = 64 * 1024;
 
-/** Tells things until a viewer was dropped; how many bytes that took. Fails when it takes all there is to tell. */
+/** Emits events until a viewer is dropped, and returns the bytes emitted. Fails if none is dropped. */
 async function tellUntilDropped(t: ExecutionContext, { app, feed }: ManagerServer): Promise<number> {
   const viewers = feed.viewers;
   for (let told = MESSAGE_BYTES; told <= TOLD_BYTES_MAX; told += MESSAGE_BYTES) {
     app.context.events.add('told', 'info', 'x'.repeat(MESSAGE_BYTES));
-    // Sockets have their turn.
+    // Lets the sockets do their I/O.
     await turn();
     await turn();
     if (feed.viewers < viewers) return told;
@@ -26,7 +26,7 @@ async function tellUntilDropped(t: ExecutionContext, { app, feed }: ManagerServe
   return TOLD_BYTES_MAX;
 }
 
-/** A program that reads all it is told. */
+/** A viewer that reads everything. */
 function reader({ url }: ManagerServer, tls: Pair | undefined, after = ''): { socket: WebSocket; bytes: () => number } {
   let bytes = 0;
   const target = `${url.replace(/^http/, 'ws')}/live${after}`;
@@ -45,7 +45,7 @@ function opened(socket: WebSocket): Promise<void> {
 }
 
 for (const scheme of ['ws', 'wss'] as const) {
-  test(`a viewer that does not read is dropped, and one beside it misses nothing: ${scheme}`, async (t) => {
+  test(`the live feed drops a viewer that does not read, and another misses nothing: ${scheme}`, async (t) => {
     const tls = scheme === 'wss' ? await makeTlsPair('live') : undefined;
     if (scheme === 'wss' && tls === undefined) {
       t.log('skipped: there is no openssl to make a certificate');
@@ -65,7 +65,7 @@ for (const scheme of ['ws', 'wss'] as const) {
     while (fast.bytes() < told) await turn();
     t.is(fast.socket.readyState, WebSocket.OPEN);
 
-    // It comes back with its cursor, is given what it missed, and does not read that either.
+    // It reconnects with its cursor, gets the missed events, and does not read those either.
     const seen = app.context.events.recent.at(-4)?.cursor;
     const again = await server.openLive(seen);
     t.is(feed.viewers, 2);
@@ -86,7 +86,7 @@ for (const scheme of ['ws', 'wss'] as const) {
   });
 }
 
-test('a viewer that is silent is gone after its time, and one whose token expires is told to log in again', async (t) => {
+test('the live feed drops a silent viewer, and closes with 4401 when a token expires', async (t) => {
   const server = await managerServer(t);
   const { app, feed } = server;
   const dumb = await server.openLive();
@@ -98,7 +98,7 @@ test('a viewer that is silent is gone after its time, and one whose token expire
   app.nowMs += VIEWER_SILENCE_MS + 1;
   guest.send('here');
   guest.ping();
-  // Once that is answered, what was sent before it was heard.
+  // The pong proves that the earlier message has arrived.
   await new Promise((resolve) => guest.once('pong', resolve));
   feed.tick();
   while (feed.viewers > 1) await turn();
@@ -109,7 +109,7 @@ test('a viewer that is silent is gone after its time, and one whose token expire
   t.is(await code, 4401);
 });
 
-test('viewers have a bound', async (t) => {
+test('the number of live feed viewers is bounded', async (t) => {
   const server = await managerServer(t);
   const viewers = await Promise.all(Array.from({ length: VIEWERS_MAX }, () => server.openLive()));
   await t.throwsAsync(server.openLive(), { message: /503/ });
@@ -118,7 +118,7 @@ test('viewers have a bound', async (t) => {
   await t.notThrowsAsync(server.openLive());
 });
 
-test('the page opens the feed behind a proxy that changes the host; a stranger has no token, and gets none in', async (t) => {
+test('the live feed accepts any Origin with a token, and refuses a request without one', async (t) => {
   const server = await managerServer(t);
   const ask = async (origin: string, token?: string): Promise<string> => {
     const socket = await server.open();
@@ -133,7 +133,7 @@ test('the page opens the feed behind a proxy that changes the host; a stranger h
   t.regex(await ask('http://evil.example', ''), /^HTTP\/1\.1 401 /);
 });
 
-test('every token that may be configured opens the API and the feed, in the header and in a subprotocol', async (t) => {
+test('any configured token works for the API and the live feed, in a header or a subprotocol', async (t) => {
   const tokens = [
     'b'.repeat(64),
     `${randomBytes(32).toString('base64').slice(0, 40)}+/=`,
@@ -172,7 +172,7 @@ test('every 401 says how to authenticate', async (t) => {
   t.regex(await ended, /^HTTP\/1\.1 401 .*\r\nWWW-Authenticate: Bearer\r\n/s);
 });
 
-/** Whether the other side has given up the connection, and not only its own half: then what is sent to it comes back. */
+/** Whether the peer has closed the connection fully, not just its half: a write then causes a reset. */
 async function isLetGo(socket: Socket): Promise<boolean> {
   for (let attempt = 0; attempt < 10_000 && !socket.closed; attempt++) {
     socket.write('x');
@@ -181,7 +181,7 @@ async function isLetGo(socket: Socket): Promise<boolean> {
   return socket.closed;
 }
 
-test('whatever asks to become a feed and is none is refused, and its connection ends though it does not end it', async (t) => {
+test('an invalid WebSocket upgrade is refused and closed, even if the client keeps its half open', async (t) => {
   const server = await managerServer(t);
   for (const [request, status] of [
     [upgradeRequest({ token: '' }), 401],
@@ -202,7 +202,7 @@ test('whatever asks to become a feed and is none is refused, and its connection 
   }
 });
 
-test('a connection that is reset while it is refused harms nobody', async (t) => {
+test('the manager survives a connection reset during a refused WebSocket upgrade', async (t) => {
   const server = await managerServer(t);
   for (let attempt = 0; attempt < 50; attempt++) {
     const socket = await server.open();

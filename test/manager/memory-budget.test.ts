@@ -3,7 +3,7 @@ import { MemoryBudget } from '@memdb/clustermanager/parts/data/memory-budget.js'
 import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, LONG_BYTES_MIN } from '@memdb/clustermanager/parts/limits.js';
 import test from 'ava';
 
-/** A response that can be cut off, or taken by its client. */
+/** A fake response that records whether it was destroyed. */
 class Response extends EventEmitter {
   isCut = false;
 
@@ -13,7 +13,7 @@ class Response extends EventEmitter {
   }
 }
 
-test('long values share room; who holds it for long makes way, and nobody else does', (t) => {
+test('a full memory budget evicts only a request that has held memory for too long', (t) => {
   let nowMs = 0;
   const room = new MemoryBudget(() => nowMs);
   const [first, second, third] = [new Response(), new Response(), new Response()];
@@ -22,7 +22,7 @@ test('long values share room; who holds it for long makes way, and nobody else d
   room.take(second, BUDGET_BYTES_MAX / 2);
   t.throws(() => room.take(third, LONG_BYTES_MIN), { message: /try again/ });
   room.take(third, LONG_BYTES_MIN - 1);
-  // The oldest goes, and only when its room is needed.
+  // The oldest holder is evicted, and only when its memory is needed.
   nowMs = BUDGET_HELD_MS_MAX;
   t.false(first.isCut);
   room.take(third, BUDGET_BYTES_MAX / 2);
@@ -33,7 +33,7 @@ test('long values share room; who holds it for long makes way, and nobody else d
   t.false(third.isCut);
 });
 
-test('a request that needs more than there is does not cut itself off', (t) => {
+test('a request that exceeds the memory budget does not evict itself', (t) => {
   let nowMs = 0;
   const room = new MemoryBudget(() => nowMs);
   const response = new Response();

@@ -34,7 +34,7 @@ function stateOf(number: number, answers: ReadonlyMap<number, Answer>): string {
   return judge(answers.get(number) ?? silent, opinionsOf(number, answers)).state;
 }
 
-test('a silent node is dead when the others miss it, unreachable when they hear it or cannot be asked', (t) => {
+test('a silent node is dead if its peers have lost it, and otherwise unreachable', (t) => {
   const missed = new Map([
     [1, answered(1, { 3: false })],
     [2, answered(2, { 3: false })],
@@ -48,7 +48,7 @@ test('a silent node is dead when the others miss it, unreachable when they hear 
   t.is(stateOf(3, new Map([[3, silent]])), 'unreachable');
 });
 
-test('a node that all others lost is dead and stays it while they suspect it; one they still reach is suspect', (t) => {
+test('a node that all peers have lost is dead, and one that they reach but suspect is suspect', (t) => {
   const saying = (reachable: boolean, state: string): ReadonlyMap<number, Answer> =>
     new Map([1, 2].map((number) => [number, answered(number, {}, { members: [{ number: 3, reachable, state }] })]));
   for (const state of ['alive', 'suspect', 'dead']) t.is(stateOf(3, saying(false, state)), 'dead');
@@ -60,14 +60,14 @@ test('a node that all others lost is dead and stays it while they suspect it; on
   t.false(isForgotten(4, new Map([[4, silent]])));
 });
 
-test('a node that answers is up, starting or draining, whatever others think', (t) => {
+test('a node that answers is up, starting or draining, regardless of what its peers report', (t) => {
   const others = new Map([[2, answered(2, { 1: false })]]);
   t.is(stateOf(1, new Map([...others, [1, answered(1, {})]])), 'up');
   t.is(stateOf(1, new Map([...others, [1, answered(1, {}, { phase: 'draining', ready: 'it drains' })]])), 'draining');
   t.is(stateOf(1, new Map([...others, [1, answered(1, {}, { ready: 'it waits' })]])), 'starting');
 });
 
-test('health counts partitions without a live majority as critical and those with a copy too few as degraded', (t) => {
+test('health is critical if a partition has no live majority, and degraded if it lacks a replica', (t) => {
   const nodes = [1, 2, 3].map((number) => ({ number, uuid: '', standing: 'member', weight: 1, zone: '', host: '' }));
   const topology = {
     ...{
@@ -142,7 +142,7 @@ test('a node at a limit makes the cluster unhealthy, and its limit, the remedy a
   t.deepEqual(limitEvents(view('near'), view('near')), []);
 });
 
-test('the cluster has its format, and a warning while a node holds a higher one back', (t) => {
+test('cluster status shows the format, and warns while a node holds back a format upgrade', (t) => {
   const placed = { partitions: 1, replicas: 1, owners: new Uint16Array([1]), nodes: [{ number: 1 }] };
   const topology = { ...SETTLED, ...placed, clusterId: new Uint8Array(16) };
   const nodes = [{ number: 1, state: 'up', status: status(1, {}, { formats: { known: 2, offered: 1 } }) }];
@@ -152,7 +152,7 @@ test('the cluster has its format, and a warning while a node holds a higher one 
   t.regex(warnings.join(), /held back by node 1 \(cluster\.format = 1\)\.$/);
 });
 
-test('conflicts and repairs are those of all nodes that serve, whatever labels they count them under', (t) => {
+test('conflict and repair counts are summed over all serving nodes and all labels', (t) => {
   const counters = [
     { conflicts_total: 1, reads_written_back_total: 2, counters_written_back_total: 3, audit_repaired_total: 4 },
     { conflicts_total: 10, 'scrub_repaired_total{where="file"}': 5, 'scrub_repaired_total{where="memory"}': 6 },
@@ -166,7 +166,7 @@ test('conflicts and repairs are those of all nodes that serve, whatever labels t
   t.deepEqual({ conflicts, ...repairs }, { conflicts: 11, byReads: 5, byAudit: 4, ofDamage: 11 });
 });
 
-test('quantiles interpolate in their bucket, and what lies above all bounds counts as the last', (t) => {
+test('quantiles interpolate within a bucket, and values above all bounds count as the last bound', (t) => {
   t.is(quantile([0, 0, 0], [1, 2], 0.5), undefined);
   t.is(quantile([4, 0, 0], [1, 2], 0.5), 0.5);
   t.is(quantile([0, 4, 0], [1, 2], 0.5), 1.5);
@@ -175,7 +175,7 @@ test('quantiles interpolate in their bucket, and what lies above all bounds coun
   t.deepEqual(difference([1, 5], [3, 5]), [1, 5], 'a node that was started again counts anew');
 });
 
-test('rates are differences a second, of all nodes, and a node that was started again does not make them negative', (t) => {
+test('rates are summed over all nodes, and a node restart does not make them negative', (t) => {
   const rates = new Rates();
   const reading = (get: number): NodeMetrics => ({
     ...metrics,
@@ -200,7 +200,7 @@ test('rates are differences a second, of all nodes, and a node that was started 
   t.deepEqual(rates.latest?.nodes, { 1: { operations: 100 }, 2: { operations: 5 } });
 });
 
-test('a viewer goes on after its cursor, and is told when what it missed is gone', (t) => {
+test('the event log resumes after a cursor, and refuses a cursor that is stale or invalid', (t) => {
   const log = new EventLog('run', () => 7);
   for (let number = 1; number <= 1005; number++) log.add('epoch', 'info', String(number));
   t.deepEqual(

@@ -27,7 +27,7 @@ test('a manager is ready while some partition has a quorum that it can reach', (
   t.regex(manager().after(0, 'unreachable unreachable unreachable starting') ?? '', /no node serves.*It is silent/);
 });
 
-test('a manager stays ready through a slow poll, but not through an outage, and is ready again at once', (t) => {
+test('a manager stays ready through a slow poll but not an outage, and recovers at once', (t) => {
   const { after } = manager();
   const silence = 'unreachable unreachable unreachable unreachable';
   t.is(after(0, 'up up up up'), undefined);

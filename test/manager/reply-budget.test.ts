@@ -21,7 +21,7 @@ const loopback = { host: '127.0.0.1', port: 0 };
 
 type Results = readonly { readonly result?: unknown; readonly error?: string }[];
 
-/** A manager on real ports, whose responses hold room. `exchanges` emits `begun` with the response to each request. */
+/** A manager on real ports, so that responses reserve memory. `exchanges` emits `begun` with each response. */
 async function serve(t: ExecutionContext, client: object) {
   const app = managerApp(client);
   const routes = createApp(app.context, app.data, new StaticFiles('/nonexistent'));
@@ -55,7 +55,7 @@ async function serve(t: ExecutionContext, client: object) {
   return { app, url, db, post, exchanges };
 }
 
-/** Another request takes all room but `leftBytes`. Throws where there is less. */
+/** Reserves all of the memory budget but `leftBytes`, as another request. Throws if less is free. */
 function fill(app: ManagerApp, leftBytes: number): EventEmitter {
   const other = Object.assign(new EventEmitter(), { destroy: () => {} });
   app.data.budget.take(other, BUDGET_BYTES_MAX - leftBytes);
@@ -76,7 +76,7 @@ const longValues = {
   relayChange: async () => ({ applied: true, before: long, value: long, stamp }),
 };
 
-test('a write is answered though its reply finds no room, and a read fails in its own place', async (t) => {
+test('with a full memory budget, a write is still answered and a read fails individually', async (t) => {
   const { app, db, post } = await serve(t, longValues);
   fill(app, LONG_BYTES_MIN);
   const pipeline = await post('/pipeline', [
@@ -92,7 +92,7 @@ test('a write is answered though its reply finds no room, and a read fails in it
   t.deepEqual([applied, before?.length], [true, long.length]);
 });
 
-test('the long reply of a write has room in any case, and keeps further commands out until it is taken', async (t) => {
+test('a large write reply may overdraw the memory budget, which blocks further commands', async (t) => {
   const { app, post } = await serve(t, longValues);
   const other = fill(app, LONG_BYTES_MIN);
   const { result } = (await (await post('/', ['GETDEL', 'k'])).json()) as { result?: string };
@@ -101,7 +101,7 @@ test('the long reply of a write has room in any case, and keeps further commands
   t.is((await post('/', ['GETDEL', 'k'])).status, 503);
 });
 
-test('a command with very many keys needs room before it runs', async (t) => {
+test('a command with very many keys reserves memory before it runs', async (t) => {
   const { app, post } = await serve(t, { getVersion: async () => ({ stamp }) });
   const other = fill(app, VALUE_BYTES_MAX);
   const mget = (keys: number): Promise<Response> => post('/', ['MGET', ...Array(keys).fill('k')]);
@@ -111,7 +111,7 @@ test('a command with very many keys needs room before it runs', async (t) => {
   t.is((await mget(11_000)).status, 200);
 });
 
-test('the replies to one request are bounded', async (t) => {
+test('the total size of the replies to one request is bounded', async (t) => {
   const { post } = await serve(t, longValues);
   const many = <Item>(item: Item): Item[] => Array.from({ length: 20 }, () => item);
   for (const [path, command, expected] of [
@@ -148,7 +148,7 @@ test('a request that offers HTTP/2 is served in HTTP/1.1, and so are those after
   t.deepEqual([stored[0]?.length, stored[1], sockets.size], [long.length, 'in pieces', 1]);
 });
 
-test('a body without a length takes room as it comes', async (t) => {
+test('a chunked body reserves memory as it arrives', async (t) => {
   const stored: unknown[] = [];
   const set = async (_key: unknown, value: Uint8Array | string): Promise<void> => void stored.push(Buffer.from(value));
   const { app, url } = await serve(t, { set, change: async () => ({ sum: 1n }) });
@@ -165,7 +165,7 @@ test('a body without a length takes room as it comes', async (t) => {
 });
 
 for (const protocol of ['HTTP', 'gRPC']) {
-  test(`a client of ${protocol} that has left before its value came holds no room`, async (t) => {
+  test(`a client that disconnects before its value arrives holds no memory: ${protocol}`, async (t) => {
     const reads = new EventEmitter();
     const { app, url, db, exchanges } = await serve(t, {
       getVersion: () => new Promise((resolve) => reads.emit('asked', resolve)),
@@ -184,7 +184,7 @@ for (const protocol of ['HTTP', 'gRPC']) {
   });
 }
 
-test('an idle watch over gRPC holds no room, so it is not cut off for others', async (t) => {
+test('an idle gRPC watch holds no memory budget, so it is not evicted', async (t) => {
   const changes = new EventEmitter();
   async function* batches(): AsyncGenerator<readonly never[]> {
     yield [];

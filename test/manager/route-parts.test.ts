@@ -5,15 +5,15 @@ interface Operation {
   readonly requestBody?: object;
 }
 
-/** What a request is refused with: its status, its code and the sentence. */
+/** The status, code and message with which a request is refused. */
 async function refusal(app: ManagerApp, method: string, path: string, body?: object): Promise<string> {
   const response = await app.call(method, path, body);
   const { code, detail } = (await response.json()) as Record<string, string>;
   return `${response.status} ${code}: ${detail}`;
 }
 
-test('every operation refuses an option that it does not know, in the query and in the body, and does nothing', async (t) => {
-  // Whatever is asked of this client fails, and not with 400.
+test('every admin route refuses unknown query options and body fields, without any effect', async (t) => {
+  // Any call on this client fails, and not with 400.
   const app = managerApp({});
   const document = (await (await app.send(new Request('http://manager/openapi.json'))).json()) as {
     readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
@@ -35,7 +35,7 @@ test('every operation refuses an option that it does not know, in the query and 
   t.deepEqual(app.audit, []);
 });
 
-test('what is misspelt is named, beside what there is', async (t) => {
+test('the error for a misspelt field names it and lists the valid fields', async (t) => {
   const app = managerApp({});
   t.is(
     await refusal(app, 'POST', '/nodes/3/kill?gracefull=true'),
@@ -55,7 +55,7 @@ test('what is misspelt is named, beside what there is', async (t) => {
   );
 });
 
-test('a key or a name that cannot be decoded is refused, and one in base64url stands for its bytes', async (t) => {
+test('an undecodable key or counter name is refused, and a base64url key is decoded to bytes', async (t) => {
   const written: string[] = [];
   const set = async (key: Uint8Array): Promise<void> => void written.push(Buffer.from(key).toString('hex'));
   const app = managerApp({ set });

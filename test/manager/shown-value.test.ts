@@ -2,7 +2,7 @@ import { showValue } from '@memdb/clustermanager/parts/cluster/shown-value.js';
 import { SHOWN_VALUE_BYTES_MAX } from '@memdb/clustermanager/parts/limits.js';
 import test from 'ava';
 
-test('long text is cut between characters, wherever the limit falls, and stays text', (t) => {
+test('long text is truncated at a character boundary', (t) => {
   for (const character of ['é', '€', '😀']) {
     const { length } = Buffer.from(character);
     for (let offset = 0; offset < length; offset++) {
@@ -17,7 +17,7 @@ test('long text is cut between characters, wherever the limit falls, and stays t
   }
 });
 
-test('the beginning of a text, as a node remembers it of a conflict, is text too', (t) => {
+test('a value that a node truncated in mid-character is still shown as text', (t) => {
   t.deepEqual(showValue(Buffer.from('a€').subarray(0, 3), 4), { value: 'a', bytes: 4, cut: true });
   t.deepEqual(
     showValue(Buffer.from('a€').subarray(0, 3)),
@@ -26,7 +26,7 @@ test('the beginning of a text, as a node remembers it of a conflict, is text too
   );
 });
 
-test('what is no text is shown in base64, long or short', (t) => {
+test('a binary value of any length is shown in base64', (t) => {
   t.deepEqual(showValue(Uint8Array.of(0x80)), { valueBase64: 'gA==', bytes: 1 });
   const long = showValue(new Uint8Array(SHOWN_VALUE_BYTES_MAX + 9).fill(0x80));
   t.is(long.value, undefined);

@@ -23,7 +23,7 @@ const key = Buffer.from('k');
 const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
 const headers = bearer(DATA_TOKEN);
 const access = { adminKeys: [TEST_KEYS.admin], clientKeys: [TEST_KEYS.client], token: TOKEN, dataToken: DATA_TOKEN };
-/** The node does not know it. */
+/** A key that the node does not know. */
 const spare: SharedKey = { id: 'spare', secret: new Uint8Array(32).fill(9) };
 
 let node: RealNode;
@@ -57,7 +57,7 @@ async function start(t: ExecutionContext, options: Partial<ManagerOptions> = {})
     });
   const tokenOf = async (field: string, shared: SharedKey): Promise<string> =>
     ((await (await logIn(field, shared)).json()) as { token: string }).token;
-  /** Opens an idle watch at each door. `ends` gives the last event of one and the code of the other. */
+  /** Opens an idle watch over HTTP and one over gRPC. `ends` resolves with the error code of each. */
   const watch = async (token: string) => {
     const response = await fetch(`${url}/v1/watch?prefix=idle&from=now`, { headers: bearer(token) });
     const events = db.watch({ prefix: Buffer.from('idle'), from: 'now' }, { headers: bearer(token) });
@@ -74,7 +74,7 @@ async function start(t: ExecutionContext, options: Partial<ManagerOptions> = {})
   return { manager, clock, url, transport, db, logIn, tokenOf, watch };
 }
 
-test('a removed key logs in no more, and its tokens, watches and live feeds end while those of others go on', async (t) => {
+test('removing a key ends its logins, tokens, watches and live feeds, but not those of other keys', async (t) => {
   const both = { adminKeys: [TEST_KEYS.admin, spare], clientKeys: [TEST_KEYS.client, spare] };
   const { manager, url, db, logIn, tokenOf, watch } = await start(t, both);
   const [admin, client] = [await tokenOf('adminKey', spare), await tokenOf('clientKey', spare)];
@@ -118,7 +118,7 @@ test('the manager dials with a key that the nodes accept, and serves data only w
   t.is(status, 200);
 });
 
-test('an EventSource is told to come again by a manager that has reached no node', async (t) => {
+test('a manager that has reached no node makes an EventSource retry', async (t) => {
   const { url } = await start(t, { seeds: [{ host: '127.0.0.1', port: node.redisPort }] });
   t.is((await fetch(`${url}/readyz`)).status, 503);
   const response = await fetch(`${url}/v1/watch?token=${DATA_TOKEN}`);
@@ -126,7 +126,7 @@ test('an EventSource is told to come again by a manager that has reached no node
   t.regex(await response.text(), /^retry: 1000\n\nevent: failure\ndata: .*"code":"unavailable"/);
 });
 
-test('calls go on beside hundreds of watches on one channel, and a distant deadline ends none of these', async (t) => {
+test('gRPC calls proceed beside hundreds of watches with distant deadlines on one channel', async (t) => {
   const { db } = await start(t);
   const options = { headers: { ...headers, 'grpc-timeout': '720H' } };
   const prefix = Buffer.from('many');
@@ -139,7 +139,7 @@ test('calls go on beside hundreds of watches on one channel, and a distant deadl
   t.is(`${Buffer.from(event.value.key)}`, 'many');
 });
 
-test('reflection answers under its former name too', async (t) => {
+test('gRPC reflection is also served as v1alpha', async (t) => {
   const { transport } = await start(t);
   const method = ServerReflection.method.serverReflectionInfo;
   const former = { ...method, parent: { ...ServerReflection, typeName: 'grpc.reflection.v1alpha.ServerReflection' } };
@@ -152,13 +152,13 @@ test('reflection answers under its former name too', async (t) => {
   t.regex(JSON.stringify(answers), new RegExp(`${KeyValue.typeName}.*${Health.typeName}`));
 });
 
-test('an idle connection outlives the minute for which a load balancer keeps it', async (t) => {
+test('the keep-alive timeout exceeds the 60 s of load balancers', async (t) => {
   const { url } = await managerServer(t);
   const seconds = /timeout=(\d+)/.exec((await fetch(`${url}/livez`)).headers.get('Keep-Alive') ?? '')?.[1];
   t.true(Number(seconds) > 60);
 });
 
-test('a stopping manager answers the request that it has accepted, and runs none behind it', async (t) => {
+test('a stopping manager answers an accepted request, but does not run one pipelined behind it', async (t) => {
   const { manager } = await start(t);
   const socket = connectSocket(manager.address);
   const add = `POST /v1/kv/stops/add HTTP/1.1\r\nHost: m\r\nAuthorization: Bearer ${DATA_TOKEN}\r\nContent-Length: 2\r\n`;

@@ -16,7 +16,7 @@ const tokensOf = (admins: readonly SharedKey[], configured?: string): Tokens =>
   ]);
 const secret = Buffer.alloc(32, 7).toString('base64url');
 
-test('the admin key is recognised as secret, with its id, and as a URL; another id or secret is not', (t) => {
+test('login accepts an admin key as SECRET, ID:SECRET or URL, and refuses a wrong id or secret', (t) => {
   t.is(matchKey(secret, keys), 'ops');
   t.is(matchKey(` ops:${secret}\n`, keys), 'ops');
   t.is(matchKey(`memdb://ops:${secret}@10.0.0.1:10000,10.0.0.2:10000/?timeout=1`, keys), 'ops');
@@ -27,7 +27,7 @@ test('the admin key is recognised as secret, with its id, and as a URL; another 
   for (const nothing of ['', ':', 'ops', 'ops:', 'memdb://', '@', 'ops:%zz']) t.is(matchKey(nothing, keys), undefined);
 });
 
-test('a token is good until it expires, at any manager that has the key, and no longer than the key', (t) => {
+test('a token is valid at any manager with its key, until it expires or the key is replaced', (t) => {
   const token = tokensOf(keys).issue('admin', 'spare', 5000);
   t.deepEqual(tokensOf(keys).verify(token, 4999), { role: 'admin', name: 'spare', expiresAtMs: 5000 });
   const tokens = tokensOf(keys);
@@ -39,20 +39,20 @@ test('a token is good until it expires, at any manager that has the key, and no 
   t.is(tokensOf(changed).verify(token, 1), undefined);
 });
 
-test('a token that was changed in any character is refused, and so is everything that is none', (t) => {
+test('a token with any altered character is refused, as is random text', (t) => {
   const tokens = tokensOf(keys);
   const token = tokens.issue('admin', 'ops', 5000);
   for (let at = 0; at < token.length; at++) {
     const other = token[at] === 'A' ? 'B' : 'A';
     const forged = token.slice(0, at) + other + token.slice(at + 1);
-    // The last character of 32 bytes in base64 carries four bits: two spellings may mean the same, and still differ.
+    // The last base64 character of 32 bytes has only four significant bits; other spellings are refused too.
     t.is(tokens.verify(forged, 1), undefined, `changed at ${at}`);
   }
   fc.assert(fc.property(fc.string(), (text) => tokens.verify(text, 1) === undefined));
   fc.assert(fc.property(fc.string(), fc.string(), (a, b) => tokens.verify(`mdb1.${a}.${b}`, 1) === undefined));
 });
 
-test('the configured token is accepted for ever, and none is when none is configured', (t) => {
+test('the configured token never expires, and is refused unless it is configured', (t) => {
   t.deepEqual(tokensOf(keys, 'of-the-operator').verify('of-the-operator', Number.MAX_SAFE_INTEGER), {
     role: 'admin',
     name: 'configured-token',
@@ -62,7 +62,7 @@ test('the configured token is accepted for ever, and none is when none is config
   t.is(tokensOf(keys).verify('', 1), undefined);
 });
 
-test('failures use up attempts, time gives them back, and one address does not spend those of another', (t) => {
+test('the login rate limit is a token bucket per address that refills over time', (t) => {
   const limit = new RateLimit({ burst: 3, refillMs: 1000, sourcesMax: 10 });
   for (let attempt = 0; attempt < 3; attempt++) {
     t.is(limit.waitMs('a', 0), 0);
@@ -74,7 +74,7 @@ test('failures use up attempts, time gives them back, and one address does not s
   t.is(limit.waitMs('a', 1000), 0);
 });
 
-test('addresses that are remembered have a bound, and the longest quiet one is forgotten', (t) => {
+test('the login rate limit tracks a bounded number of addresses and evicts the least recent', (t) => {
   const limit = new RateLimit({ burst: 1, refillMs: 1000, sourcesMax: 2 });
   limit.fail('a', 0);
   limit.fail('b', 0);

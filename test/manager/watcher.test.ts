@@ -7,14 +7,14 @@ import test from 'ava';
 const STARTED_MS = 1_800_000_000_000;
 const HOUR_MS = 3_600_000;
 
-/** What node 1 says of node 2; undefined when node 1 does not answer either. */
+/** The gossip state of node 2 as node 1 reports it; undefined if node 1 does not answer either. */
 interface Said {
   readonly state: string;
   readonly sinceMs: number;
   readonly why: string;
 }
 
-/** A manager that starts when node 2 of two has ended; `look` gives what it makes of node 2. */
+/** A manager that starts after node 2 of two has died. `look` polls, and returns its view of node 2. */
 function manager(): { look(said: Said | undefined): Promise<NodeView | undefined>; nowMs: number } {
   let said: Said | undefined;
   const clock = { nowMs: STARTED_MS };
@@ -54,7 +54,7 @@ function manager(): { look(said: Said | undefined): Promise<NodeView | undefined
   };
 }
 
-test('a manager that starts after a node died tells since when it is dead, and why, as the others have it', async (t) => {
+test('a manager started after a node died takes the time and cause of death from the other nodes', async (t) => {
   const dead = { state: 'dead', sinceMs: STARTED_MS - HOUR_MS, why: 'it did not answer node 1 in time' };
   t.like(await manager().look(dead), {
     state: 'dead',
@@ -64,7 +64,7 @@ test('a manager that starts after a node died tells since when it is dead, and w
   });
 });
 
-test('where no node tells since when, it is at least since this manager looked, until one tells it', async (t) => {
+test('the manager uses its own first observation as the time of death until a node reports one', async (t) => {
   const late = manager();
   t.like(await late.look(undefined), { state: 'unreachable', sinceMs: STARTED_MS, isSinceKnown: false });
   late.nowMs += 5000;
@@ -76,7 +76,7 @@ test('where no node tells since when, it is at least since this manager looked, 
   t.like(await late.look(left), { state: 'dead', sinceMs: STARTED_MS - 7, isSinceKnown: true });
 });
 
-test('after its client has followed a reset, the manager shows the nodes of the new cluster, whatever its epoch', async (t) => {
+test('after a cluster reset the manager shows the new nodes, even at a lower epoch', async (t) => {
   const clusterOf = (clusterId: string, epoch: number, number: number) => ({
     clusterId,
     epoch,

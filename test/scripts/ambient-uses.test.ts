@@ -6,7 +6,7 @@ function found(source: string): string[] {
   return ambientUses(source).map(({ what }) => what);
 }
 
-test('every way to the time, to chance, to files and to sockets is found', (t) => {
+test('the ambient check finds every form of access to clocks, randomness, files and sockets', (t) => {
   const uses: Record<string, string> = {
     'const t = Date.now();': 'Date.now',
     "const t = Date['now']();": 'Date.now',
@@ -33,7 +33,7 @@ test('every way to the time, to chance, to files and to sockets is found', (t) =
   for (const [source, what] of Object.entries(uses)) t.deepEqual(found(source), [what], source);
 });
 
-test('comments, strings, types and members of other objects are no uses', (t) => {
+test('the ambient check ignores comments, strings, types and members of other objects', (t) => {
   const harmless = [
     '// Date.now()',
     "const text = 'setTimeout';",
@@ -52,13 +52,13 @@ test('comments, strings, types and members of other objects are no uses', (t) =>
   for (const source of harmless) t.deepEqual(found(source), [], source);
 });
 
-test('a use is found at its line, whatever is before it', (t) => {
+test('the ambient check reports the right line, also after non-ASCII text', (t) => {
   const source = '// → ü\n\nexport const a = 1;\n  const t = Date.now();\n';
   t.deepEqual(ambientUses(source), [{ line: 4, what: 'Date.now' }]);
   t.deepEqual(ambientUses('Date.now();'), [{ line: 1, what: 'Date.now' }]);
 });
 
-test('the command line goes through the platform like everyone else', (t) => {
+test('only the platform and the entry point are exempt from the ambient check, not the CLI', (t) => {
   t.false(mayUseAmbient('src/cli/program.ts'));
   t.false(mayUseAmbient('src/node/node.ts'));
   t.true(mayUseAmbient('src/main.ts'));

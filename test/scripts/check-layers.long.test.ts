@@ -8,7 +8,7 @@ import test, { type ExecutionContext } from 'ava';
 const repository = fileURLToPath(new URL('../../..', import.meta.url));
 const script = fileURLToPath(new URL('../../scripts/check-layers.js', import.meta.url));
 
-/** Runs the check on a tree of files and tells its exit code and what it printed. */
+/** Runs the check on a tree of files, and returns its exit code and output. */
 function check(t: ExecutionContext, files: Readonly<Record<string, string>>): { status: number | null; text: string } {
   const root = mkdtempSync(join(tmpdir(), 'memdb-layers-'));
   t.teardown(() => rmSync(root, { recursive: true }));
@@ -29,12 +29,12 @@ const sound = {
   'src/storage/log.ts': "import { zero } from '../model/stamp.js';\nexport const start = zero;\n",
 };
 
-test('this repository keeps its layers and reaches around no port', (t) => {
+test('this repository passes the layer and ambient checks', (t) => {
   const { status, text } = run(repository);
   t.is(status, 0, text);
 });
 
-test('a tree that keeps the rules passes', (t) => {
+test('the layer check passes a source tree that follows the rules', (t) => {
   t.like(check(t, sound), { status: 0, text: 'layers: 2 modules, 0 findings\nambient use: 2 files, 0 findings\n' });
 });
 
@@ -45,7 +45,7 @@ test('a lower layer that imports a higher one is caught', (t) => {
   t.regex(text, /src\/model\/lowest\.ts → src\/storage\/log\.ts: src\/model\/ may import src\/ports, protocol of ours/);
 });
 
-test('an import of nothing but a type of a higher layer is caught', (t) => {
+test('a type-only import from a higher layer is caught', (t) => {
   const upward = "import type { Log } from '../storage/log.js';\nexport type Kept = Log;\n";
   const storage = 'export interface Log {}\n';
   const { status, text } = check(t, { 'src/ports/kept.ts': upward, 'src/storage/log.ts': storage });
@@ -53,7 +53,7 @@ test('an import of nothing but a type of a higher layer is caught', (t) => {
   t.regex(text, /src\/ports\/kept\.ts → src\/storage\/log\.ts/);
 });
 
-test('no room imports a higher one, and nobody shipped imports a test', (t) => {
+test('imports from a higher folder of src, and of tests by shipped code, are caught', (t) => {
   const { status, text } = check(t, {
     'src/node/node.ts': 'export const node = 1;\n',
     'test/harness/support/world.ts': 'export const world = 1;\n',
@@ -65,14 +65,14 @@ test('no room imports a higher one, and nobody shipped imports a test', (t) => {
   t.regex(text, /not-from-the-shipped-code/);
 });
 
-test('examples import what users import', (t) => {
+test('examples may import only published interfaces', (t) => {
   const example = "import { start } from '../src/storage/log.js';\nexport const begin = start;\n";
   const { status, text } = check(t, { ...sound, 'examples/first.ts': example });
   t.is(status, 1);
   t.regex(text, /published-interfaces/);
 });
 
-test('modules that need each other while they load are caught in the compiled code', (t) => {
+test('a runtime import cycle is caught in the compiled code', (t) => {
   const { status, text } = check(t, {
     ...sound,
     'dist/src/model/a.js': "import { b } from './b.js';\nexport const a = b;\n",
@@ -82,7 +82,7 @@ test('modules that need each other while they load are caught in the compiled co
   t.regex(text, /no-cycles/);
 });
 
-test('an import that leads nowhere is caught', (t) => {
+test('an unresolvable import is caught', (t) => {
   const { status, text } = check(t, { ...sound, 'src/model/lost.ts': "export * from './nowhere.js';\n" });
   t.is(status, 1);
   t.regex(text, /everything-resolves/);
@@ -101,7 +101,7 @@ test('ambient use is caught with its file and line, and allowed in the platform'
   t.regex(text, /ambient use: 3 files, 1 findings/);
 });
 
-test('a check that saw nothing fails', (t) => {
+test('the layer check fails if it finds no sources', (t) => {
   t.like(check(t, {}), { status: 1 });
   t.like(check(t, { 'src/README.md': '' }), { status: 1 });
   t.like(check(t, { ...sound, 'ring/src/README.md': '' }), { status: 1 });

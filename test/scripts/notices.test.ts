@@ -43,6 +43,6 @@ test('the Debian package depends on the versions of Node.js that engines names, 
   t.throws(() => nodeDependencies('~20.19 || >=22'), { message: /cannot turn/ });
 });
 
-test('systemd leaves it to the server to restart a process that was killed for lack of memory', (t) => {
+test('the systemd unit leaves the restart of an OOM-killed process to the server', (t) => {
   t.regex(readFileSync(join(root, 'etc/memdb/memdb.service'), 'utf8'), /^OOMPolicy=continue$/m);
 });

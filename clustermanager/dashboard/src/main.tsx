@@ -16,7 +16,7 @@ function App() {
     storeToken(next);
     setToken(next);
   }, []);
-  // The dashboard connects its live feed anew whenever it gets another function.
+  // Memoized, since the dashboard reconnects its live feed whenever this function changes.
   const logOut = useCallback(() => change(undefined), [change]);
   if (token === undefined) return <Login onToken={change} />;
   return <Dashboard theme={theme} onTheme={toggleTheme} onLogout={logOut} />;

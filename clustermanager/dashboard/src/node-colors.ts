@@ -29,7 +29,7 @@ export function zoneColor(zones: readonly string[], zone: string): string {
 
 /**
  * A CSS colour for each node. With several zones, each zone has a hue and each of its nodes a shade of it, so the ring
- * shows at a glance whether copies are in different zones. Otherwise each node has a hue by its number.
+ * shows at a glance whether replicas are in different zones. Otherwise each node has a hue by its number.
  */
 export function nodeColors(nodes: readonly ZonedNode[]): (number: number) => string {
   const zones = zonesOf(nodes);

@@ -20,7 +20,7 @@ export interface Action {
 
 /**
  * Runs an action and answers the request. Pass a function if building the action depends on the state of the cluster:
- * a repeated request does not call it, and so is answered even if the target node is gone by then.
+ * a retry does not call it, and so is answered even if the target node is gone by then.
  */
 export async function runAction(
   context: Context<ApiEnvironment>,

@@ -24,7 +24,7 @@ import { registerOperations } from './routes/operations.js';
 
 const PREFIX = '/api/v1';
 
-/** Everything that the manager answers over HTTP/1.1. */
+/** Builds the app with all HTTP/1.1 routes of the manager. */
 export function createApp(context: ManagerContext, data: DataContext, files: StaticFiles): Api {
   const { options } = context;
   const app = newApi();

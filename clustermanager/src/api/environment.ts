@@ -3,7 +3,7 @@ import type { Context } from 'hono';
 import type { Actor } from '../events/audit-log.js';
 import type { Exchange } from '../platform/exchange.js';
 
-/** What hono carries along with a request. */
+/** The bindings and variables of Hono's request context. */
 export interface ApiEnvironment {
   Bindings: {
     readonly incoming?: { readonly url?: string; readonly socket: { readonly remoteAddress?: string } };

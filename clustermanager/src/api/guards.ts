@@ -6,7 +6,7 @@ import { checkRunning, principalOf } from '../data/admission.js';
 import { ApiError, badRequest } from '../requests/problem.js';
 import type { ApiEnvironment } from './environment.js';
 
-/** Admits a request as `principalOf` and `checkRunning` do, and records the sender for the audit log. */
+/** Checks the bearer token and that the manager is not stopping, and records the sender for the audit log. */
 export function authenticate(
   request: Context<ApiEnvironment>,
   context: Pick<ManagerContext, 'tokens' | 'world' | 'stopping'>,
@@ -21,10 +21,7 @@ export function authenticate(
 const DOT_SEGMENT = /\/(?:\.|%2e){1,2}(?:\/|$)/i;
 const NO_TEXT = 'Keys that are no text go into the path with encoding=base64url.';
 
-/**
- * Refuses a request that a route would take for another one: one about a different key, or with different bytes as its
- * body. Throws ApiError.
- */
+/** Refuses a request whose key, options or body a route would silently misread. Throws ApiError. */
 export function checkFaithful({ req, env }: Context<ApiEnvironment>): void {
   // `req.url` has been normalized.
   const target = env?.incoming?.url ?? req.url;
@@ -57,7 +54,7 @@ function isDecodable(text: string): boolean {
   }
 }
 
-/** Refuses a body that is only a part of what is meant, or a coded form of it. */
+/** Refuses a partial body (Content-Range) or an encoded one, such as gzip. */
 function checkWhole(headers: Headers): void {
   if (headers.has('Content-Range')) {
     throw badRequest('A value is stored whole, and an upload cannot be resumed: send it without Content-Range.');
@@ -71,12 +68,12 @@ function checkWhole(headers: Headers): void {
   }
 }
 
-/** Refuses a longer body before it is buffered. */
+/** Refuses a body of more than `maxSize` bytes before it is buffered. */
 export function limitBody(maxSize: number): MiddlewareHandler<ApiEnvironment> {
   const onError = (): never => {
     throw new ApiError(413, 'body-too-large', `The body of this request has at most ${maxSize} bytes.`);
   };
   const limit = bodyLimit({ maxSize, onError });
-  // `bodyLimit` begins to read before it looks at the length, which would invite the upload with a 100 Continue.
+  // `bodyLimit` begins to read before it checks the length, which would send a 100 Continue.
   return (request, next) => (Number(request.req.header('Content-Length')) > maxSize ? onError() : limit(request, next));
 }

@@ -7,7 +7,7 @@ interface Bucket {
 export interface RateLimitOptions {
   readonly burst: number;
   readonly refillMs: number;
-  /** Most sources that are remembered. Beyond that, the one whose last failure is oldest is forgotten. */
+  /** Maximum number of tracked sources. Beyond it, the one whose last failure is oldest is evicted. */
   readonly sourcesMax: number;
 }
 

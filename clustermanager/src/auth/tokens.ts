@@ -53,7 +53,7 @@ export class Tokens {
     return this.#sources.find((source) => source.role === role)?.keys ?? [];
   }
 
-  /** From now on only these credentials are accepted, and only their tokens. */
+  /** Replaces the accepted credentials, which revokes the tokens of removed keys. */
   replace(sources: readonly TokenSource[]): void {
     this.#sources = sources;
     this.#known.clear();

@@ -4,7 +4,7 @@ import type { Severity } from '../events/event-log.js';
 
 type Change = NonNullable<ClusterTopology['pending']>['changes'][number];
 
-/** What happened between two epochs, for the event feed. */
+/** Describes the transition between two epochs, for the event feed. */
 export function describeChange(
   before: ClusterTopology,
   after: ClusterTopology,
@@ -32,7 +32,7 @@ function isDone(change: Change, after: ClusterTopology): boolean {
   return isTakenUp(after, change);
 }
 
-/** One change in words, while it is under way. */
+/** Describes a reconfiguration step that is in progress. */
 export function changeText(change: Change): string {
   switch (change.kind) {
     case 'join':
@@ -50,7 +50,7 @@ export function changeText(change: Change): string {
   }
 }
 
-/** One change in words, once it is complete. */
+/** Describes a completed reconfiguration step. */
 function doneText(change: Change): string {
   switch (change.kind) {
     case 'join':

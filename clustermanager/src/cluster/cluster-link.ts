@@ -6,7 +6,7 @@ import { type World, waitFor } from '../platform/world.js';
 const CONNECT_TIMEOUT_MS = 3000;
 const RETRY_MS = 500;
 const OPERATION_TIMEOUT_MS = 2000;
-/** Refusals that come this soon after a change of the key are taken for answers to the previous one. */
+/** Authentication failures this soon after switching keys are attributed to the previous key. */
 const KEY_TRIAL_MS = 250;
 
 export interface ClusterLinkOptions extends Pick<ManagerOptions, 'seeds' | 'nodeTls'> {
@@ -23,7 +23,7 @@ export interface ClusterLinkOptions extends Pick<ManagerOptions, 'seeds' | 'node
 export class ClusterLink {
   readonly #options: ClusterLinkOptions;
   readonly #world: World;
-  /** The one in use is first. */
+  /** The key in use is first. */
   #keys: readonly SharedKey[];
   #keyChangedAtMs: number = Number.NEGATIVE_INFINITY;
   #client: Client | undefined;

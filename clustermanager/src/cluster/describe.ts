@@ -28,7 +28,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     live.reduce((total, node) => total + (read(node) ?? 0), 0);
   const operations = Object.values(rates.latest?.operations ?? {});
   const copies = sum((node) => node.status?.storage?.keys);
-  // The shares of the live nodes give the average number of live copies of a key.
+  // The shares of the live nodes give the average number of live replicas of a key.
   const shares = sharesOf(topology);
   const liveShare = live.reduce((total, { number }) => total + (shares.get(number) ?? 0), 0);
   const copiesOfKey = liveShare * (topology?.replicas ?? 1);
@@ -181,7 +181,7 @@ function sharesOf(topology: ClusterTopology | undefined): ReadonlyMap<number, nu
   return new Map([...counts].map(([owner, count]) => [owner, count / owners.length]));
 }
 
-/** The number of partitions that gain a replica through the pending change. */
+/** The number of partitions that gain a replica through the pending reconfiguration. */
 function partitionsMoving({ owners, replicas, pending }: ClusterTopology): number {
   if (pending === undefined) return 0;
   const now = preferenceLists(owners, replicas);

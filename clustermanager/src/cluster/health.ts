@@ -7,9 +7,9 @@ const SEVERITIES = { ok: 'good', near: 'warning', reached: 'critical' } as const
 
 export interface Health {
   readonly health: 'ok' | 'degraded' | 'critical' | 'unknown';
-  /** Sentences, worst first. */
+  /** Why the health is not `ok`, worst first. */
   readonly reasons: readonly string[];
-  /** Sentences about limits that are near, blocked purges and an unfinished upgrade. */
+  /** Messages about limits that are near, blocked purges and an unfinished upgrade. */
   readonly warnings: readonly string[];
   /** Partitions with at least one replica that does not answer. */
   readonly underReplicated: number;
@@ -53,7 +53,7 @@ export function healthOf(topology: ClusterTopology | undefined, nodes: readonly 
   return { health: level, reasons, warnings: warnings.map(sentenceOf), underReplicated, unavailable };
 }
 
-/** Whether it answers requests. */
+/** Whether the node serves client requests. */
 export function isServing({ state }: NodeView): boolean {
   return state === 'up' || state === 'draining';
 }

@@ -65,7 +65,7 @@ function cannotBeAsked({ number, address, state, reason }: NodeView, cause: MemD
   });
 }
 
-/** Whether node `asked` does not hear node `number`. */
+/** Whether node `asked` reports node `number` as unreachable. */
 async function misses(client: Client, asked: number, number: number): Promise<boolean> {
   try {
     const { members } = statusSchema.parse(await client.admin.status(asked, { timeoutMs: ASK_TIMEOUT_MS }));

@@ -3,7 +3,7 @@ import type { NodeMetrics, NodeStatus } from './node-report.js';
 
 /**
  * `up`, `starting`, `draining`: the node answers the manager, and reports that state. `unreachable`: it does not answer
- * the manager, but other nodes hear it, or none can be asked. `suspect`, `dead`: other nodes do not hear it either.
+ * the manager, but peers reach it, or no peer answers. `suspect`, `dead`: its peers suspect it or have lost it too.
  */
 export type NodeState = 'up' | 'starting' | 'draining' | 'unreachable' | 'suspect' | 'dead';
 
@@ -18,22 +18,22 @@ export interface NodeView {
   readonly weight: number;
   readonly standing: ClusterTopology['nodes'][number]['standing'];
   readonly state: NodeState;
-  /** Unix milliseconds: since when it is in that state. */
+  /** When the node entered that state, in Unix milliseconds. */
   readonly sinceMs: number;
   /** False if `sinceMs` is only an upper bound: neither this manager nor any node knows when the state began. */
   readonly isSinceKnown: boolean;
-  /** Why, as a sentence; undefined for a node that is up. */
+  /** Why it is in that state; undefined for a node that is up. */
   readonly reason: string | undefined;
   /** From its last answer, as is `metrics`. */
   readonly status: NodeStatus | undefined;
   readonly metrics: NodeMetrics | undefined;
   /** The time of its last answer, in Unix milliseconds. */
   readonly heardAtMs: number | undefined;
-  /** Nodes that do not hear it, by number. */
+  /** The numbers of the peers that cannot reach it. */
   readonly unheardBy: readonly number[];
 }
 
-/** The answer of one node, or why there is none. */
+/** A node's response to a poll, or why there is none. */
 export type Answer =
   | { readonly kind: 'answered'; readonly status: NodeStatus; readonly metrics: NodeMetrics }
   | { readonly kind: 'silent'; readonly reason: string };
@@ -45,7 +45,7 @@ interface Claim {
   readonly why: string;
 }
 
-/** What other nodes say about a node. */
+/** The peers' failure detector views of one node. */
 export interface Opinions {
   readonly heardBy: readonly number[];
   readonly suspectedBy: readonly number[];
@@ -69,7 +69,7 @@ const CLAIMED: Readonly<Partial<Record<NodeState, readonly string[]>>> = {
   dead: ['dead', 'left'],
 };
 
-/** What the nodes that answered say about node `number`. */
+/** Collects the views of node `number` from the nodes that answered. */
 export function opinionsOf(number: number, answers: ReadonlyMap<number, Answer>): Opinions {
   const heardBy: number[] = [];
   const suspectedBy: number[] = [];
@@ -138,7 +138,7 @@ function conclude(answer: Answer, { heardBy, suspectedBy, unheardBy }: Opinions)
   return { state: 'unreachable', reason: `${answer.reason} No other node can be asked about it.` };
 }
 
-/** When the state that was just judged began. `before` is the previous view of the node. */
+/** Determines when a node entered its current state. `before` is the previous view of the node. */
 export function sinceOf(
   { state, toldSinceMs }: Judgement,
   before: NodeView | undefined,

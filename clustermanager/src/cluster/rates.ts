@@ -13,9 +13,9 @@ export interface Sample {
   readonly atMs: number;
   /** Operations per second of all nodes together, by kind. */
   readonly operations: Readonly<Record<string, number>>;
-  /** Those of them that failed, per second and by error code. Codes that did not occur are left out. */
+  /** Failed operations per second, by error code. Codes that did not occur are left out. */
   readonly failures: Readonly<Record<string, number>>;
-  /** Seconds, by kind; kinds of which nothing was measured lately are left out. */
+  /** In seconds, by kind of operation. Kinds without recent measurements are left out. */
   readonly latency: Readonly<Record<string, { readonly p50: number; readonly p99: number }>>;
   /** By node number. */
   readonly nodes: Readonly<Record<number, { readonly operations: number }>>;
@@ -52,7 +52,7 @@ export class Rates {
     return mean;
   }
 
-  /** One reading of each node that answered, by number. */
+  /** Adds a sample from the metrics of the nodes that answered, keyed by node number. */
   add(atMs: number, readings: ReadonlyMap<number, NodeMetrics>): void {
     const operations: Record<string, number> = {};
     const failures: Record<string, number> = {};
@@ -130,7 +130,7 @@ export function quantile(counts: readonly number[], bounds: readonly number[], s
   return bounds.at(-1);
 }
 
-/** The counts between two readings; the later reading alone if the node has restarted its counting. */
+/** The counts between two readings; the later reading alone if the node's counters were reset. */
 export function difference(later: readonly number[], earlier: readonly number[] | undefined): number[] {
   const isAnew = earlier === undefined || later.some((count, index) => count < (earlier[index] ?? 0));
   return later.map((count, index) => (isAnew ? count : count - (earlier[index] ?? 0)));

@@ -25,7 +25,7 @@ export class Readiness {
     this.#options = options;
   }
 
-  /** Why the manager is not ready; undefined if it is. Read it after each poll, so that it knows how long. */
+  /** Why the manager is not ready; undefined if it is. Call it after each poll, to time the grace period. */
   reason(): string | undefined {
     const nowMs = this.#options.world.monotonicMs();
     const obstacle = this.#obstacle();
@@ -45,7 +45,7 @@ export class Readiness {
   }
 }
 
-/** Nodes that only the manager cannot reach count, since the others forward to them. */
+/** Whether any partition has a live majority. `unreachable` nodes count as live, since their peers forward to them. */
 function hasAnyQuorum({ partitions, replicas, owners }: ClusterTopology, nodes: readonly NodeView[]): boolean {
   const live = new Set(
     nodes.filter((node) => isServing(node) || node.state === 'unreachable').map(({ number }) => number),

@@ -74,7 +74,7 @@ export class Watcher {
     this.#stopTimer();
   }
 
-  /** Polls now, or joins the poll that is under way. */
+  /** Polls now, or joins the poll in progress. */
   look(): Promise<void> {
     this.#look ??= this.#lookOnce().finally(() => {
       this.#look = undefined;
@@ -129,7 +129,7 @@ export class Watcher {
     }
   }
 
-  /** In a cluster that was founded anew, epochs and node numbers begin again. */
+  /** Forgets topology and nodes if the cluster was bootstrapped anew, since epochs and node numbers restart. */
   #noteCluster(clusterId: string): void {
     if (this.#clusterId !== undefined && this.#clusterId !== clusterId) {
       this.#topology = undefined;

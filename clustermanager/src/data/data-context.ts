@@ -12,7 +12,7 @@ export interface DataContext
     'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'readiness' | 'stopping' | 'idempotent'
   > {
   readonly budget: MemoryBudget;
-  /** One function for each open watch, which ends it if its token has ended or the manager stops. */
+  /** One function for each open watch, which ends it if its token is no longer valid or the manager stops. */
   readonly watchChecks: Set<() => void>;
   /** Each call of `next` resolves in a separate turn of the event loop. */
   readonly turns: { next(): Promise<void> };
@@ -30,7 +30,7 @@ export function dataContextOf(context: ManagerContext): DataContext {
     turns: { next },
     watchChecks: new Set(),
     budget: new MemoryBudget(() => world.monotonicMs()),
-    // A separate store, so that the answers to programs cannot evict the answers to administrators.
+    // A separate store, so that responses to data requests cannot evict those to admin actions.
     idempotent: new IdempotentAnswers(() => world.monotonicMs(), ADD_ANSWERS_MAX),
   };
 }

@@ -8,8 +8,8 @@ interface Held {
 }
 
 /**
- * The memory budget for long bodies and values in transit. A request holds its share until the client has read the
- * whole response. When the budget is used up, the oldest holder is disconnected if it has had `ROOM_HELD_MS_MAX`, so
+ * The memory budget for large bodies and values in transit. A request holds its share until the client has read the
+ * whole response. When the budget is used up, the oldest holder is disconnected after `BUDGET_HELD_MS_MAX`, so
  * that slow clients cannot lock others out.
  */
 export class MemoryBudget {
@@ -23,7 +23,7 @@ export class MemoryBudget {
     this.#nowMs = nowMs;
   }
 
-  /** Like `hold`, but short values are free, since the limit on connections bounds them. */
+  /** Like `hold`, but small values are free, since the limit on connections bounds them. */
   take(exchange: Exchange | undefined, bytes: number): void {
     if (bytes >= LONG_BYTES_MIN) this.hold(exchange, bytes);
   }
@@ -64,7 +64,7 @@ export class MemoryBudget {
     oldest[0].destroy();
   }
 
-  /** Gives back all that a request holds. */
+  /** Releases a request's whole reservation. */
   release(exchange: Exchange): void {
     this.#bytes -= this.#holders.get(exchange)?.bytes ?? 0;
     this.#holders.delete(exchange);

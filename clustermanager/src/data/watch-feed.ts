@@ -17,8 +17,8 @@ export interface Follower {
 }
 
 /**
- * The events of a watch, in batches, until the bearer token ends or the manager stops. Each batch holds `Room` until
- * the next is asked for, which bounds the memory of slow followers. Throws ApiError and MemDbError.
+ * The events of a watch, in batches, until the bearer token is invalid or the manager stops. Each batch reserves
+ * memory until the next is requested, which bounds the memory of slow readers. Throws ApiError and MemDbError.
  */
 export async function* feedOf(
   context: DataContext,
@@ -65,7 +65,7 @@ export async function* feedOf(
   if (ending !== undefined) throw ending;
 }
 
-/** Why a watch cannot go on; undefined while it can. */
+/** The error that must end a watch; undefined while it may continue. */
 function endingOf({ stopping, tokens, world }: DataContext, token: string | undefined): ApiError | undefined {
   if (stopping.aborted) return watchStopped();
   if (tokens.verify(token, world.wallMs()) !== undefined) return undefined;

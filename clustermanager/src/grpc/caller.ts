@@ -7,7 +7,7 @@ export interface Caller {
   name: string;
   /** Its bearer token. */
   readonly token: string | undefined;
-  /** Holds the call's reservation in `Room` until the client has read the response. */
+  /** Holds the call's reservation in `MemoryBudget` until the client has read the response. */
   readonly exchange: Exchange | undefined;
 }
 

@@ -6,8 +6,8 @@ const DEADLINE_MS_MAX: number = DEADLINE_DAYS_MAX * 86_400_000;
 const MS_PER_UNIT: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000 };
 
 /**
- * Rewrites a deadline that is too far away for a timer. A stream loses it, since its client ends it on time. A unary
- * call keeps a long one, from which its operation gets the longest timeout.
+ * Rewrites a deadline that is too far away for a timer. It is removed from a stream, whose client enforces it. For
+ * a unary call it is capped, so that the operation still gets the longest timeout.
  */
 export function limitDeadline(header: Headers, isUnary: boolean): void {
   const limit = (name: string, ms: number, longest: string): void => {

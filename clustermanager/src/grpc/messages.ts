@@ -6,7 +6,7 @@ import { badRequest } from '../requests/problem.js';
 import { callError } from './failures.js';
 import { timeInJson } from './times.js';
 
-/** Checks of a request that come before Connect decodes it, which takes a hundred times the size of short entries. */
+/** Validates requests before Connect decodes them, since decoding can inflate short entries a hundredfold. */
 
 /** In all protocols but unary Connect, a flag and a length precede each message. */
 const ENVELOPE_BYTES = 5;
@@ -23,7 +23,7 @@ export const jsonDecoder = {
   },
 };
 
-/** Returns whether it has changed any. */
+/** Rewrites time fields in place into protobuf's JSON format. Returns whether any changed. */
 function respellTimes(json: unknown): boolean {
   if (typeof json !== 'object' || json === null) return false;
   let isChanged = false;
@@ -49,14 +49,14 @@ export function checkBatchBody(body: Uint8Array, contentType: string, schema: De
     throw badRequest(`A call has at most ${BATCH_OPERATIONS_MAX} keys.`);
 }
 
-/** Counts up to one more than is allowed. A batch has one list, and otherwise only enums. */
+/** Counts the entries of a batch, up to one over the limit. A batch has one list, and otherwise only enums. */
 function entriesIn(message: Uint8Array, { fields }: DescMessage): number {
   const reader = new BinaryReader(message);
   let entries = 0;
   try {
     while (reader.pos < reader.len && entries <= BATCH_OPERATIONS_MAX) {
       const [field, wireType] = reader.tag();
-      // The decoder reads a known field by its declared type, and would then see other entries than this count does.
+      // Skip a known field by its declared type, as the decoder does, or the two would count different entries.
       const declared = fields.find(({ number }) => number === field);
       const isEntry = declared?.fieldKind === 'list';
       if (isEntry) entries++;

@@ -21,7 +21,7 @@ function millisecondsOf({ seconds, nanos }: Duration | Timestamp): number {
 }
 
 /**
- * The text of a JSON field as protobuf spells it, if the field is a time; otherwise undefined. Protobuf's own reader
+ * Converts a time field to protobuf's JSON format; undefined for other fields. Protobuf's own parser
  * would take "5s500ms" for five seconds, and February 30 for March 2.
  */
 export function timeInJson(name: string, text: string): string | undefined {

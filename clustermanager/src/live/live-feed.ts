@@ -69,7 +69,7 @@ export class LiveFeed {
     }
   }
 
-  /** Called after each poll of the nodes: drops viewers that are dead or whose token has ended, and sends the new state. */
+  /** Called after each poll: drops viewers that are dead or whose token is invalid, and sends the new state. */
   tick(): void {
     const nowMs = this.#context.world.monotonicMs();
     for (const [viewer, { heardAtMs, token }] of this.#viewers) {

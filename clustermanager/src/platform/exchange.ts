@@ -9,7 +9,7 @@ export interface Exchange {
   destroy(): unknown;
 }
 
-/** Answers a call. Memory for long values is reserved in the name of `exchange`. */
+/** Handles a gRPC call. Memory for large values is reserved on behalf of `exchange`. */
 export type Call = (
   request: UniversalServerRequest,
   exchange: Exchange | undefined,

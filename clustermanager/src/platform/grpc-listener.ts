@@ -25,7 +25,7 @@ import type { Call } from './exchange.js';
 import { bind } from './http-listener.js';
 import { ServerDrain } from './server-drain.js';
 
-/** Node.js refuses calls above this. It is high so that the budget of `Room` is reached first. */
+/** Node.js refuses calls above this. It is high so that `MemoryBudget` runs out first. */
 const SESSION_MEGABYTES_MAX = 1000;
 
 export interface GrpcListenerOptions {
@@ -66,7 +66,7 @@ export class GrpcListener {
           );
     this.#server.maxConnections = GRPC_CONNECTIONS_MAX;
     this.#server.setTimeout(KEEP_ALIVE_MS);
-    // Calls that are under way go on, and clients open another connection for further ones.
+    // Calls in flight continue, and clients open another connection for further ones.
     this.#server.on('timeout', (silent?: ServerHttp2Session | Socket) => {
       if (silent !== undefined && 'close' in silent) silent.close();
       else silent?.destroy();
@@ -94,7 +94,7 @@ export class GrpcListener {
     this.#address = await bind(this.#server, address);
   }
 
-  /** Answers the calls that it has accepted, since a client may take a call that was cut off for not applied. */
+  /** Finishes accepted calls before closing, since a client may assume that an aborted call was not applied. */
   async close(): Promise<void> {
     const drained = this.#drain.close();
     for (const session of this.#sessions) session.close();

@@ -47,7 +47,7 @@ class Incoming extends IncomingMessage {
   /** The response, while its client waits for a 100 Continue. */
   awaitsContinue: ServerResponse | undefined;
 
-  /** Invites the body only when a route reads it, so that a request that is refused by its headers uploads nothing. */
+  /** Sends 100 Continue only when a route reads the body, so that a request refused by its headers uploads nothing. */
   override _read(size: number): void {
     if (this.awaitsContinue?.headersSent === false) this.awaitsContinue.writeContinue();
     this.awaitsContinue = undefined;
@@ -80,7 +80,7 @@ export class HttpListener {
       this.#responses.set(socket, response);
       if (!this.#server.listening) response.shouldKeepAlive = false;
       this.#arrivals.begin(request);
-      // A backslash is a character of a key, and no slash as it is for a URL parser.
+      // Escape backslashes: a key may contain them, and a URL parser would turn them into slashes.
       request.url = request.url?.replaceAll('\\', '%5C');
       void listener(request, response);
     };

@@ -2,18 +2,18 @@ import type { Change } from '@memdb/client';
 import { type Lifetime, lifetimeFor } from '@memdb/protocol';
 import type { World } from '../platform/world.js';
 
-/** What a request says about the expiry of a value: a time to live, a deadline, or neither. */
+/** The expiry that a request gives a value: a time to live, an absolute time, or neither. */
 export interface AskedExpiry {
   readonly ttlMs?: number | undefined;
   readonly expiresAt?: Date | undefined;
 }
 
-/** The expiry as options of a `set` or `cas`; undefined for a value that stays. */
+/** The expiry as options of a `set` or `cas`; undefined for a value that never expires. */
 export function lifetimeOf({ ttlMs, expiresAt }: AskedExpiry, world: World): Lifetime | undefined {
   return ttlMs === undefined ? expiresAt && { expiresAt } : lifetimeFor(ttlMs, world.wallMs());
 }
 
-/** The same as `expiry` of a `change`. */
+/** Converts a lifetime to the `expiry` field of a `change` operation. */
 export function changeExpiryOf(lifetime: Lifetime | undefined): NonNullable<Change['expiry']> {
   if (lifetime === undefined) return 'never';
   return 'ttlMs' in lifetime ? lifetime : { at: lifetime.expiresAt };

@@ -11,7 +11,7 @@ interface Kept {
   readonly request: string;
   readonly answer: Promise<Answer>;
   readonly untilMs: number;
-  /** 0 while the action is under way. */
+  /** 0 while the action is in flight. */
   bytes: number;
 }
 
@@ -28,8 +28,8 @@ export interface Answer {
 }
 
 /**
- * Stores answers by their `Idempotency-Key`. A repeated request does not run again: it gets the answer of the first,
- * and waits for it if the first is still under way.
+ * Caches responses by `Idempotency-Key`. A retry does not run again: it gets the response of the first request, and
+ * waits for it if that is still in flight.
  */
 export class IdempotentAnswers {
   readonly #nowMs: () => number;
@@ -92,7 +92,7 @@ export class IdempotentAnswers {
     for (const [name, kept] of this.#kept) {
       const hasRoom = this.#kept.size <= this.#answersMax && this.#bytes <= IDEMPOTENT_BYTES_MAX;
       if (kept.untilMs > nowMs && hasRoom) break;
-      // Never evict an action that is under way, or a repeat would run it again.
+      // Never evict an action in flight, or a retry would run it again.
       if (kept.bytes > 0) this.#forget(name, kept);
     }
   }
@@ -103,7 +103,7 @@ export class IdempotentAnswers {
   }
 }
 
-/** Turns a failure into an answer. It is stored for repeats, unless nothing was applied and a retry may succeed. */
+/** Turns a failure into an answer. It is cached for retries, unless nothing was applied and a retry may succeed. */
 export function failureAnswer({ problem, headers }: ReturnType<typeof problemOf>): Answer {
   return {
     status: problem.status,

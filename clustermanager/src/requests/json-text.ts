@@ -2,15 +2,15 @@ import { inexactNumber, isWellFormed, jsonParts, textOfUtf8 } from '@memdb/proto
 import { BATCH_OPERATIONS_MAX, JSON_COMMAND_ITEMS_MAX, JSON_FIELD_ITEMS_MAX, JSON_VALUE_ITEMS_MAX } from '../limits.js';
 import { type ApiError, badRequest } from './problem.js';
 
-/** What a route expects of its JSON before a schema sees it. */
+/** The limits that a route puts on its JSON body, checked before schema validation. */
 export interface JsonForm {
   /** Most items of arrays and members of objects, on all levels together. */
   readonly itemsMax: number;
-  /** Most of them on the first level. */
+  /** Most items or members at the top level. */
   readonly outerItemsMax: number;
   /**
-   * Which parts must come out of `JSON.parse` as they were written: all, only the names and strings of the first level,
-   * or none. The route takes the other parts from the text.
+   * Which parts must survive `JSON.parse` without loss: all, only top-level names and strings, or none. The route
+   * takes the other parts from the source text.
    */
   readonly exact: 'all' | 'outer' | 'none';
   readonly advice: string;
@@ -83,7 +83,7 @@ function checkExact(json: string, exact: 'all' | 'outer', depth: number): void {
       names.add(checkedText(name));
     }
     if (source.startsWith('"')) {
-      // The text is UTF-8, so only an escape can be half of a pair.
+      // The text is UTF-8, so only an escape can be a lone surrogate.
       if (/\\ud/i.test(source)) checkedText(JSON.parse(source) as string);
     } else if (exact === 'outer') continue;
     else if (/^[[{]/.test(source)) checkExact(source, exact, depth + 1);
@@ -93,7 +93,7 @@ function checkExact(json: string, exact: 'all' | 'outer', depth: number): void {
   }
 }
 
-/** Beyond 2^53 a number is used as an integer of 64 bits, so each of its digits counts. */
+/** Whether a number parses without loss. Beyond 2^53 it is used as a 64-bit integer, so every digit must survive. */
 function isExact(number: string): boolean {
   if (Math.abs(Number(number)) <= Number.MAX_SAFE_INTEGER) return inexactNumber(number) === undefined;
   return /^-?\d{1,20}$/.test(number) && BigInt(number) === BigInt(Number(number));

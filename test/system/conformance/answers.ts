@@ -18,7 +18,7 @@ import type { FakeRequest } from '../../harness/support/fake-server.js';
 const STAMP = { counter: 2000, node: 1 };
 const OLD = Buffer.from('old');
 
-/** Answers as a node without a fault: the key held "old", a counter is 7, and the one key that exists is "one". */
+/** Answers as a healthy node: the key held "old", a counter is 7, and the only existing key is "one". */
 export function serve(request: FakeRequest): void {
   const body = bodyFor(request);
   if (body !== undefined) request.session.sendBody(request, body);
@@ -26,7 +26,7 @@ export function serve(request: FakeRequest): void {
   else request.server.serve(request);
 }
 
-/** Undefined for requests that a fake server knows by itself. */
+/** Undefined for requests that the fake server handles by itself. */
 function bodyFor({ opcode, body }: FakeRequest): Uint8Array | undefined {
   const out = new OutgoingBuffer();
   switch (opcode) {

@@ -5,7 +5,7 @@ export interface Case {
   readonly line: string;
   readonly operation: string;
   readonly timeoutMs: number;
-  /** Its length, and so the path through the hash, differs from one operation to the next. */
+  /** Its length differs between operations, to cover the different code paths of the hash function. */
   readonly key: string;
   readonly nodes: number;
   readonly isOld: boolean;

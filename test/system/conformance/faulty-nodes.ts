@@ -20,7 +20,7 @@ import type { Case } from './cases.js';
 
 const FEATURES_OF_FIRST_RELEASE = 511;
 
-/** Gives the requests of one case their faults, and notes them as cases.txt names them. */
+/** Injects the faults of one case into its requests, and records the requests in the notation of cases.txt. */
 export class FaultyNodes {
   readonly requests: string[] = [];
   /** Resolves when a node has got the first request. */
@@ -29,7 +29,7 @@ export class FaultyNodes {
   readonly #case: Case;
   readonly #ids: string[] = [];
   #firstOpcode: number | undefined = undefined;
-  /** A fault that waits for the next request. */
+  /** A fault that is deferred until the next request. */
   #late: (() => void) | undefined = undefined;
 
   constructor(cluster: FakeCluster, one: Case) {
@@ -125,7 +125,7 @@ export class FaultyNodes {
     return `${name}:${Object.entries(Opcode).find(([, number]) => number === request.opcode)?.[0]}`;
   }
 
-  /** The partition whose replicas a client is to ask. */
+  /** The partition to whose replicas the client should send this request. */
   #partition({ opcode, body }: FakeRequest): number {
     const { hashSeed, partitions } = this.#cluster;
     const key = new TextEncoder().encode(this.#case.key);

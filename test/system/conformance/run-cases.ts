@@ -5,12 +5,12 @@ import { startServers, urlOf } from '../../harness/support/fake-servers.js';
 import { type Case, readCases } from './cases.js';
 import { FaultyNodes } from './faulty-nodes.js';
 
-/** Cases that run at once, so that those which wait for a time limit do not add up. */
+/** Cases that run concurrently, so that their timeouts overlap. */
 const SIDE_BY_SIDE = 4;
-/** Beyond the time limit of any call, so that a case which hangs says where. */
+/** Longer than any call's timeout, so that a hanging case fails with the step that it is stuck in. */
 const STUCK_MS = 90_000;
 
-/** What a client made of one case. */
+/** The client's result for one case. */
 export interface Called {
   readonly result: string;
   /** Closes the client. */
@@ -20,7 +20,7 @@ export interface Called {
 /** Connects a new client to all nodes of `url`, and calls the operation of the case. */
 export type Caller = (one: Case, url: string) => Promise<Called>;
 
-/** Holds a client to every line of cases.txt. */
+/** Checks a client against every line of cases.txt. */
 export async function runCases(t: ExecutionContext, caller: Caller): Promise<void> {
   const cases = readCases();
   t.true(cases.length > 70);
@@ -54,7 +54,7 @@ async function runCase(
   // A call may time out before its request has arrived.
   await unlessStuck(`a request after the result ${called.result}`, nodes.asked);
   await unlessStuck('the client to close', called.close());
-  // Whatever the client has sent stands before the end of its connections.
+  // Once the connections have ended, everything that the client sent has arrived.
   await unlessStuck('its connections to end', disconnected(cluster));
   return { result: called.result, requests: nodes.requests };
 }

@@ -6,7 +6,7 @@ import { runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
 
 const KEYS = 60;
 
-test.serial('a node is added, serves, and leaves by the command line; a dead one is removed', async (t) => {
+test.serial('the CLI adds a node, lets it leave, and removes a dead one', async (t) => {
   const directory = temporaryDirectory(t);
   const here = { directory };
   const dev = await startDev(t, directory);
@@ -33,7 +33,7 @@ test.serial('a node is added, serves, and leaves by the command line; a dead one
   const toldMs = counts.map((line) => Date.parse(JSON.parse(line).time));
   t.true(toldMs.length > 0);
   t.true(
-    // A busy node writes a line late, and the next one on time.
+    // A busy node may log one line late and the next on time.
     toldMs.length <= 2 + ((toldMs.at(-1) ?? 0) - (toldMs[0] ?? 0)) / 2000,
     'progress is told now and then, and not for each partition',
   );

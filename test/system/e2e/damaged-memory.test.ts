@@ -11,7 +11,7 @@ function flipInMemory(pid: number, needle: Buffer): number {
   let flips = 0;
   const memory = openSync(`/proc/${pid}/mem`, 'r+');
   for (const line of readFileSync(`/proc/${pid}/maps`, 'utf8').split('\n')) {
-    // Memory that is no file's.
+    // Anonymous mappings only.
     const [, from = '', to = ''] = /^([0-9a-f]+)-([0-9a-f]+) rw.. \S+ \S+ 0 *$/.exec(line) ?? [];
     if (from === '') continue;
     const start = Number.parseInt(from, 16);
@@ -26,7 +26,7 @@ function flipInMemory(pid: number, needle: Buffer): number {
   return flips;
 }
 
-/** Bytes that could be read: none where the process has given the memory back meanwhile. */
+/** Returns the bytes read: 0 if the process has unmapped the memory meanwhile. */
 function readMapping(memory: number, into: Buffer, start: number): number {
   try {
     return readSync(memory, into, 0, into.length, start);
@@ -36,7 +36,7 @@ function readMapping(memory: number, into: Buffer, start: number): number {
   }
 }
 
-test('a node whose memory is damaged ends with 70, and memdb dev starts it again with all that it had', async (t) => {
+test('a node with corrupt memory exits with 70, and memdb dev restarts it without data loss', async (t) => {
   if (process.platform !== 'linux') {
     t.log('skipped: it takes /proc');
     t.pass();

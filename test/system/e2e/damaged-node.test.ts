@@ -10,7 +10,7 @@ import { makeKey, prepare, start } from './single-node.js';
 
 const KEYS = 500;
 
-test('the only node whose log is damaged says how to save the rest, and that gives back all but what was damaged', async (t) => {
+test('a single node with a corrupt log advises a salvage, which recovers all undamaged records', async (t) => {
   const node = await prepare(t);
   const admin = await makeKey(t, 'admin', 'root');
   appendFileSync(node.keysFile, admin.table);
@@ -61,7 +61,7 @@ test('the only node whose log is damaged says how to save the rest, and that giv
   t.is((await fresh.ended).code, 0);
 });
 
-test('what a damaged node is advised to do depends on who else has its data', (t) => {
+test('the advice for a corrupt log depends on whether other replicas exist', (t) => {
   const damage = new StorageError('corrupt', 'log/1.seg', 64, 'log/1.seg is damaged.');
   const adviceFor = (...flags: string[]): string => {
     const settings = flags.map((flag) => {

@@ -9,9 +9,9 @@ import { startDev, stopDev } from './dev-process.js';
 import { isAlive, startMemDb, temporaryDirectory } from './memdb-process.js';
 import { startPathProxy } from './path-proxy.js';
 
-/** Where Debian has it. */
+/** Its path on Debian. */
 const executablePath = '/usr/bin/chromium';
-/** Waiting for the machine, not for the page. */
+/** Allows for a slow machine; the page itself is fast. */
 const SLOW_MS = 60_000;
 /** Set it to a directory to keep what the test sees: `MEMDB_SCREENSHOTS=DIRECTORY npx ava dist/test/system/e2e/dashboard.test.js`. */
 const screenshots = process.env.MEMDB_SCREENSHOTS;
@@ -29,7 +29,7 @@ test.serial(
     const directory = temporaryDirectory(t);
     const dev = await startDev(t, directory);
     const { manager, adminUrl, nodes } = dev.cluster();
-    // Behind a proxy, under a path: whatever works there works without one.
+    // Behind a proxy with a path prefix, which is stricter than direct access.
     const url = await startPathProxy(t, '/ops/memdb/', manager?.url ?? '');
     const page = await openPage(browser);
     const problems: string[] = [];
@@ -83,7 +83,7 @@ test.serial(
   },
 );
 
-test.serial('every view fits at a desk and on a phone, and the ring shows zones and what moves', async (t) => {
+test.serial('every view fits desktop and phone widths, and the ring shows zones and transfers', async (t) => {
   const browser = await openBrowser(t);
   if (browser === undefined) return;
   const environment = { MEMDB_STORAGE_MAX_ENTRIES: String(ENTRIES_MAX) };
@@ -102,7 +102,7 @@ test.serial('every view fits at a desk and on a phone, and the ring shows zones 
 });
 
 test.serial(
-  'all of it works by keyboard: the order is that of the page, what has the focus shows it, dialogs keep it',
+  'the dashboard works by keyboard: tab order follows the page, focus is visible, and dialogs trap it',
   async (t) => {
     const browser = await openBrowser(t);
     if (browser === undefined) return;
@@ -139,7 +139,7 @@ test.serial(
       wanted,
     );
 
-    // A dialog keeps the focus, Escape and Cancel give it back to where it was.
+    // A dialog traps the focus; Escape and Cancel restore it.
     for (const leave of ['Escape', 'Cancel'] as const) {
       await page.getByRole('button', { name: 'Kill node 2' }).focus();
       await page.keyboard.press('Enter');
@@ -213,7 +213,7 @@ test.serial(
   },
 );
 
-/** A browser that closes with the test; undefined, and said so, where there is none. */
+/** A browser that closes with the test. Logs a note and returns undefined if none is installed. */
 async function openBrowser(t: ExecutionContext): Promise<Browser | undefined> {
   if (existsSync(executablePath)) {
     const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
@@ -236,7 +236,7 @@ function row(page: Page, number: number, state: string): ReturnType<Page['locato
   return page.locator(`tr[data-node="${number}"][data-state="${state}"]`);
 }
 
-/** The dialog says what it costs before anything moves; the node hands over and is gone, and the feed says so. */
+/** Lets a node leave: the dialog previews the cost, the node hands over, and the event feed reports it. */
 async function letsLeave(page: Page, number: number): Promise<void> {
   await page.getByRole('button', { name: `Leave node ${number}` }).click();
   const dialog = page.getByRole('dialog', { name: `Let node ${number} leave?` });
@@ -247,12 +247,12 @@ async function letsLeave(page: Page, number: number): Promise<void> {
   await page.locator(`tr[data-node="${number}"]`).waitFor({ state: 'detached' });
 }
 
-/** What the header says, on every view. */
+/** The health indicator in the header of every view. */
 function health(page: Page, text: string): ReturnType<Page['locator']> {
   return page.getByRole('banner').getByText(text, { exact: true });
 }
 
-/** Each key, counter and node that was looked at has an address: Back finds them again, and so does another browser. */
+/** Each key, counter and node has a URL, which works with Back and in another browser. */
 async function goesBack(t: ExecutionContext, browser: Browser, page: Page, adminUrl: string): Promise<void> {
   t.true(page.url().endsWith('/#/counters/hits'));
   await page.goBack();
@@ -283,7 +283,7 @@ async function goesBack(t: ExecutionContext, browser: Browser, page: Page, admin
   await other.close();
 }
 
-/** What others write is shown without a click, and does not take the place of what is being typed. */
+/** Writes by other clients appear automatically, but do not overwrite text that is being typed. */
 async function followsKey(t: ExecutionContext, page: Page, db: Client): Promise<void> {
   await page.getByLabel('Key', { exact: true }).fill('live');
   await page.keyboard.press('Enter');
@@ -301,7 +301,7 @@ async function followsKey(t: ExecutionContext, page: Page, db: Client): Promise<
   await page.getByRole('link', { name: 'MemDB' }).click();
 }
 
-/** A value that expires says when, and keeps its time when it is edited, unless told otherwise. */
+/** The expiry of a value is shown, and an edit keeps it by default. */
 async function keepsExpiry(t: ExecutionContext, page: Page): Promise<void> {
   const store = page.getByRole('button', { name: 'Store', exact: true });
   const kept = page.locator('#expiry option[value="keep"]');
@@ -330,7 +330,7 @@ async function storeAndExplain(page: Page): Promise<void> {
   await page.getByText('Value, 3 bytes').waitFor();
 }
 
-/** What rounds of consensus decide, and that a comparison with what was changed meanwhile fails. */
+/** Exercises the serial operations, including a compare-and-set that fails after a concurrent write. */
 async function compareAndCount(page: Page): Promise<void> {
   await page.getByLabel('Key', { exact: true }).fill('lock');
   await page.keyboard.press('Enter');
@@ -351,8 +351,8 @@ async function compareAndCount(page: Page): Promise<void> {
 }
 
 /**
- * As if there were six nodes in three zones: colours go by zone, and the legend says which zone and node each is. Then as if
- * one of them died while another takes over from it: both are marked, and the change shows how far it is.
+ * Fakes six nodes in three zones: colours go by zone, and the legend names zones and nodes. Then fakes one node
+ * dying while another takes over from it: both are marked, and the reconfiguration shows its progress.
  */
 async function showsZones(t: ExecutionContext, browser: Browser, url: string, adminUrl: string): Promise<void> {
   const page = await openPage(browser);
@@ -417,7 +417,7 @@ async function showsZones(t: ExecutionContext, browser: Browser, url: string, ad
   await page.close();
 }
 
-/** Makes the cluster worth a look: some load, and a write that loses to another. Returns what ends it. */
+/** Generates some load and a write conflict, so that the page has content. Returns a function that stops it. */
 async function busy(url: string): Promise<() => Promise<void>> {
   const [first, second] = [await connect(url), await connect(url)];
   for (const key of ['cart:42', 'user:7', 'user:1']) {
@@ -469,14 +469,14 @@ async function showsLimit(
   }
 }
 
-/** A name, the fragment of the address, and what is there once it is whole. */
+/** For each view: its name, its URL fragment, and what shows that it has loaded. */
 const VIEWS = [
   ['key', '#/keys/user%3A1', 'Value, 3 bytes'],
   ['node', '#/nodes/3', 'Share of all copies'],
   ['dashboard', '#/', 'Partitions with all copies'],
 ] as const;
 
-/** At a desk and on a phone, light and dark: nothing sticks out. */
+/** Checks that nothing overflows, at desktop and phone widths and in both themes. */
 async function fitsEverywhere(
   log: (text: string) => void,
   browser: Browser,
@@ -509,14 +509,14 @@ async function fitsEverywhere(
 }
 
 interface Focused {
-  /** As a screen reader says it; empty for the page itself. */
+  /** The accessible name; empty for the page itself. */
   readonly name: string;
   readonly isInDialog: boolean;
-  /** Whether a ring is drawn around it. */
+  /** Whether it has a focus ring. */
   readonly isShown: boolean;
 }
 
-/** More than there are on the page. */
+/** More than the page has tab stops. */
 const TABS_MAX = 60;
 
 const DESCRIBE_FOCUS = `(() => {

@@ -5,8 +5,8 @@ import test from 'ava';
 import { Program, repository, temporaryDirectory } from './memdb-process.js';
 
 /**
- * The package is installed, keeps data through an upgrade, is removed, and purged in both ways. This happens in a root of its own:
- * what is written over the files of this machine stays in memory.
+ * Installs the package, upgrades it with data, removes it, and purges it in both ways. Runs in its own root
+ * file system, an in-memory overlay of this machine's files.
  */
 const script = `set -e
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin

@@ -8,7 +8,7 @@ import { prepare } from './single-node.js';
 /** Few enough that a test can use them up. */
 const LIMIT = 128;
 
-test('more clients than a node has descriptors for leave it those for its log', async (t) => {
+test('a flood of clients cannot use up the file descriptors that the log needs', async (t) => {
   const node = await prepare(t);
   const server = startMemDb(t, ['server', '--config', node.configFile], {
     directory: node.directory,
@@ -27,7 +27,7 @@ test('more clients than a node has descriptors for leave it those for its log', 
   });
   t.regex(refused?.message ?? '', /This node has 32 connections of clients/);
   t.is(clients.length, 32);
-  // Nor do connections that prove nothing take them.
+  // Unauthenticated connections cannot use them up either.
   const silent = Array.from({ length: 2 * LIMIT }, () =>
     createConnection(node.port, '127.0.0.1').on('error', () => {}),
   );

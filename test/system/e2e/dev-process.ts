@@ -6,7 +6,7 @@ import { freePorts } from './free-ports.js';
 import { type Program, startMemDb } from './memdb-process.js';
 import type { Teardown } from './teardown.js';
 
-/** Other work on the machine may hold up any request. */
+/** Generous, since other work on the machine may delay any request. */
 const PATIENCE_MS = 60_000;
 
 export interface DevCluster {
@@ -15,7 +15,7 @@ export interface DevCluster {
   readonly port: number;
   /** `cluster.json` as it is now. */
   cluster(): ClusterFile;
-  /** A client that waits as long as it takes; closed when the test ends. */
+  /** A client with long timeouts; closed when the test ends. */
   connect(): Promise<Client>;
 }
 
@@ -53,7 +53,7 @@ function killIfAlive(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch (error) {
-    // It may end between a look and the signal.
+    // It may exit between the check and the signal.
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
 }

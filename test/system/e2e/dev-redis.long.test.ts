@@ -19,7 +19,7 @@ async function isServed(url: string): Promise<boolean> {
   }
 }
 
-test('memdb dev tells clients of Redis where to connect; a node whose port is taken does without, until it starts again', async (t) => {
+test('memdb dev prints the Redis URL, and a node whose Redis port is taken skips it until restart', async (t) => {
   const directory = temporaryDirectory(t);
   const port = await freePorts(4);
   const other = createServer((socket) => socket.destroy()).listen(port + 201, '127.0.0.1');
@@ -41,7 +41,7 @@ test('memdb dev tells clients of Redis where to connect; a node whose port is ta
   await once(other, 'close');
   const again = startMemDb(t, ['dev', 'start', '2'], { directory });
   await again.printed(/node2 serves again/);
-  // A node that has started again moves the clocks of the others beyond their leases.
+  // A restarted node advances the clocks of the others beyond their leases.
   t.deepEqual(await Promise.all([1, 2, 3].map((node) => isServed(urlOf(node)))), [true, true, true]);
   const added = startMemDb(t, ['dev', 'add'], { directory });
   await added.printed(/node4 has joined/);

@@ -21,7 +21,7 @@ import {
 
 const binary = Uint8Array.from({ length: 70_000 }, (_, index) => index % 251);
 
-test.serial('what was stored before Ctrl-C is there after the next start', async (t) => {
+test.serial('memdb dev keeps its data across Ctrl-C and a restart', async (t) => {
   const directory = temporaryDirectory(t);
   const first = await startDev(t, directory);
   const here = { directory };
@@ -51,7 +51,7 @@ test.serial('what was stored before Ctrl-C is there after the next start', async
   t.is(await stopDev(second), 0);
 });
 
-test.serial('npm start serves, and one Ctrl-C in its terminal ends every node in order', async (t) => {
+test.serial('npm start serves, and one Ctrl-C in its terminal shuts down every node cleanly', async (t) => {
   const directory = temporaryDirectory(t);
   const data = join(directory, '.memdb');
   const npm = process.env.npm_execpath ?? join(dirname(process.execPath), '../lib/node_modules/npm/bin/npm-cli.js');
@@ -65,7 +65,7 @@ test.serial('npm start serves, and one Ctrl-C in its terminal ends every node in
   for (const node of nodes) t.regex(readFileSync(join(node.dataDir, 'memdb.log'), 'utf8'), /"event":"stopped"/);
 });
 
-test.serial('nodes find each other again on other ports', async (t) => {
+test.serial('memdb dev nodes find each other after a restart on other ports', async (t) => {
   const directory = temporaryDirectory(t);
   const first = await startDev(t, directory);
   t.is((await runMemDb(t, ['set', 'k', 'v'], { directory })).code, 0);
@@ -76,7 +76,7 @@ test.serial('nodes find each other again on other ports', async (t) => {
   t.is(await stopDev(second), 0);
 });
 
-test.serial('a node that dies is named, the others go on, and dev start brings it back', async (t) => {
+test.serial('memdb dev reports a dead node, keeps serving, and dev start restarts the node', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const victim = dev.cluster().nodes[2];
@@ -107,7 +107,7 @@ test.serial('a node that dies is named, the others go on, and dev start brings i
   t.is(await stopDev(dev), 0);
 });
 
-test.serial('when all nodes died, the advice that is printed brings them back', async (t) => {
+test.serial('after all nodes have died, the command that memdb dev suggests restarts them', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   t.is((await runMemDb(t, ['set', 'k', 'v'], { directory })).code, 0);
@@ -172,7 +172,7 @@ test.serial('a stop while memdb dev waits for its manager leaves no cluster file
   }
 });
 
-test.serial('the cluster file says where everything is, and the URLs in it work', async (t) => {
+test.serial('the cluster file lists all nodes, and its URLs work', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const cluster = dev.cluster();
@@ -214,7 +214,7 @@ test.serial('a second memdb dev in the same directory is refused and disturbs no
   t.is(await stopDev(dev), 0);
 });
 
-test.serial('a port that is in use is named, and nothing is left running', async (t) => {
+test.serial('memdb dev reports a port that is in use, and leaves nothing running', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const other = temporaryDirectory(t);
@@ -233,7 +233,7 @@ test.serial('a port that is in use is named, and nothing is left running', async
   t.is(await stopDev(dev), 0);
 });
 
-test.serial('--fresh starts over, keeps its hands off what is not its own, and another size needs it', async (t) => {
+test.serial('--fresh resets the cluster, never deletes foreign files, and is needed to resize', async (t) => {
   const directory = temporaryDirectory(t);
   const first = await startDev(t, directory);
   t.is((await runMemDb(t, ['set', 'k', 'v'], { directory })).code, 0);

@@ -13,7 +13,7 @@ const COLUMNS = ['key', 'keyBase64', 'counter', 'counterBase64', 'value', 'value
 
 type Line = Record<string, string | undefined>;
 
-/** Any bytes, any text, and what means something to JSON, CSV or a decoder. */
+/** Characters and words that are special in JSON, in CSV or to a text decoder. */
 const special = fc.constantFrom(...'"\\,; \t\r\n\0\x7f\ufeff\u2028\ufffd{[=1ä😀', '\r\n', 'null', 'key,value');
 const bytes = fc
   .oneof(fc.uint8Array(), fc.string({ unit: 'binary' }), fc.string({ unit: special, maxLength: 4 }))
@@ -28,14 +28,14 @@ const key = fc.record({ name, value: bytes, expiry, database: fc.constantFrom(0,
 const amount = fc.oneof(fc.constantFrom(2n ** 63n - 1n, -(2n ** 63n), 1n), fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n));
 const counter = fc.record({ name, amount, consistency: fc.constantFrom('quorum' as const, 'serial' as const) });
 
-/** As programs write CSV: in quotes only what needs them. */
+/** CSV as most programs write it: quoted only where necessary. */
 function csvOf(lines: readonly Line[]): string {
   const cellOf = (text = '') => (/[",\r\n]|^\s+$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
   const rows = lines.map((line) => COLUMNS.map((column) => cellOf(line[column])));
   return [COLUMNS, ...rows].map((cells) => `${cells.join(',')}\r\n`).join('');
 }
 
-test('whatever clients have stored, its export imports to the same export, in every format', async (t) => {
+test('arbitrary data survives an export and import unchanged, in every format', async (t) => {
   const [from, to] = [await prepare(t), await prepare(t)];
   const redisPort = from.port + 1;
   const small = ['--set', 'cluster.partitions=4'];

@@ -1,13 +1,13 @@
 import { createServer } from 'node:net';
 
-/** Below the range that the system gives to outgoing connections. */
+/** Below the system's range of ephemeral ports. */
 const RANGE = { first: 12_000, end: 31_200 };
-/** Ports of one test process. It listens at the last one, and no other process uses the block. */
+/** Ports per test process. A process claims a block by listening on its last port. */
 const BLOCK = 1600;
 const CLAIM = BLOCK - 1;
-/** In each: ports of nodes, 100 above them those of REST, 200 above them those for clients of Redis, 300 above them those of managers. */
+/** Each part of a block has node ports at +0, REST ports at +100, Redis ports at +200, manager ports at +300. */
 const PART = 400;
-/** From one cluster to the next. Tests of one process run side by side: a port is given again after all others were. */
+/** Distance between clusters. Tests run concurrently, so a port is reused only after all others were used. */
 const STRIDE = 10;
 const STARTS_IN_PART = 100 / STRIDE;
 const STARTS = (BLOCK / PART) * STARTS_IN_PART;
@@ -16,8 +16,8 @@ let block: Promise<number> | undefined;
 let started = 0;
 
 /**
- * The first of `nodes` ports in a row that are free, at most 10, with those 100 and 200 above free too, and the three 300 above. No
- * other test process is given them, or looks at them, while this one lives.
+ * The first of `nodes` (at most 10) consecutive free ports. Those at +100 and +200, and three at +300, are free too.
+ * No other test process gets or probes them while this one lives.
  */
 export async function freePorts(nodes: number): Promise<number> {
   if (nodes > STRIDE) throw new RangeError(`${nodes} ports in a row, at most ${STRIDE}`);
@@ -34,7 +34,7 @@ export async function freePorts(nodes: number): Promise<number> {
   }
 }
 
-/** The first port of a block that this process alone uses: it listens at its last port until it ends. */
+/** Claims a block by listening on its last port until this process exits. Returns its first port. */
 async function claim(): Promise<number> {
   const blocks = (RANGE.end - RANGE.first) / BLOCK;
   const random = Math.floor(Math.random() * blocks);
@@ -45,7 +45,7 @@ async function claim(): Promise<number> {
   throw new Error(`every block of ports from ${RANGE.first} to ${RANGE.end} is in use`);
 }
 
-/** Whether this process could listen there; it goes on to if it is to keep the port. */
+/** Whether this process can listen on the port. With `keeps` it continues to listen. */
 function listens(port: number, keeps: boolean): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

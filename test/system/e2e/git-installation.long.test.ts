@@ -12,7 +12,7 @@ test('the last commit of this checkout installs from git into an empty directory
     t.pass();
     return;
   }
-  // npm clones it, installs what it is built with, builds it, and packs it.
+  // npm clones it, installs its build dependencies, builds it, and packs it.
   t.timeout(20 * 60_000, 'MemDB is built');
   const directory = temporaryDirectory(t);
   writeFileSync(join(directory, 'package.json'), '{"type":"module"}');

@@ -25,7 +25,7 @@ interface Served {
   readonly directory: string;
   readonly http: NonNullable<ClusterFile['http']>;
   readonly grpc: NonNullable<ClusterFile['grpc']>;
-  /** As the page about gRPC has it. */
+  /** The variables that the gRPC page of the manual uses. */
   readonly environment: NodeJS.ProcessEnv;
 }
 
@@ -40,7 +40,7 @@ async function serve(t: ExecutionContext): Promise<Served> {
   return { directory, http, grpc, environment };
 }
 
-/** The folder with grpcurl, installed where it is not on the path; undefined where it cannot be had. */
+/** The folder with grpcurl, which is installed if it is not on the PATH; undefined if unavailable. */
 async function grpcurlFolder(t: ExecutionContext): Promise<string | undefined> {
   try {
     await run('grpcurl', ['-version']);
@@ -55,7 +55,7 @@ async function grpcurlFolder(t: ExecutionContext): Promise<string | undefined> {
   }
 }
 
-test('grpcurl: every command of the page about gRPC does what it says there', async (t) => {
+test('grpcurl: every command in the gRPC manual works as documented', async (t) => {
   const folder = await grpcurlFolder(t);
   if (folder === undefined) {
     t.log('skipped: there is no grpcurl, and conda-forge does not give it');
@@ -66,7 +66,7 @@ test('grpcurl: every command of the page about gRPC does what it says there', as
   await typePage(t, 'grpc.md', directory, { ...process.env, PATH: `${process.env.PATH}${delimiter}${folder}` });
 });
 
-test('python3-grpcio: the program of the page about gRPC runs', async (t) => {
+test('python3-grpcio: the example in the gRPC manual runs', async (t) => {
   const python = '/usr/bin/python3';
   const plugin = '/usr/bin/grpc_python_plugin';
   const { directory, environment } = await serve(t);
@@ -84,7 +84,7 @@ test('python3-grpcio: the program of the page about gRPC runs', async (t) => {
   t.is((await run(python, ['-c', program], options)).stdout, "b'Ada'\n");
 });
 
-test('@grpc/grpc-js: the program of the page about gRPC runs', async (t) => {
+test('@grpc/grpc-js: the example in the gRPC manual runs', async (t) => {
   const { directory, environment } = await serve(t);
   symlinkSync(join(repository, 'node_modules'), join(directory, 'node_modules'));
   const [program = ''] = blocksOf('grpc.md', 'js');
@@ -93,7 +93,7 @@ test('@grpc/grpc-js: the program of the page about gRPC runs', async (t) => {
   t.is(stdout, '1\n');
 });
 
-test('memdb dev goes on without gRPC where another program has the port, and says so', async (t) => {
+test('memdb dev warns and runs without gRPC if the port is taken', async (t) => {
   const port = await freePorts(1);
   const other = createServer().listen(port + 301, '127.0.0.1');
   t.teardown(() => other.close());
@@ -105,7 +105,7 @@ test('memdb dev goes on without gRPC where another program has the port, and say
   t.true((await fetch(`${http?.url}/health`)).ok);
 });
 
-test('@connectrpc/connect: every call, in each protocol and version of HTTP', async (t) => {
+test('@connectrpc/connect: every call works in each protocol and HTTP version', async (t) => {
   const { http, grpc } = await serve(t);
   const authorize: Interceptor = (next) => (request) => {
     request.header.set('Authorization', `Bearer ${grpc.token}`);

@@ -7,7 +7,7 @@ import { repository, temporaryDirectory } from './memdb-process.js';
 
 const generated = join(repository, 'clustermanager/src/grpc/generated');
 
-test('the code of the messages and services is what `npm run generate` makes of protocol/*.proto', async (t) => {
+test('the generated gRPC code is up to date with protocol/*.proto', async (t) => {
   const folder = temporaryDirectory(t);
   try {
     await promisify(execFile)(process.execPath, ['dist/scripts/generate.js', folder], { cwd: repository });

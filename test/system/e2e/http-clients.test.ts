@@ -10,7 +10,7 @@ import { startHttp } from './http-cluster.js';
 const run = promisify(execFile);
 const JSON_TYPE = 'Content-Type: application/json';
 
-test('curl and fetch get back the bytes that they stored, and change only the version that they know', async (t) => {
+test('curl and fetch read back the bytes that they stored, and write conditionally by version', async (t) => {
   const { url, token, directory, clientUrl } = await startHttp(t);
   const curl = async (...words: string[]): Promise<Buffer> => {
     const all = ['-sS', '-H', `Authorization: Bearer ${token}`, ...words];
@@ -62,7 +62,7 @@ test('@upstash/redis works unchanged: values, expiry, counts, pipelines and tran
   t.deepEqual(await redis.get('user:1'), user);
   t.true((await redis.ttl('user:1')) > 50);
   t.is(await redis.set('user:1', 'other', { nx: true }), null);
-  // These leave in one request: the client gathers what is called at once.
+  // The client batches concurrent calls into one request.
   t.deepEqual(await Promise.all([redis.incr('visits'), redis.incrby('visits', 4), redis.incr('visits')]), [1, 5, 6]);
   t.deepEqual(await redis.mget('visits', 'nothing'), [6, null]);
   t.is(await redis.getdel('visits'), 6);
@@ -90,7 +90,7 @@ test('@upstash/redis works unchanged: values, expiry, counts, pipelines and tran
   await t.throwsAsync(new Redis({ url, token: 'wrong' }).get('a'), { message: /Bearer TOKEN/ });
 });
 
-test('a cursor that no page came with is refused, and an empty one is the first page', async (t) => {
+test('listing keys over HTTP refuses an invalid cursor, and an empty one gives the first page', async (t) => {
   const { url, token } = await startHttp(t);
   const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' };
   const post = async (path: string, body: object): Promise<number> =>

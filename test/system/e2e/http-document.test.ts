@@ -3,7 +3,7 @@ import { startDev } from './dev-process.js';
 import { typePage } from './manual-page.js';
 import { temporaryDirectory } from './memdb-process.js';
 
-test('every command of the page about HTTP does what it says there', async (t) => {
+test('every command in the HTTP manual works as documented', async (t) => {
   const directory = temporaryDirectory(t);
   await startDev(t, directory, { words: ['--nodes', '1'] });
   await typePage(t, 'http.md', directory);

@@ -7,10 +7,10 @@ import { temporaryDirectory } from './memdb-process.js';
 
 const SLOW = 1000;
 const MiB: number = 1024 * 1024;
-/** What 1,000 answers of this length would take without a bound is 4 GB. */
+/** Without a bound, 1,000 responses of this size would take 4 GB. */
 const VALUE_BYTES: number = 4 * MiB;
 
-test('a thousand slow clients keep nobody else waiting, and take a bounded part of memory', async (t) => {
+test('a thousand slow HTTP clients block no other client, and use bounded memory', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t), { words: ['--nodes', '1'] });
   const { http, manager } = dev.cluster();
   if (http === undefined || manager === null || manager.pid === null) throw new Error('no manager runs');
@@ -33,7 +33,7 @@ test('a thousand slow clients keep nobody else waiting, and take a bounded part 
     await new Promise((resolve, reject) => socket.once('connect', resolve).once('error', reject));
     socket.on('error', () => {}).once('close', () => ended++);
     socket.write(beginnings[index % beginnings.length] ?? '');
-    // They are slow, and not many at once: the answer has begun.
+    // Waits for the response to begin, so that the clients are slow but do not arrive all at once.
     if (index % beginnings.length === 0) await new Promise((resolve) => socket.once('readable', resolve));
     sockets.push(socket);
   }
@@ -49,7 +49,7 @@ test('a thousand slow clients keep nobody else waiting, and take a bounded part 
   t.log(`the manager has ${Math.round(resident / MiB)} MiB`);
   t.true(resident < 1024 * MiB);
 
-  // A long value finds room too, once those that hold it had their time.
+  // A large value is served too, once the slow holders of the memory budget can be evicted.
   for (;;) {
     const response = await fetch(`${http.url}/v1/kv/long`, { headers });
     const bytes = Buffer.from(await response.arrayBuffer());

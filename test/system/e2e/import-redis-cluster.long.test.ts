@@ -13,7 +13,7 @@ const KEYS = 600;
 
 const idOf = async (master: Redis): Promise<string> => `${await master.cluster('MYID')}`;
 
-/** Moves the keys of a slot, and leaves both masters in the middle of it, as a move that takes long does. */
+/** Moves the keys of a slot, but leaves the migration unfinished on both masters. */
 async function beginMove(slot: number, from: Redis, to: Redis): Promise<void> {
   await to.cluster('SETSLOT', slot, 'IMPORTING', await idOf(from));
   await from.cluster('SETSLOT', slot, 'MIGRATING', await idOf(to));
@@ -21,7 +21,7 @@ async function beginMove(slot: number, from: Redis, to: Redis): Promise<void> {
   for (const key of keys) await from.migrate('127.0.0.1', to.options.port ?? 0, key, 0, 10_000);
 }
 
-test('of a Redis Cluster all masters are read, or none is imported as if it were all', async (t) => {
+test('import reads all masters of a Redis Cluster, and fails rather than import only a part', async (t) => {
   if (!hasRedis(7)) {
     t.log('skipped: redis-server 7 or later is not installed');
     t.pass();
@@ -58,7 +58,7 @@ test('of a Redis Cluster all masters are read, or none is imported as if it were
   await Promise.all(masters.map((master) => master.call('ACL', ...rules.split(' '))));
   t.like(await asReader(), { code: 0, stdout: Buffer.from(`${KEYS} keys stored\n`) });
 
-  // The second is asked of the cluster, and the first is read first. A key of the third goes there meanwhile.
+  // The second master is the seed, and the first is read first. Meanwhile a slot moves from the third to the first.
   const ignore = (): void => {};
   const url = `redis://${addresses[1]}`;
   const source = readRedis({

@@ -35,7 +35,7 @@ async function refusalOf(t: ExecutionContext, source: AsyncIterable<Imported>): 
   return (await t.throwsAsync(pairsOf(source))).message;
 }
 
-/** Runs the command of Redis that a message advises. */
+/** Runs the Redis command that an error message suggests. */
 async function follow(redis: Redis, message: string): Promise<void> {
   const [command, ...words] = (/ACL SETUSER .*|REPLICAOF NO ONE/.exec(message)?.[0] ?? message).split(' ');
   await redis.call(command, ...words);
@@ -61,7 +61,7 @@ function withRedis(title: string, run: (t: ExecutionContext, redis: Redis, port:
   });
 }
 
-test('a server that says nothing ends the import after the timeout', async (t) => {
+test('import times out on a Redis server that never responds', async (t) => {
   const port = await listen(
     t,
     createServer((socket) => socket.on('error', ignore).resume()),
@@ -71,7 +71,7 @@ test('a server that says nothing ends the import after the timeout', async (t) =
   }
 });
 
-withRedis('a server that falls silent in the middle ends the import too', async (t, redis, port) => {
+withRedis('import times out on a Redis server that stops responding midway', async (t, redis, port) => {
   await redis.mset(Object.fromEntries(Array.from({ length: 3000 }, (_, index) => [index, index])));
   const source = sourceAt(`redis://127.0.0.1:${port}`, { timeoutMs: 2000 });
   await source.next();
@@ -79,7 +79,7 @@ withRedis('a server that falls silent in the middle ends the import too', async 
   t.regex(await refusalOf(t, source), /silent for 2s/);
 });
 
-withRedis('a replica is read only while it is in sync, and the advice leads to its keys', async (t, master, port) => {
+withRedis('import refuses a Redis replica that is out of sync, and its advice works', async (t, master, port) => {
   const replica = await startRedis(t, port + 1, ['--replicaof', '127.0.0.1', `${port}`]);
   const url = `redis://127.0.0.1:${port + 1}`;
   await master.set('a', '2');
@@ -106,7 +106,7 @@ withRedis('a replica is read only while it is in sync, and the advice leads to i
   t.deepEqual(await pairsOf(sourceAt(url)), ['a=2']);
 });
 
-withRedis('a user without INFO can import, and one who may not read is told what it needs', async (t, redis, port) => {
+withRedis('import works without the INFO permission, and names missing read permissions', async (t, redis, port) => {
   await redis.select(1);
   await redis.set('b', '2');
   await redis.call('ACL', 'SETUSER', 'reader', 'on', '>secret');
@@ -118,7 +118,7 @@ withRedis('a user without INFO can import, and one who may not read is told what
   t.is((await pairsOf(sourceAt(`${url}/1`))).length, 1);
 });
 
-withRedis('a server that loads its data is waited for, with a note', async (t, redis, port) => {
+withRedis('import waits, with a note, for a Redis server that is loading its data', async (t, redis, port) => {
   await redis.call('DEBUG', 'POPULATE', 9999, 'key', 100);
   await redis.call(
     'CONFIG',
@@ -143,7 +143,7 @@ withRedis('a server that loads its data is waited for, with a note', async (t, r
   await reloaded;
 });
 
-withRedis('a slow reader does not move an expiry, and a far one is exact', async (t, redis, port) => {
+withRedis('a slow import does not extend expiries, and a distant expiry stays exact', async (t, redis, port) => {
   await redis.set('a', '1', 'EX', 3600);
   await redis.set('b', '1', 'EX', 3600);
   await redis.set('far', '1', 'EXAT', 4102444800);
@@ -158,7 +158,7 @@ withRedis('a slow reader does not move an expiry, and a far one is exact', async
   t.is(deadlines[2], 4102444800000);
 });
 
-withRedis('the advice for a file of Redis leads to all of its keys, and leaves it alone', async (t, redis, port) => {
+withRedis('the advice for importing a Redis file recovers all keys and leaves it intact', async (t, redis, port) => {
   const directory = join(temporaryDirectory(t), "Ada's files");
   const [, own] = (await redis.config('GET', 'dir')) as string[];
   await redis.save();
@@ -196,7 +196,7 @@ withRedis('the advice for a file of Redis leads to all of its keys, and leaves i
   t.deepEqual(readdirSync(directory, { recursive: true }), files);
 });
 
-withRedis('a TLS endpoint is told its name, and an unknown authority comes with advice', async (t, _redis, port) => {
+withRedis('import sends SNI, and gives advice for an unknown certificate authority', async (t, _redis, port) => {
   const authority = await TlsAuthority.make('authority');
   if (authority === undefined) {
     t.log('skipped: openssl is not installed');

@@ -8,10 +8,10 @@ import { runMemDb } from './memdb-process.js';
 import { hasRedis, startRedis } from './redis-process.js';
 import { prepare, type SingleNode, start } from './single-node.js';
 
-/** What nobody added to is exported when it is named. */
+/** A counter that was never added to is still exported if it is named. */
 const nobody = '{"counter":"nobody","value":"0"}';
 
-test('what is exported, imported twice and exported again is the same', async (t) => {
+test('importing a file twice is idempotent, and the export matches the file', async (t) => {
   const node = await prepare(t);
   await start(t, node);
   const options = { directory: node.directory, environment: { MEMDB_URL: node.url } };
@@ -36,7 +36,7 @@ test('what is exported, imported twice and exported again is the same', async (t
     `${(await runMemDb(t, ['export', '--counter', 'hits', '--prefix', 'session'], options)).stdout}`.split('\n');
   t.is(counted, hits);
   const session = JSON.parse(exported.find((line) => line.includes('session')) ?? '{}') as { expiresAt: string };
-  // The cluster keeps how long a value lives; the way there takes a moment.
+  // The cluster is sent a TTL, so the transit time shifts the expiry slightly.
   t.true(Math.abs(Date.parse(session.expiresAt) - Date.parse(JSON.parse(expiring).expiresAt)) < 60_000);
   const other = { ...options, input: Buffer.from('key,value\nuser:1,changed\nuser:new,1\n') };
   t.is(
@@ -46,7 +46,7 @@ test('what is exported, imported twice and exported again is the same', async (t
   t.is(`${(await runMemDb(t, ['get', 'user:1'], options)).stdout}`, 'v1\n');
 });
 
-test('an export has all counters, and another cluster gets the same from it', async (t) => {
+test('an export includes all counters, and importing it into another cluster reproduces them', async (t) => {
   const [from, to] = [await prepare(t), await prepare(t)];
   await Promise.all([start(t, from), start(t, to)]);
   const db = await connect(from.url);

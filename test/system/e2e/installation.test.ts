@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { repository, startMemDb, temporaryDirectory } from './memdb-process.js';
 
-/** What the steps change is this test's own: its mounts, its network, and a copy of /etc. npm's PATH is left behind. */
+/** Isolates the installation steps: own mounts, own network, a copy of /etc, and a PATH without npm's entries. */
 const machine = `set -e
 mount --make-rprivate /
 cp -a /etc etc && mount --bind etc /etc
@@ -25,7 +25,7 @@ systemctl() { ! command -v systemd-analyze || systemd-analyze verify --man=no /e
 journalctl() { :; }
 `;
 
-/** As systemd does it by the unit. The shell stays: the first process of the namespace takes all others with it. */
+/** Starts the node as systemd would. No `exec`: the shell stays PID 1, whose exit kills the whole namespace. */
 const run = `
 install -d -o memdb -m 755 /var/lib/memdb
 as_memdb $(sed -n 's/^ExecStart=//p' /etc/systemd/system/memdb.service)
@@ -36,7 +36,7 @@ function isInstalled(name: string): boolean {
   return spawnSync('sh', ['-c', `command -v ${name}`]).status === 0;
 }
 
-test('the steps for several machines, as they are written, lead to a node that runs as its own user', async (t) => {
+test('the documented multi-machine installation yields a node that runs as its own user', async (t) => {
   const missing = ['unshare', 'setpriv', 'ip', 'useradd'].filter((name) => !isInstalled(name));
   if (process.getuid?.() !== 0 || missing.length > 0) {
     t.log(`skipped: needs root and ${missing.join(', ')}`);

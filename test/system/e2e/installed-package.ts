@@ -11,7 +11,7 @@ import type { ExecutionContext } from 'ava';
 import { freePorts } from './free-ports.js';
 import { Program, repository, withoutMemDb } from './memdb-process.js';
 
-/** Runs a command to its end, and fails the test with what it printed unless it ended well. */
+/** Runs a command to completion, and fails the test with its output unless it succeeded. */
 export function run(t: ExecutionContext, cwd: string, command: string, ...words: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync(command, words, {
     cwd,
@@ -36,7 +36,7 @@ if (values.join() !== values.map((_, index) => \`\${index}\`).join()) throw new 
 `;
 
 /**
- * Uses the package that is installed in a directory as a person would who has nothing else: a cluster by `memdb dev`, a program
+ * Exercises an installed package as a user without a checkout would: a cluster by `memdb dev`, a program
  * that imports the client and loses a node, `require` of the client, `npx memdb`, the dashboard, and a call of gRPC.
  */
 export async function usePackage(t: ExecutionContext, directory: string): Promise<void> {

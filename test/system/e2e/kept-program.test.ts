@@ -25,18 +25,18 @@ function programIn(t: ExecutionContext): { file: string; write(word: string): vo
 
 const sayWhetherRefused = 'console.log(program.script.cachedDataRejected);';
 
-test('what was compiled of a program is used as long as it is that of this very program', (t) => {
+test('the V8 code cache is used only for the exact source that it was compiled from', (t) => {
   const program = programIn(t);
   program.write('one');
   t.is(program.run(sayWhetherRefused), 'one\nundefined\n');
   t.is(program.run('keep(program);'), 'one\n');
   t.is(program.run(sayWhetherRefused), 'one\nfalse\n');
-  // As long as before: the engine would take the one for the other.
+  // Same length as before, so V8 itself would not notice the difference.
   program.write('two');
   t.is(program.run(sayWhetherRefused), 'two\nundefined\n');
 });
 
-test('what was compiled is not used once it is damaged', (t) => {
+test('a corrupt V8 code cache is not used', (t) => {
   const program = programIn(t);
   program.write('one');
   program.run('keep(program);');
@@ -46,7 +46,7 @@ test('what was compiled is not used once it is damaged', (t) => {
   t.is(program.run(sayWhetherRefused), 'one\nundefined\n');
 });
 
-test('a build keeps what the engine compiled of a node', (t) => {
+test('the build produces a V8 code cache for the server, which V8 accepts', (t) => {
   const server = JSON.stringify(join(repository, 'dist/program/platform/server.cjs'));
   const code = `const program = require(${kept}).run(${server}); console.error(program.script.cachedDataRejected);`;
   const words = ['memdb', 'server', '--print-config'];

@@ -3,7 +3,7 @@ import { startDev, stopDev } from './dev-process.js';
 import { isAlive, runMemDb, temporaryDirectory } from './memdb-process.js';
 
 test.serial(
-  'memdb kill ends the real process at once, --graceful lets it finish, a client key may do neither, and data stays',
+  'memdb kill ends a process at once or, with --graceful, after draining; it needs an admin key and keeps data',
   async (t) => {
     const directory = temporaryDirectory(t);
     const dev = await startDev(t, directory);

@@ -11,7 +11,7 @@ function directoryOf(t: ExecutionContext): string {
   return directory;
 }
 
-/** Runs `program` with a `node` in the path that says how it was called. */
+/** Runs `program` with a fake `node` on the PATH, which prints how it was called. */
 function callOf(t: ExecutionContext, program: string, environment: Readonly<Record<string, string>>): string[] {
   const directory = directoryOf(t);
   writeFileSync(join(directory, 'node'), '#!/bin/sh\nprintf "%s\\n" "$GLIBC_TUNABLES" "$@"\n');
@@ -25,14 +25,14 @@ function callOf(t: ExecutionContext, program: string, environment: Readonly<Reco
   return stdout.split('\n').slice(0, -1);
 }
 
-test('the program asks for huge pages, unless the environment says something else, and passes its words on', (t) => {
+test('the launcher enables huge pages unless GLIBC_TUNABLES is set, and passes its arguments on', (t) => {
   const program = join(repository, 'bin/memdb.js');
   t.deepEqual(callOf(t, program, {}), ['glibc.malloc.hugetlb=1', program, 'get', 'a key', '--json']);
   t.is(callOf(t, program, { GLIBC_TUNABLES: 'glibc.malloc.check=1' })[0], 'glibc.malloc.check=1');
   t.is(callOf(t, program, { GLIBC_TUNABLES: '' })[0], '');
 });
 
-test('the program runs where a link leads to it, and under node', (t) => {
+test('the launcher runs through a symlink, and when started with node', (t) => {
   const directory = directoryOf(t);
   const link = join(directory, 'memdb');
   symlinkSync(join(repository, 'bin/memdb.js'), link);
@@ -43,7 +43,7 @@ test('the program runs where a link leads to it, and under node', (t) => {
   t.is(direct.stdout, linked.stdout);
 });
 
-test('the bundle runs, and what it is made of where that is newer', (t) => {
+test('the launcher runs the bundle, or the compiled sources if those are newer', (t) => {
   const directory = directoryOf(t);
   const write = (path: string, text: string, second: number): void => {
     mkdirSync(dirname(join(directory, path)), { recursive: true });

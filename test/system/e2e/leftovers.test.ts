@@ -5,7 +5,7 @@ import { isAlive } from './memdb-process.js';
 
 const MODULE = new URL('memdb-process.js', import.meta.url).href;
 
-test('a process of tests that is ended takes along what its tests started', async (t) => {
+test('a terminated test process kills the processes that its tests started', async (t) => {
   const code = `import { Program } from ${JSON.stringify(MODULE)};
     const endless = ['console.log("up"); setInterval(() => {}, 1e6)'];
     const program = new Program({ teardown() {} }, '--eval', endless, { directory: '/' });
@@ -19,6 +19,6 @@ test('a process of tests that is ended takes along what its tests started', asyn
   t.true(isAlive(started));
   tests.kill('SIGTERM');
   t.deepEqual(await once(tests, 'exit'), [143, null]);
-  // Whoever is its parent now has yet to take note.
+  // Its new parent may not have reaped it yet.
   while (isAlive(started)) await new Promise((resolve) => setTimeout(resolve, 10));
 });

@@ -15,7 +15,7 @@ function realText(): string {
   return join(scope, platform ?? 'typescript', 'lib/lib.dom.d.ts');
 }
 
-/** Ends the cluster; the nodes that an example had started again end with it, a moment later. */
+/** Stops the cluster. Nodes that an example restarted exit a moment later. */
 async function stopAll(dev: DevCluster): Promise<number | null> {
   const pids = dev.cluster().nodes.flatMap(({ pid }) => (pid === null ? [] : [pid]));
   const code = await stopDev(dev);
@@ -40,7 +40,7 @@ test('ten thousand lines of real text survive the death of a node half-way, byte
   t.is(await stopAll(dev), 0);
 });
 
-test('the example runs again and again, also after nodes were killed, and leaves all of them running', async (t) => {
+test('the load-text example can be rerun, also after kills, and leaves all nodes running', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const text = join(repository, 'docs/cli.md');
@@ -55,7 +55,7 @@ test('the example runs again and again, also after nodes were killed, and leaves
   t.is(await stopAll(dev), 0);
 });
 
-test('the examples say in a sentence what is wrong, and end as memdb does', async (t) => {
+test('the examples report errors without a stack trace, and use the exit codes of memdb', async (t) => {
   const directory = temporaryDirectory(t);
   const run = async (name: string, ...words: string[]): Promise<string> => {
     const { code, stderr } = await new Program(t, tsx, [join(repository, 'examples', name), ...words], { directory })

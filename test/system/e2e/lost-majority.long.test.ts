@@ -7,7 +7,7 @@ const KEYS = 4;
 
 // The steps of docs/troubleshooting.md#most-nodes-are-gone-for-good.
 test.serial(
-  'two of three nodes are gone for good: what is left is saved, and a new cluster takes it over',
+  'after two of three nodes are lost for good, the remaining data is salvaged and restored into a new cluster',
   async (t) => {
     const directory = temporaryDirectory(t);
     const here = { directory };

@@ -43,7 +43,7 @@ export class ManagerApi {
     return { status: response.status, contentType, body: await response.json() };
   }
 
-  /** Asks again until the answer is as wanted; rejects with the last one when that never comes. */
+  /** Polls until the response satisfies `wanted`; on timeout rejects with the last response. */
   async until<Found = Document>(path: string, wanted: (body: Found) => boolean): Promise<Found> {
     const endMs = Date.now() + DEADLINE_MS;
     for (;;) {
@@ -81,7 +81,7 @@ class Feed {
     });
   }
 
-  /** Takes messages out until one is as wanted. */
+  /** Consumes messages until one satisfies `wanted`. */
   async next(wanted: (message: Document) => boolean): Promise<Document> {
     for (;;) {
       for (let message = this.#messages.shift(); message !== undefined; message = this.#messages.shift()) {

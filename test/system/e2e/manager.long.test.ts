@@ -14,7 +14,7 @@ interface NodeDocument {
   readonly pid?: number;
 }
 
-test.serial('a killed node is gone, listed as dead with since when and why, and comes back', async (t) => {
+test.serial('the manager lists a killed node as dead with time and cause, until it restarts', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const api = ManagerApi.of(dev.cluster());
@@ -50,7 +50,7 @@ test.serial('a killed node is gone, listed as dead with since when and why, and 
   t.is(await stopDev(dev), 0);
 });
 
-test.serial('the manager goes on while any node is up, is told who may ask, and explains keys', async (t) => {
+test.serial('the manager works while any node is up, requires a login, and explains keys', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const { adminUrl, clientUrl } = dev.cluster();
@@ -97,12 +97,12 @@ test.serial('the manager goes on while any node is up, is told who may ask, and 
   t.is(await stopDev(dev), 0);
 });
 
-test.serial('changes are previewed and asked for, and the node that leaves exits; conflicts are listed', async (t) => {
+test.serial('the manager lists conflicts, and previews and runs reconfigurations', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const api = ManagerApi.of(dev.cluster());
   await api.until('/cluster', ({ health }) => health === 'ok');
-  // Two programs that were there before the key was, and have not heard of it since.
+  // Two clients that connected before the key existed, so their writes conflict.
   const url = dev.cluster().clientUrl;
   const [first, second] = [await connect(url), await connect(url)];
   await first.set('k', 'first');
@@ -134,7 +134,7 @@ test.serial('changes are previewed and asked for, and the node that leaves exits
 });
 
 test.serial(
-  'the live feed tells what happens, goes on after a cursor, and lets nobody in without a token',
+  'the live feed of a real manager reports events, resumes after a cursor, and refuses a viewer without a token',
   async (t) => {
     const directory = temporaryDirectory(t);
     const dev = await startDev(t, directory);
@@ -160,7 +160,7 @@ test.serial(
 );
 
 test.serial(
-  'two managers of one cluster: a token works at both, an action at either is done once, and both see what becomes of it',
+  'two managers of one cluster accept the same token, run an action once each, and both observe its result',
   async (t) => {
     const directory = temporaryDirectory(t);
     const dev = await startDev(t, directory);
@@ -197,7 +197,7 @@ test.serial(
     t.deepEqual((await second.call('POST', '/nodes/3/kill', undefined, once)).body, killed.body);
     t.is((await second.call('GET', '/nodes/3')).body.state, 'up', 'the repeat killed nobody');
 
-    // The same key at the other one is another action: it drains node 2, which then exits by itself.
+    // Idempotency keys are per manager, so this is a new action: it drains node 2, which then exits.
     const drained = await first.call('POST', '/nodes/2/kill?graceful=true', undefined, once);
     t.deepEqual([drained.status, drained.body.graceful], [200, true]);
     t.true(drained.body.endedAfterMs !== null && drained.body.noticedBy.length > 0);
@@ -212,7 +212,7 @@ test.serial(
   },
 );
 
-test.serial('the OpenAPI document describes every path, and probes and metrics are open', async (t) => {
+test.serial('the OpenAPI document describes every path, and probes and metrics need no token', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const url = dev.cluster().manager?.url ?? '';
@@ -231,7 +231,7 @@ test.serial('the OpenAPI document describes every path, and probes and metrics a
   t.is(await stopDev(dev), 0);
 });
 
-/** Comparisons and counters through REST, and what is told of a key that rounds of consensus decide about. */
+/** Checks compare-and-set and counters over REST, and the explanation of a serial key. */
 async function comparesAndCounts(t: ExecutionContext, api: ManagerApi, directory: string): Promise<void> {
   const first = await api.call('POST', '/keys/lock/cas', { expected: null, next: { value: 'mine' } });
   t.deepEqual([first.status, first.body.applied, first.body.actual], [200, true, null]);

@@ -11,14 +11,14 @@ export function blocksOf(page: string, language: string): string[] {
   return [...text.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(([, block = '']) => block);
 }
 
-/** Types what a page says to type, all in one shell, and holds what each line prints against its comment. */
+/** Runs the shell commands of a manual page in one shell, and compares each output with the line's comment. */
 export async function typePage(
   t: ExecutionContext,
   page: string,
   directory: string,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<void> {
-  // A line that opens more quotes than it closes goes on in the next one.
+  // A line with an unclosed quote continues on the next.
   const lines = blocksOf(page, 'sh').flatMap((block) => block.match(/^(?:[^'\n]|'[^']*')+$/gm) ?? []);
   const commands = lines.map((line) => {
     const [command = '', expected] = line.split(/\s{2,}# /);

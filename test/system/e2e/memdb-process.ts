@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Teardown } from './teardown.js';
 
-/** Far beyond what anything here takes, so that a missing event fails its test with what was printed instead. */
+/** Generous. When it passes, the test fails with the program's output instead of hanging. */
 const eventDeadlineMs = 90_000;
 
 export const repository: string = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -24,11 +24,11 @@ export interface StartOptions {
   readonly input?: Uint8Array;
   /** Leads a process group, and signals go to all of it, as from a terminal. */
   readonly group?: boolean;
-  /** A command that replaces itself with the program: its process id stays. `ip netns exec NAME`, for example. */
+  /** A wrapper command that `exec`s the program and so keeps the process id, such as `ip netns exec NAME`. */
   readonly through?: readonly string[];
 }
 
-/** AVA ends a process whose tests take too long with SIGTERM, and tears nothing down then. */
+/** On a timeout AVA sends SIGTERM and runs no teardowns, so these programs are tracked here. */
 const started: Set<Program> = new Set();
 process.once('SIGTERM', () => process.exit(143));
 process.once('exit', () => {
@@ -100,13 +100,13 @@ export class Program {
     return this.#stderr;
   }
 
-  /** Of a process that has just ended by itself: nothing. What it printed may still be on its way. */
+  /** Does nothing if the process has already exited, though its output may still be arriving. */
   signal(name: NodeJS.Signals): void {
     const hasEnded = this.#child.exitCode !== null || this.#child.signalCode !== null;
     if (!hasEnded || this.#target < 0) process.kill(this.#target, name);
   }
 
-  /** Resolves with the first match in what it printed; rejects when it ended, or takes forever, without. */
+  /** Resolves with the first match in its output; rejects if it exits or times out first. */
   async printed(pattern: RegExp): Promise<RegExpExecArray> {
     return await this.until(() => pattern.exec(this.stdout) ?? pattern.exec(this.#stderr), String(pattern));
   }
@@ -154,13 +154,13 @@ export function startMemDb(t: Teardown, words: readonly string[], options: Start
   return new Program(t, memdb, words, options);
 }
 
-/** Commands that ask a cluster for something. */
+/** Commands that send requests to a cluster. */
 const ASKING =
   /^(backup|cas|contains|counter \w+|delete|explain|export|get|import|keys|kill|nodes|quorum-get|restore|ring|set|status)\b/;
 
 /**
- * Runs `memdb` with `words` to its end. Other work on the machine may hold up any answer: unless `words` say how long the command
- * may take, it gets as long as it needs.
+ * Runs `memdb` with `words` to completion. Adds a generous `--timeout` unless `words` have one, since other work on
+ * the machine may delay any response.
  */
 export async function runMemDb(t: Teardown, words: readonly string[], options: StartOptions): Promise<Ended> {
   const command = ASKING.exec(words.join(' '))?.[0].split(' ') ?? [];
@@ -169,7 +169,7 @@ export async function runMemDb(t: Teardown, words: readonly string[], options: S
   return await startMemDb(t, [...command, ...patience, ...words.slice(command.length)], options).ended;
 }
 
-/** A directory that goes when the test ends. */
+/** A directory that is removed when the test ends. */
 export function temporaryDirectory(t: Teardown): string {
   const directory = mkdtempSync(join(tmpdir(), 'memdb-e2e-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
@@ -186,7 +186,7 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** What stands in MEMDB_… speaks of a cluster of the person who runs the tests. */
+/** Drops the MEMDB_… variables, which refer to the developer's own cluster. */
 export function withoutMemDb(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith('MEMDB_')));
 }

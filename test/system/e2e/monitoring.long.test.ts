@@ -9,12 +9,12 @@ import { JsonTelemetry } from '../../../src/platform/telemetry/json-telemetry.js
 import { startDev, stopDev } from './dev-process.js';
 import { repository, temporaryDirectory } from './memdb-process.js';
 
-/** What Prometheus adds to all that it scrapes, and whoever watches several clusters. */
+/** Labels that Prometheus adds when it scrapes, and that operators of several clusters add. */
 const ADDED = ['job', 'instance', 'cluster'];
 /** What Prometheus measures itself. */
 const OWN = ['up'];
 const COLUMNS = 24;
-/** The data source that whoever looks has chosen. */
+/** The data source that the Grafana user has selected. */
 const CHOSEN = `\${datasource}`;
 
 interface Panel {
@@ -51,7 +51,7 @@ const read = (path: string): string => readFileSync(join(repository, path), 'utf
 const dashboard = JSON.parse(read('etc/grafana/memdb-dashboard.json')) as Dashboard;
 const rules = read('etc/prometheus/memdb-alerts.yml');
 
-/** The alert rules: one expression and the labels that its sentence names. The file has each on a line of its own. */
+/** The alert rules, each with its expression and the labels that its message uses. Each of these is one line. */
 function alerts(): { readonly name: string; readonly expr: string; readonly named: readonly string[] }[] {
   const blocks = rules.split('- alert: ').slice(1);
   return blocks.map((block) => ({
@@ -61,7 +61,7 @@ function alerts(): { readonly name: string; readonly expr: string; readonly name
   }));
 }
 
-/** Labels by metric, as a node really exports them, of a Prometheus text. */
+/** Adds the labels of each metric in a Prometheus text to `exported`. */
 function addTo(exported: Map<string, Set<string>>, text: string): void {
   for (const line of text.split('\n')) {
     const [, name, labels = ''] = /^([a-z_]+)(?:\{(.*)\})? \S+$/.exec(line) ?? [];
@@ -72,7 +72,7 @@ function addTo(exported: Map<string, Set<string>>, text: string): void {
   }
 }
 
-/** What is wrong with an expression, and with what is said of its results; nothing when all of it exists. */
+/** The problems of an expression and of the labels `named` for its results; empty if all are exported. */
 function wrongIn(exported: ReadonlyMap<string, Set<string>>, expr: string, named: readonly string[]): string[] {
   const wrong: string[] = [];
   const found = new Set<string>();
@@ -107,10 +107,10 @@ test.serial(
     const dev = await startDev(t, directory, { environment });
     const db = await dev.connect();
     const exported = new Map<string, Set<string>>();
-    // Enough of each, at every node, that one of the sample is among them.
+    // Enough operations that every node samples at least one of each kind.
     for (let at = 0; at < 400; at++) await db.set(`key-${at}`, 'value');
     for (let at = 0; at < 400; at++) await db.get(`key-${at}`);
-    // What is refused by a node, and not before it is sent.
+    // Requests that a node refuses, rather than the client.
     await db.set('key', 'x'.repeat(2 ** 20));
     await t.throwsAsync(db.counter('c').add(2n ** 64n - 1n, { consistency: 'quorum' }));
     await db.counter('c').add(2n ** 62n, { consistency: 'serial' });
@@ -129,7 +129,7 @@ test.serial(
     const withTls = new JsonTelemetry();
     registerTlsMetrics(withTls, { expiresMs: 0 }, () => 0);
     addTo(exported, await withTls.metricsText());
-    // And only servers of several processes this one.
+    // Only multi-process servers have this one.
     addTo(exported, joinMetrics([{ process: 1, text: '' }]));
     t.log(`${exported.size} metrics`);
     t.true(exported.size > 80);
@@ -145,14 +145,14 @@ test.serial(
     }
     t.true(alerts().length >= 10);
     for (const { expr, named } of alerts()) t.deepEqual(wrongIn(exported, expr, named), [], expr);
-    // The check itself: it sees what is not there.
+    // Self-test: the check detects a missing metric.
     t.is(wrongIn(exported, 'rate(memdb_nonsense_total[5m])', []).length, 1);
     t.is(wrongIn(exported, 'sum by (colour) (memdb_keys{shape="round"})', ['instance']).length, 3);
     t.is(await stopDev(dev), 0);
   },
 );
 
-test('the dashboard is one that Grafana takes: ids are unique, panels do not overlap, and the data source is chosen', (t) => {
+test('the Grafana dashboard has unique ids, no overlapping panels, and a selectable data source', (t) => {
   const { panels, templating, schemaVersion, uid, title } = dashboard;
   t.true(schemaVersion >= 36 && uid.length > 0 && uid.length <= 40 && title.length > 0);
   t.is(new Set(panels.map(({ id }) => id)).size, panels.length);
@@ -190,7 +190,7 @@ test('the dashboard is one that Grafana takes: ids are unique, panels do not ove
   }
 });
 
-test('each alert rule fires when it should, says so, and is silent in healthy clusters', async (t) => {
+test('each alert rule fires with its message when it should, and never in a healthy cluster', async (t) => {
   const cases = 'test/system/e2e/memdb-alerts.test.yml';
   const tried = read(cases);
   for (const { name } of alerts()) t.true(tried.includes(`alertname: ${name}\n`), `${name} is tried`);

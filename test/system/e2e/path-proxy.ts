@@ -3,8 +3,8 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import type { Teardown } from './teardown.js';
 
 /**
- * A reverse proxy as `location PREFIX { proxy_pass TARGET/; }` of nginx makes one, WebSockets included: it takes the prefix away
- * and asks with the host of the target, not with the one that the browser named. Resolves with the URL of the page behind it.
+ * A reverse proxy like nginx's `location PREFIX { proxy_pass TARGET/; }`, WebSockets included: it strips the prefix
+ * and replaces the Host header with the target's. Resolves with the URL of the proxied page.
  */
 export async function startPathProxy(t: Teardown, prefix: string, target: string): Promise<string> {
   const { hostname, port, host } = new URL(target);

@@ -54,7 +54,7 @@ async function pidOf(redis: Redis): Promise<number> {
   return Number(/process_id:(\d+)/.exec(await redis.info('server'))?.[1]);
 }
 
-test.serial('a server grows to three processes that are one, outlives their deaths, and shrinks again', async (t) => {
+test.serial('a server scales to three processes, survives their crashes, and scales back', async (t) => {
   const { node, start, ask, http, redisUrl } = await prepareServer(t);
   let server = await start(1);
   const db = await connect(node.url, { timeoutMs: 60_000 });
@@ -95,7 +95,7 @@ test.serial('a server grows to three processes that are one, outlives their deat
   t.regex(await http('/readyz'), /^process 2: it does not answer|node 2 .* cannot be reached/);
   t.is(await http('/livez'), 'process 2: it does not answer\n');
   const late = [1, 2, 3, 4, 5, 6].map(() => once(dial(node.port + 200, '127.0.0.1').resume(), 'close'));
-  // Those of the two other processes are one too many; those of this one wait in the supervisor.
+  // The two running processes refuse theirs as over the limit; those for the stopped one wait in the supervisor.
   await Promise.any(late);
   process.kill(pids[1], 'SIGKILL');
   await Promise.allSettled(late);
@@ -132,7 +132,7 @@ test.serial('a server grows to three processes that are one, outlives their deat
 });
 
 test.serial(
-  'a process that cannot start ends the server, which says why; the others end with their supervisor',
+  'a server exits with the reason if a process cannot start, and its processes exit with their supervisor',
   async (t) => {
     const { node, start } = await prepareServer(t);
     const squatter = createServer().listen(node.port + 1, '127.0.0.1');
@@ -145,13 +145,13 @@ test.serial(
     const server = await start(2);
     const children = childrenOf(server);
     server.signal('SIGKILL');
-    // A process without a parent may be left in the table, as one that has ended.
+    // An orphan may remain in the process table as a zombie.
     const runs = (pid: number): boolean => isAlive(pid) && !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
     while (children.some(runs)) await pause(20);
   },
 );
 
-test.serial('without a log all processes begin again when one dies; the shared Redis port speaks TLS', async (t) => {
+test.serial('without a log one crash restarts all processes; the shared Redis port has TLS', async (t) => {
   const authority = await TlsAuthority.make('authority of the test');
   if (authority === undefined) {
     t.log('skipped: there is no openssl to make certificates');
@@ -176,7 +176,7 @@ test.serial('without a log all processes begin again when one dies; the shared R
 });
 
 test.serial(
-  'a process that was leaving when it is wanted again is succeeded; one that lost its part is missed',
+  'a process that is added back while leaving joins as a new node, and one that lost its data fails readiness',
   async (t) => {
     const { node, start, http } = await prepareServer(t);
     await stop(await start(2));

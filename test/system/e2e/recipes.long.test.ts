@@ -31,7 +31,7 @@ class Progress {
   }
 }
 
-/** What a lock protects: it takes no token below one that it saw, and notes when two believe to hold the lock. */
+/** The resource behind a lock. Records a problem if a fencing token does not rise, or if two holders overlap. */
 class Resource {
   readonly problems: string[] = [];
   #highest = 0;
@@ -44,7 +44,7 @@ class Resource {
     this.#holder = who;
   }
 
-  /** Whoever notices that its lease has ended says so before it is over for the others. */
+  /** A holder whose lease ends calls this before the others consider the lease expired. */
   leave(): void {
     this.#holder = undefined;
   }
@@ -137,7 +137,7 @@ async function killTwo(t: ExecutionContext, dev: DevCluster): Promise<void> {
   await Promise.all(again.map((program) => program.printed(/serves again/)));
 }
 
-test('lock, leader, unique ids and rate limiter keep what they promise while two of three nodes die and come back', async (t) => {
+test('the lock, leader, unique id and rate limiter recipes stay correct while two nodes restart', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
   const beganMs = performance.now();
   const clients = await Promise.all(Array.from({ length: WORKERS }, () => connect(dev.cluster().clientUrl)));
@@ -162,12 +162,12 @@ test('lock, leader, unique ids and rate limiter keep what they promise while two
   t.is(await stopDev(dev), 0);
 });
 
-test('who hears that it is the leader when its lease has ended does not lead beside the next one', async (t) => {
+test('a candidate that learns of its election after its lease has expired does not act as leader', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
   const [late, prompt] = await Promise.all([1, 2].map(() => connect(dev.cluster().clientUrl)));
   const [taken, led, looked] = [new Progress(), new Progress(), new Progress()];
   const [isTaken, isLed, looksAgain] = [taken, led, looked].map((progress) => progress.more(1));
-  // Its first compare-and-set is done at once, and answered when somebody else leads.
+  // Its first compare-and-set is applied at once, but the reply is delayed until another client leads.
   const compareAndSet = late.compareAndSet.bind(late);
   late.compareAndSet = async (...words) => {
     const result = await compareAndSet(...words);
@@ -200,7 +200,7 @@ test('who hears that it is the leader when its lease has ended does not lead bes
   t.is(await stopDev(dev), 0);
 });
 
-test('a lock whose holder never comes back goes to the next one, with a greater token', async (t) => {
+test('the lock of a vanished holder passes to the next client, with a higher fencing token', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
   const [first, second] = await Promise.all([1, 2].map(() => connect(dev.cluster().clientUrl)));
   const left = await acquire(first, 'recipes:left', { leaseMs: LEASE_MS });
@@ -215,7 +215,7 @@ test('a lock whose holder never comes back goes to the next one, with a greater 
   t.is(await stopDev(dev), 0);
 });
 
-test('the recipes are shown at work, again and again', async (t) => {
+test('the demo of the recipes can be run repeatedly', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
   const words = [join(repository, 'node_modules/tsx/dist/cli.mjs'), [join(repository, 'examples/recipes.ts')]] as const;
   for (const round of [1, 2]) {

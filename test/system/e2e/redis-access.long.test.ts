@@ -8,7 +8,7 @@ import { runMemDb, startMemDb } from './memdb-process.js';
 import { startRedisNode } from './redis-node.js';
 import { makeKey, prepare, start } from './single-node.js';
 
-/** Says what comes of a connection: the reply to PING, or why it was refused. */
+/** Connects, and returns the reply to PING or the reason for the refusal. */
 async function ping(url: string, options: object = {}): Promise<string> {
   const redis = new Redis(url, { ...options, lazyConnect: true, retryStrategy: () => null });
   let refusal: string | undefined;
@@ -32,7 +32,7 @@ async function answerInTheClear(port: number): Promise<string> {
   return text;
 }
 
-test('a changed keys file changes the passwords at once, and ends a watch of the command line', async (t) => {
+test('a changed keys file changes the Redis passwords at once, and ends a running CLI watch', async (t) => {
   const node = await startRedisNode(t);
   t.is(await ping(node.redisUrl), 'PONG');
   const watch = startMemDb(t, ['watch', '--url', node.url], node);

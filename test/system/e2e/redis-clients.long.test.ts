@@ -4,7 +4,7 @@ import { Redis as Valkey } from 'iovalkey';
 import { createClient } from 'redis';
 import { startRedisNode } from './redis-node.js';
 
-/** ioredis, and iovalkey, which came from it. Both with their defaults. */
+/** Exercises ioredis or its fork iovalkey, with default options. */
 async function useLikeIoredis(t: ExecutionContext, Client: typeof Redis): Promise<void> {
   const node = await startRedisNode(t);
   const redis = new Client(node.redisUrl);
@@ -76,7 +76,7 @@ test('node-redis', async (t) => {
   t.is(await redis.incr('n'), 8);
 });
 
-test('a client that sends more than the node can take is slowed down, and nothing is refused or passed over', async (t) => {
+test('a Redis client that overloads a node gets backpressure, and no command is refused or skipped', async (t) => {
   const redis = new Redis((await startRedisNode(t)).redisUrl);
   t.teardown(() => redis.disconnect());
   const value = 'x'.repeat(20_000);
@@ -90,7 +90,7 @@ test('a client that sends more than the node can take is slowed down, and nothin
   t.deepEqual(await redis.mget('one', 'count', 'many:1499'), [`1499${value}`, '1500', value]);
 });
 
-test('a pipeline may ask for more than the replies of a native connection may hold', async (t) => {
+test('the replies to a Redis pipeline may exceed the reply limit of a native connection', async (t) => {
   const redis = new Redis((await startRedisNode(t)).redisUrl);
   t.teardown(() => redis.disconnect());
   await redis.set('long', Buffer.alloc(1_000_000));

@@ -30,7 +30,7 @@ test('connect-redis keeps the sessions of a web server', async (t) => {
         visit.destroy((error) => response.end(String(error ?? 'gone')));
         return;
       }
-      // A session that does not change is touched: its key gets more time.
+      // An unchanged session is touched, which extends the TTL of its key.
       if (request.url === '/visit') visit.visits = (visit.visits ?? 0) + 1;
       response.end(String(visit.visits));
     });
@@ -53,7 +53,7 @@ test('connect-redis keeps the sessions of a web server', async (t) => {
   t.is(await store.length(), 0);
 });
 
-test('keyv stores values for a time, many at once, and clears a namespace', async (t) => {
+test('keyv stores values with a TTL and in batches, and clears a namespace', async (t) => {
   const node = await startRedisNode(t);
   const keyv = new Keyv(new KeyvRedis(node.redisUrl), { namespace: 'cache' });
   const other = new Keyv(new KeyvRedis(node.redisUrl), { namespace: 'other' });
@@ -86,7 +86,7 @@ test('keyv stores values for a time, many at once, and clears a namespace', asyn
   t.deepEqual(errors, []);
 });
 
-test('rate-limiter-flexible counts what is used up for good', async (t) => {
+test('rate-limiter-flexible enforces a quota that never resets', async (t) => {
   const node = await startRedisNode(t);
   const client = new Redis(node.redisUrl);
   t.teardown(() => client.disconnect());

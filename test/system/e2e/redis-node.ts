@@ -8,7 +8,7 @@ export interface RedisNode extends SingleNode {
   readonly redisUrl: string;
   /** The process that runs now. */
   program(): Program;
-  /** Ends the node in order and starts it again; resolves once it serves. */
+  /** Stops the node cleanly and restarts it; resolves once it serves. */
   restart(): Promise<void>;
 }
 

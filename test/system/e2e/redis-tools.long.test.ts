@@ -30,7 +30,7 @@ async function run(words: readonly string[], input = '', until?: RegExp): Promis
   return { code, text };
 }
 
-/** Undefined where the machine lacks the program, which `words` run to no effect. */
+/** Starts a node. Undefined if the machine lacks the program; `words` are a harmless command that probes for it. */
 async function nodeFor(t: ExecutionContext, why: string, words: readonly string[]): Promise<RedisNode | undefined> {
   const [program = '', ...rest] = words;
   if (spawnSync(program, rest).status === 0) return await startRedisNode(t);
@@ -42,7 +42,7 @@ async function nodeFor(t: ExecutionContext, why: string, words: readonly string[
 const NO_CLI = 'redis-cli is not installed';
 const CLI = ['redis-cli', '--version'];
 
-test('redis-cli takes commands from a person and from a pipe', async (t) => {
+test('redis-cli works interactively and from a pipe', async (t) => {
   const node = await nodeFor(t, NO_CLI, CLI);
   if (node === undefined) return;
   const cli = ['redis-cli', '--no-auth-warning', '-u', node.redisUrl];

@@ -6,7 +6,7 @@ import { freePorts } from './free-ports.js';
 import { runMemDb } from './memdb-process.js';
 import { makeKey, prepare, start } from './single-node.js';
 
-test('SIGTERM drains and exits with 0, and the data is there after the next start', async (t) => {
+test('SIGTERM drains and exits with 0, and the data survives a restart', async (t) => {
   const node = await prepare(t);
   const server = await start(t, node);
   const at = { directory: node.directory, environment: { MEMDB_URL: node.url } };
@@ -21,7 +21,7 @@ test('SIGTERM drains and exits with 0, and the data is there after the next star
   t.is((await again.ended).code, 0);
 });
 
-test('what is acknowledged while a node drains is there after the next start', async (t) => {
+test('writes acknowledged while a node drains survive a restart', async (t) => {
   const node = await prepare(t);
   const server = await start(t, node);
   const client = await connect(node.url, { timeoutMs: 3_000 });
@@ -78,7 +78,7 @@ test('SIGHUP replaces the keys: the new key works at once and the removed one do
   t.is((await runMemDb(t, ['set', 'k', 'v', '--url', url], { directory })).code, 0);
 });
 
-test('a changed keys file is picked up without any signal; log.level of the cluster applies at once', async (t) => {
+test('a changed keys file and a cluster-wide log.level take effect without a signal', async (t) => {
   const node = await prepare(t);
   const server = await start(t, node);
   const more = await makeKey(t, 'admin', 'boss');
@@ -87,7 +87,7 @@ test('a changed keys file is picked up without any signal; log.level of the clus
   t.is(event.cause, 'keys-file');
   t.regex(String(event.keys), /admin:boss/);
 
-  // Connections that end are told of at level debug, which the cluster agrees on over the file of the node.
+  // Ended connections are logged at level debug. The cluster-wide setting overrides the node's file.
   const url = `memdb://boss:${more.secret}@127.0.0.1:${node.port}`;
   const set = await runMemDb(t, ['setting', 'log.level', 'debug', '--url', url], { directory: node.directory });
   t.is(set.code, 0, set.stderr);
@@ -119,7 +119,7 @@ test('SIGHUP applies limits and log level, names what needs a restart, and ignor
   t.is((await runMemDb(t, ['set', 'k', 'ten bytes!'], at)).code, 0);
 });
 
-test('a second process on the same data directory is refused and the first goes on', async (t) => {
+test('a second process on the same data directory is refused and the first keeps serving', async (t) => {
   const node = await prepare(t);
   await start(t, node);
   const port = await freePorts(1);
@@ -131,7 +131,7 @@ test('a second process on the same data directory is refused and the first goes 
   t.is((await runMemDb(t, ['set', 'k', 'v'], at)).code, 0);
 });
 
-test('a port that is in use is named with the flag that changes it', async (t) => {
+test('the error for a port in use names the flag that changes it', async (t) => {
   const node = await prepare(t);
   await start(t, node);
   for (const [flag, address] of [
@@ -158,7 +158,7 @@ test('a port that is in use is named with the flag that changes it', async (t) =
   t.regex(second.stderr, new RegExp(`127.0.0.1:${node.port} is in use by another process.*redis\\.listen`));
 });
 
-test('mistakes in the configuration are all reported before anything is touched, with exit code 1', async (t) => {
+test('all configuration errors are reported before any file is touched, with exit code 1', async (t) => {
   const node = await prepare(t);
   writeFileSync(node.configFile, '[node]\nlisten = "nowhere"\ndatadir = "x"\n');
   for (const words of [
@@ -179,7 +179,7 @@ test('mistakes in the configuration are all reported before anything is touched,
   t.regex(missing.stderr, /cannot read \/does\/not\/exist: there is no such file/);
 });
 
-test('a keys file that is absent or open to others is named with the command that helps', async (t) => {
+test('the error for a missing or unprotected keys file names the command that fixes it', async (t) => {
   const node = await prepare(t);
   const words = ['server', '--config', node.configFile, '--check-config'];
   chmodSync(node.keysFile, 0o644);
@@ -193,7 +193,7 @@ test('a keys file that is absent or open to others is named with the command tha
   t.regex(absent.stderr, /memdb keygen --role/);
 });
 
-test('log verify and log dump read a stopped node, and damage is named and never started with', async (t) => {
+test('log verify and log dump read a stopped node; corruption is reported and prevents a start', async (t) => {
   const node = await prepare(t);
   const server = await start(t, node);
   const at = { directory: node.directory, environment: { MEMDB_URL: node.url } };

@@ -19,7 +19,7 @@ async function answers(url: string, headers = {}): Promise<void> {
     await pause(20);
 }
 
-test('a node and a manager whose log is full serve, and end when they are asked to', async (t) => {
+test('a node and a manager keep serving, and stop on a signal, when stderr is on a full disk', async (t) => {
   const node = await prepare(t);
   writeFileSync(node.keysFile, readFileSync(node.keysFile, 'utf8') + (await makeKey(t, 'admin', 'root')).table);
   const options = { directory: node.directory, through: fullLog };
@@ -34,7 +34,7 @@ test('a node and a manager whose log is full serve, and end when they are asked 
   }
 });
 
-test('a node that is told to reload while it starts does so once it has started', async (t) => {
+test('a SIGHUP during startup reloads the node once it has started', async (t) => {
   const node = await prepare(t);
   // The warning about it comes before the log is read.
   chmodSync(node.keysFile, 0o644);
@@ -47,7 +47,7 @@ test('a node that is told to reload while it starts does so once it has started'
   t.is((await server.ended).code, 0);
 });
 
-test('a node that is the first process of a container ends when it is asked to, also while it starts', async (t) => {
+test('a node that is PID 1 of a container stops on a signal, also during startup', async (t) => {
   if (process.getuid?.() !== 0) {
     t.log('skipped: only root can make a PID namespace');
     t.pass();

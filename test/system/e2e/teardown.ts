@@ -1,9 +1,9 @@
-/** What ends with a test, or with a program that runs real nodes without one: AVA's test context is one. */
+/** Registers cleanups for the end of a test or of a standalone program. AVA's test context implements it. */
 export interface Teardown {
   teardown(end: () => void | Promise<void>): void;
 }
 
-/** That of a program: the last thing that was begun ends first. */
+/** The `Teardown` of a standalone program. Runs the cleanups in reverse order. */
 export class ProgramTeardown implements Teardown {
   readonly #ends: (() => void | Promise<void>)[] = [];
 

@@ -9,7 +9,7 @@ import type { Pair } from '../../harness/support/tls-pair.js';
 import { freePorts } from './free-ports.js';
 import { type Program, runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
 
-/** For a machine that does much else. */
+/** Allows for a busy machine. */
 const PATIENT = ['--timeout', '30s'];
 
 /** Three nodes with a certificate each, and the keys of all. */
@@ -57,7 +57,7 @@ class SecureNodes {
     writeFileSync(join(this.directory, `node${index}`, 'key.pem'), key, { mode: 0o600 });
   }
 
-  /** `mode`: how far it is on the way to TLS. */
+  /** `mode` is the node's stage in the migration to TLS. */
   start(t: ExecutionContext, index: number, mode: 'none' | 'both' | 'only' = 'only'): Program {
     const at = join(this.directory, `node${index}`);
     const port = this.port + index;
@@ -96,7 +96,7 @@ async function prepared(t: ExecutionContext): Promise<SecureNodes | undefined> {
   return nodes;
 }
 
-test('three nodes, their clients, command line and manager speak TLS; a certificate is renewed without a restart', async (t) => {
+test('nodes, clients, CLI and manager use TLS, and a certificate is renewed without a restart', async (t) => {
   const nodes = await prepared(t);
   if (nodes === undefined) return;
   const { directory, caFile, port } = nodes;
@@ -126,7 +126,7 @@ test('three nodes, their clients, command line and manager speak TLS; a certific
   });
   t.regex(metrics, /^memdb_tls_certificate_expires_seconds 1\d{5}$/m);
 
-  // Nobody is trusted without being named, and who speaks no TLS is told that it has to.
+  // No authority is trusted implicitly, and a plaintext client gets an error that asks for TLS.
   for (const [wrong, says] of [
     [`${nodes.url()}?tls=true`, /not signed by anybody trusted here.*ca=FILE/],
     [nodes.url(), /speaks TLS: add tls=true/],
@@ -150,7 +150,7 @@ test('three nodes, their clients, command line and manager speak TLS; a certific
   const ready = async (): Promise<number> => (await fetch(`http://127.0.0.1:${port + 300}/readyz`)).status;
   while ((await ready()) !== 200) await new Promise((resolve) => setTimeout(resolve, 50));
 
-  // A pair that does not fit changes nothing; the next one is used by new connections, and open ones go on.
+  // A mismatched pair is ignored. A valid one applies to new connections, and open ones continue.
   const renewed = await nodes.authority.issue('renewed');
   nodes.install(0, { cert: renewed.cert, key: (await nodes.authority.issue('other')).key });
   const kept = await programs[0]?.logged('certificate-kept');
@@ -170,7 +170,7 @@ test('three nodes, their clients, command line and manager speak TLS; a certific
   await untilAllTakePart(db);
 });
 
-test('a node whose certificate is for another host is not dialed by the others, and their logs say why', async (t) => {
+test('peers refuse a node whose certificate is for another host, and log why', async (t) => {
   const nodes = await prepared(t);
   if (nodes === undefined) return;
   nodes.install(2, await nodes.authority.issue('elsewhere', { subjectAltName: 'DNS:elsewhere.example' }));
@@ -182,7 +182,7 @@ test('a node whose certificate is for another host is not dialed by the others, 
   t.truthy(refused);
 });
 
-/** Each node reaches the others, whatever they speak: a connection that ended is dialed again after a moment. */
+/** Waits until writes at consistency `all` succeed, which shows that the nodes have reconnected. */
 async function untilAllTakePart(db: Client): Promise<void> {
   for (;;) {
     try {
@@ -195,7 +195,7 @@ async function untilAllTakePart(db: Client): Promise<void> {
   }
 }
 
-test('a running cluster changes over to TLS, one node after another, and serves all the time', async (t) => {
+test('a running cluster migrates to TLS node by node without downtime', async (t) => {
   const nodes = await prepared(t);
   if (nodes === undefined) return;
   const programs = [0, 1, 2].map((index) => nodes.start(t, index, 'none'));

@@ -17,7 +17,7 @@ test.before(async () => {
 
 test.after.always(() => all.end());
 
-test('memdb watch prints what there is and each change, and goes on where Ctrl-C has stopped it', async (t) => {
+test('memdb watch prints existing keys and each change, and resumes after Ctrl-C', async (t) => {
   const { directory } = dev;
   const db = await dev.connect();
   await Promise.all([db.set('cli:old', 'one\nline \x1b[2J'), db.set('other', 'x')]);
@@ -82,7 +82,7 @@ async function until<Event>(events: AsyncIterator<Event>, isLast: (event: Event)
   return taken;
 }
 
-test('/v1/watch sends events whose id is the token, and goes on behind Last-Event-ID', async (t) => {
+test('/v1/watch sends the resume token as event id, and resumes after Last-Event-ID', async (t) => {
   const { url, token } = dev.cluster().http ?? { url: '', token: '' };
   const db = await dev.connect();
   const stopper = new AbortController();
@@ -111,7 +111,7 @@ test('/v1/watch sends events whose id is the token, and goes on behind Last-Even
   t.like(await until(ofOne, () => true), [{ data: { key: 'sse:2', value: 'that key' } }]);
 });
 
-test('/v1/watch says what is wrong with a request, and no other route takes a token in its address', async (t) => {
+test('/v1/watch explains bad requests, and no other route accepts a token in its URL', async (t) => {
   const { http, adminUrl } = dev.cluster();
   const { url, token } = http ?? { url: '', token: '' };
   const login = await fetch(`${url}/api/v1/login`, {
@@ -138,7 +138,7 @@ test('/v1/watch says what is wrong with a request, and no other route takes a to
 
 const redisUrlOf = (node: number): string => dev.cluster().redisUrl?.replace(/\d+$/, `${dev.port + 199 + node}`) ?? '';
 
-test('ioredis hears at one node of what is written at another, with any client', async (t) => {
+test('ioredis is notified at one node of writes by any client at another', async (t) => {
   const [subscriber, writer] = [new Redis(redisUrlOf(1)), new Redis(redisUrlOf(2))];
   t.teardown(() => [subscriber, writer].forEach((redis) => void redis.disconnect()));
   t.is(await writer.config('SET', 'notify-keyspace-events', 'KEA'), 'OK');
@@ -160,7 +160,7 @@ test('ioredis hears at one node of what is written at another, with any client',
   t.is(await subscriber.get('io:serial'), '1');
 });
 
-test('node-redis hears events of its database in RESP3, on a connection that goes on with other commands', async (t) => {
+test('node-redis receives keyspace events in RESP3 on a connection that also runs commands', async (t) => {
   const redis = createClient({ url: `${redisUrlOf(3)}/5`, RESP: 3 });
   await redis.connect();
   t.teardown(() => redis.destroy());
@@ -172,7 +172,7 @@ test('node-redis hears events of its database in RESP3, on a connection that goe
   t.deepEqual((await keys.next()).value, ['of database 5']);
 });
 
-test('the examples keep a cache and a file right', async (t) => {
+test('the watch examples keep a cache and a file up to date', async (t) => {
   const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
   const example = new Program(t, tsx, [join(repository, 'examples/watch.ts')], { directory: dev.directory });
   const { code, stdout, stderr } = await example.ended;
@@ -185,7 +185,7 @@ test.serial('a watch misses nothing while each node in turn is killed and starte
   const watch = db.watch({ prefix: 'kill:', from: 'now' });
   const told: WatchEvent[] = await until(watch, ({ kind }) => kind === 'synced');
   for (const [index, { pid, number }] of dev.cluster().nodes.entries()) {
-    // A write that is sent before the client has noticed the death has an unknown outcome. It is connected once the node has answered.
+    // A write sent before the client notices the crash has an unknown outcome, so wait until the node answers.
     await db.admin.status(number);
     const noticed = new Promise<void>((resolve) => {
       db.on('node', ({ node, state }) => node === number && state === 'down' && resolve());

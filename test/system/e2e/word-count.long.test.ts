@@ -9,7 +9,7 @@ const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
 const example = join(repository, 'examples/word-count.ts');
 const text = join(repository, 'docs/counters.md');
 
-test('words are counted by several writers while nodes are killed, and every count lies where it must', async (t) => {
+test('concurrent word counts stay within their expected bounds while nodes are killed', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const add = await runMemDb(t, ['counter', 'add', 'visits', '41'], { directory });
@@ -37,7 +37,7 @@ test('words are counted by several writers while nodes are killed, and every cou
   t.is(report.serial.exact, report.distinct);
   t.is(report.serial.adds, report.words);
   t.true(report.words > readFileSync(text, 'utf8').length / 20);
-  // The nodes that it had started again go on, and end with the cluster.
+  // The nodes that the example restarted keep running until the cluster stops.
   const pidsOf = (): number[] => dev.cluster().nodes.flatMap(({ pid }) => (pid === null ? [] : [pid]));
   while (pidsOf().length < 3) await setTimeout(50);
   const pids = pidsOf();

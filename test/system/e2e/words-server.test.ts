@@ -5,9 +5,9 @@ import test from 'ava';
 import { startDev } from './dev-process.js';
 import { Program, repository, temporaryDirectory } from './memdb-process.js';
 
-test('two servers count the words of texts together, and tell how often each occurs', async (t) => {
+test('two example servers share their word counts and report them', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t), { words: ['--nodes', '1'] });
-  // Not through the command of tsx, which kills a program that has not taken a signal within 60 ms.
+  // Not through the tsx command, which kills a program that does not handle a signal within 60 ms.
   const environment = { NODE_OPTIONS: `--import=${import.meta.resolve('tsx')}` };
   const example = join(repository, 'examples/words-server.ts');
   const servers = [1, 2].map(() => new Program(t, example, ['--port', '0'], { directory: dev.directory, environment }));
@@ -26,7 +26,7 @@ test('two servers count the words of texts together, and tell how often each occ
   t.regex(JSON.stringify(await register(urls[0] ?? '', 'To be')), /send JSON with the text/);
 
   const address = `${urls[0]}/words/register`;
-  // The server has begun to read when it says to continue.
+  // The 100 Continue shows that the server has begun to read.
   const aborted = request(address, { method: 'POST', headers: { 'Content-Length': 100, Expect: '100-continue' } });
   await once(aborted, 'continue');
   await once(aborted.destroy(), 'error');

@@ -6,7 +6,7 @@ import { can, run } from './machine.js';
 import { RealCluster } from './real-cluster.js';
 import { MemoryDisk } from './test-disk.js';
 
-test.serial('a backup goes to a file system without hard links and comes back from there', async (t) => {
+test.serial('backup and restore work on a file system without hard links', async (t) => {
   if (!can(t, 'tmpfs', 'loop', 'exfat')) return;
   const memory = new MemoryDisk(t, 64);
   const image = join(memory.directory, 'image');
@@ -17,7 +17,7 @@ test.serial('a backup goes to a file system without hard links and comes back fr
   mkdirSync(stick);
   const device = run('losetup', '--find', '--show', image).trim();
   run('mount.exfat-fuse', device, stick);
-  // In use, it goes when it is unmounted.
+  // The device is in use, so it is detached only at unmount.
   run('losetup', '--detach', device);
   t.teardown(() => run('umount', '--lazy', stick));
   writeFileSync(join(stick, 'file'), '');

@@ -37,7 +37,7 @@ async function closed(socket: Socket): Promise<void> {
   if (!socket.closed) await once(socket, 'close');
 }
 
-// Serial: two of these look at the memory of the process.
+// Serial, since two of these measure the memory of the process.
 test.serial('garbage is answered by closing the connection, with a reason in the log', async (t) => {
   const node = await started(t);
   for (const garbage of ['GET / HTTP/1.1\r\n\r\n', '\0\0\0\0\0\0\0\0', '*1\r\n$4\r\nPING\r\n', 'x'.repeat(100_000)]) {
@@ -61,7 +61,7 @@ test.serial('a frame that announces 4 GiB is refused before anything is allocate
   await stillServes(t, node);
 });
 
-test.serial('one half-sent frame stalls nobody else', async (t) => {
+test.serial('a half-sent frame does not stall other connections', async (t) => {
   const node = await started(t);
   const half = await node.connect();
   t.is((await node.set(half, 'k', 'v')).error, undefined);
@@ -93,14 +93,14 @@ test.serial('a wrong secret, an unknown key id and a key of another role are ref
   await stillServes(t, node);
 });
 
-test.serial('a client may not send what only nodes send', async (t) => {
+test.serial('a client may not send node-to-node messages', async (t) => {
   const node = await started(t);
   const client = await node.connect();
   const refused = await new Promise<{ error?: { code: string } }>((resolve) => client.ask(Opcode.repair, 'k', resolve));
   t.is(refused.error?.code, 'not-permitted');
 });
 
-test.serial('a recorded handshake, played again, opens nothing', async (t) => {
+test.serial('a replayed handshake is refused', async (t) => {
   const node = await started(t);
   const sent: Buffer[] = [];
   const proxy = createServer((incoming) => {
@@ -146,7 +146,7 @@ test.serial(
   },
 );
 
-test.serial('beyond limits.max_connections no client is let in, but nodes and administrators are', async (t) => {
+test.serial('beyond limits.max_connections clients are refused, but not nodes or administrators', async (t) => {
   const node = await started(t, { connectionsMax: 2 });
   const [client, other] = [await node.connect(), await node.connect()];
   const refused = await node.connect();
@@ -160,7 +160,7 @@ test.serial('beyond limits.max_connections no client is let in, but nodes and ad
   t.true((await node.connect()).ready);
 });
 
-test.serial('connections that prove nothing are bounded, and keep nobody out who is in', async (t) => {
+test.serial('unauthenticated connections are bounded and do not affect authenticated clients', async (t) => {
   const node = await started(t, { connectionsMax: 1 });
   const client = await node.connect();
   const tooMany = (): boolean => node.log.some(({ fields }) => /have not proved a key/.test(String(fields.reason)));

@@ -8,13 +8,13 @@ import { TlsTransport } from '../../../src/platform/network/tls-transport.js';
 import { RealNode, until } from '../../harness/support/real-node.js';
 import { makeTlsPair, type Pair } from '../../harness/support/tls-pair.js';
 
-/** So many connections may be at their TLS handshake (`half-open.ts`). */
+/** Most connections that may be in their TLS handshake at once (`half-open.ts`). */
 const HALF_OPEN_MAX = 1024;
 const pair = await makeTlsPair('node');
 
 interface SecureNode {
   readonly node: RealNode;
-  /** Why connections ended before they were secure. */
+  /** The reasons of failed handshakes. */
   readonly refused: string[];
 }
 
@@ -65,13 +65,13 @@ async function clientHello(): Promise<Buffer> {
 }
 
 if (pair === undefined) {
-  test('a port with TLS', (t) => {
+  test('bad TLS input is skipped without openssl', (t) => {
     t.log('skipped: there is no openssl to make a certificate');
     t.pass();
   });
 } else {
-  // Serial: one of these looks at the memory of the process.
-  test.serial('garbage at a port with TLS ends its connection, with a reason, and disturbs nobody', async (t) => {
+  // Serial, since one of these measures the memory of the process.
+  test.serial('garbage on a TLS port closes only that connection, with a logged reason', async (t) => {
     const { node, refused } = await started(t, pair);
     const record = (length: number, rest: string): string =>
       `\x16\x03\x01${String.fromCharCode(length >> 8, length & 255)}${rest}`;
@@ -94,7 +94,7 @@ if (pair === undefined) {
   });
 
   test.serial(
-    'who never finishes the handshake is cut off, whether it says nothing, half or the beginning',
+    'a stalled TLS handshake times out, whether the client sent nothing, half a ClientHello or a whole one',
     async (t) => {
       const { node, refused } = await started(t, pair);
       const hello = await clientHello();
@@ -108,7 +108,7 @@ if (pair === undefined) {
     },
   );
 
-  test.serial('thousands that never finish it hold bounded memory, and others still get in', async (t) => {
+  test.serial('thousands of stalled TLS handshakes use bounded memory, and others still connect', async (t) => {
     const { node } = await started(t, pair);
     const hello = await clientHello();
     const before = process.memoryUsage().rss;
@@ -129,7 +129,7 @@ if (pair === undefined) {
     await stillServes(t, node);
   });
 
-  test.serial('a node without TLS tells so to who begins with it', async (t) => {
+  test.serial('a node without TLS refuses a TLS client and logs why', async (t) => {
     const node = await RealNode.start();
     t.teardown(() => node.stop());
     const socket = connectTls({ ...node.node.address, rejectUnauthorized: false });

@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import { deadlineMs } from './events.js';
 
-/** How often the nodes are asked. What a node took since, it has taken unseen if it is killed. */
+/** Poll interval. Bytes that a node received since the last poll go uncounted if it is killed. */
 const LOOK_MS = 100;
 
 /** What is read of a node's status. */
@@ -11,14 +11,14 @@ interface Status {
   readonly transfer?: { readonly bytesTaken: number };
 }
 
-/** One change of who owns what, from the moment at which it is pending, looked at through an administrator's client. */
+/** Observes one reconfiguration through an admin client, from the moment it is pending. */
 export class ReconfigurationWatch {
   readonly #admin: Client;
   /** The epoch in which it was seen first. */
   readonly #epoch: number;
-  /** By node and restart: bytes of records that it took for this change. */
+  /** By node and generation: the record bytes that it received for this reconfiguration. */
   readonly #taken: Map<string, number> = new Map();
-  /** Bytes that the partitions hold which get new replicas. They grow under load. */
+  /** The size of the partitions that get new replicas. It grows under load. */
   #necessary = 0;
 
   private constructor(admin: Client, epoch: number) {
@@ -26,7 +26,7 @@ export class ReconfigurationWatch {
     this.#epoch = epoch;
   }
 
-  /** Resolves as soon as a change is pending. */
+  /** Resolves as soon as a reconfiguration is pending. */
   static async begun(admin: Client): Promise<ReconfigurationWatch> {
     const deadline = Date.now() + deadlineMs;
     while (Date.now() < deadline) {
@@ -67,7 +67,7 @@ export class ReconfigurationWatch {
   async #look(number: number): Promise<void> {
     try {
       const status = (await this.#admin.admin.status(number, { timeoutMs: 1000 })) as unknown as Status;
-      // Before it was in that epoch it told of the change before.
+      // In an earlier epoch the status describes the previous reconfiguration.
       if (status.epoch < this.#epoch || status.transfer === undefined) return;
       this.#taken.set(`${number} ${status.generation}`, status.transfer.bytesTaken);
     } catch {

@@ -10,7 +10,7 @@ import { RealCluster } from './real-cluster.js';
 const CONTAINER = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc'];
 
 test.serial(
-  'a second container on a data directory is refused and touches nothing; after a crash one starts',
+  'a second container on a data directory is refused without touching it, but starts once the first has crashed',
   async (t) => {
     if (!can(t, 'containers')) return;
     const dataDir = join(temporaryDirectory(t), 'data');

@@ -13,7 +13,7 @@ async function another(t: ExecutionContext, cluster: RealCluster, index: number,
   return startMemDb(t, words, { directory: '/' });
 }
 
-test('a copy of the directory of a running node, started beside it, says what to do and ends; nobody else notices', async (t) => {
+test('a clone of a running node exits with advice and does not disturb the cluster', async (t) => {
   const cluster = await RealCluster.start(t, { nodes: 3 });
   const client = await cluster.connect({ timeoutMs: 60_000 });
   for (let index = 0; index < 50; index++) await client.set(`key ${index}`, 'v', { consistency: 'all' });
@@ -22,7 +22,7 @@ test('a copy of the directory of a running node, started beside it, says what to
   cpSync(original, copy, { recursive: true, filter: (name) => !basename(name).startsWith('LOCK') });
   const ended = await (await another(t, cluster, 0, copy)).ended;
   t.is(ended.code, 1, ended.stderr);
-  // Either shows first: that the original lives, or that the copy lacks what the original has logged since.
+  // Either may be detected first: that the original is alive, or that the clone lacks its latest records.
   t.regex(
     ended.stderr,
     /"event":"refused".*([Aa]nother process|restored from a copy).*[Ss]top .*empty (the )?data directory/,
@@ -35,12 +35,12 @@ test('a copy of the directory of a running node, started beside it, says what to
   for (let index = 0; index < 50; index++) await client.set(`key ${index}`, 'w', { consistency: 'all' });
 });
 
-test('a node whose seeds belong to another cluster says so, and serves its own', async (t) => {
+test('a node whose seeds belong to another cluster reports it, and keeps serving its own cluster', async (t) => {
   const [one, other] = await Promise.all([RealCluster.start(t, { nodes: 1 }), RealCluster.start(t, { nodes: 1 })]);
   const [ours, theirs] = [one.node(0), other.node(0)];
   await ours.kill();
   const [seed] = other.addresses;
-  // The keys of the other cluster, too: only the data is that of this one.
+  // It uses the other cluster's keys too; only its data is from this cluster.
   const program = startMemDb(
     t,
     ['server', '--config', theirs.configFile, '--data', join(dirname(ours.configFile), 'data')].concat([

@@ -5,7 +5,7 @@ import { can } from './machine.js';
 import { Ext4Image, MemoryDisk } from './test-disk.js';
 
 test.serial(
-  'a bit that flipped on the device is read, though the page cache has the file as it was written',
+  'a bit flip on the device is seen even though the page cache still holds the intact contents of the file',
   async (t) => {
     if (!can(t, 'tmpfs', 'loop')) return;
     const image = new Ext4Image(t, new MemoryDisk(t, 32), { mebibytes: 24, journal: true });

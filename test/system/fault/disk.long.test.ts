@@ -12,7 +12,7 @@ import { Ext4Image, MemoryDisk } from './test-disk.js';
 
 // One node alone: every acknowledged write depends on this one disk.
 
-test.serial('on a full disk writes are refused, reads go on, and writing resumes by itself', async (t) => {
+test.serial('on a full disk writes are refused, reads continue, and writing resumes by itself', async (t) => {
   if (!can(t, 'tmpfs')) return;
   const disk = new MemoryDisk(t, 24);
   const cluster = await RealCluster.start(t, { nodes: 1, place: () => ({ dataDir: `${disk.directory}/data` }) });
@@ -44,7 +44,7 @@ test.serial('on a full disk writes are refused, reads go on, and writing resumes
   t.log(ledger.summary());
 });
 
-test.serial('a node starts on a full disk, however it ended, reads, refuses to write, and resumes', async (t) => {
+test.serial('a node restarts on a full disk, serves reads, and resumes writes once space frees', async (t) => {
   if (!can(t, 'tmpfs')) return;
   const disk = new MemoryDisk(t, 32);
   const cluster = await RealCluster.start(t, { nodes: 1, place: () => ({ dataDir: `${disk.directory}/data` }) });
@@ -69,7 +69,7 @@ test.serial('a node starts on a full disk, however it ended, reads, refuses to w
   t.deepEqual(await readBack(client, ledger), []);
 });
 
-test.serial('a node whose disk is full is no loss to its cluster, and catches up when there is space', async (t) => {
+test.serial('a cluster tolerates a node with a full disk, which catches up when there is space', async (t) => {
   if (!can(t, 'tmpfs')) return;
   const disk = new MemoryDisk(t, 24);
   const place = (index: number): object => (index === 0 ? { dataDir: `${disk.directory}/data` } : {});
@@ -94,7 +94,7 @@ test.serial('a failed sync ends the process, and after a restart everything ackn
   for (let cycle = 0; cycle < cyclesOf(3); cycle++) {
     const load = new Load(t, client, ledger, { valueBytes: 2_000 });
     await load.more('acknowledged', 200);
-    // Below the file system there is no space any more: the next write of a block that held zeros fails at its sync,
+    // The backing store is now full: the next write to a block that held zeros fails at its sync,
     // and the one after that would succeed.
     const { program } = cluster.node(0);
     program.signal('SIGSTOP');

@@ -1,7 +1,7 @@
-/** Far beyond what anything here takes, so that an event that never comes fails its test with a sentence. */
+/** Generous. When it passes, the test fails with a message instead of hanging. */
 export const deadlineMs = 60_000;
 
-/** Resolves when `look` says so; rejects after `milliseconds` with what was waited for. */
+/** Resolves when `look` returns true; rejects after `milliseconds` with what was waited for. */
 export async function within(milliseconds: number, look: () => boolean, what: () => string): Promise<void> {
   const deadline = Date.now() + milliseconds;
   while (!look()) {
@@ -10,7 +10,7 @@ export async function within(milliseconds: number, look: () => boolean, what: ()
   }
 }
 
-/** How long a fault is kept up. */
+/** Waits while a fault stays active. */
 export function hold(milliseconds: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, milliseconds));
 }

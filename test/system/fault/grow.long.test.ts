@@ -11,10 +11,10 @@ import { RealCluster } from './real-cluster.js';
 
 const random = seededRandom('grow');
 const INITIAL_MEMBERS = 3;
-/** There from the beginning, so that a change has something to move. */
+/** Written at the start, so that a reconfiguration has data to move. */
 const KEYS = 4000;
 const VALUE_BYTES = 1000;
-/** At this rate a change of that lasts about a second: long enough to die in. */
+/** At this rate a reconfiguration lasts about a second, long enough to kill a node during it. */
 const TRANSFER_RATE = '2MiB';
 const MEASURED_MS = 2000;
 
@@ -29,7 +29,7 @@ async function fill(client: Client, ledger: Ledger): Promise<void> {
   }
 }
 
-test('a cluster grows and shrinks under load, a node killed during each change, and loses nothing', async (t) => {
+test('a cluster grows and shrinks under load without loss, with a node killed in each step', async (t) => {
   const most = INITIAL_MEMBERS + cyclesOf(1);
   const cluster = await RealCluster.start(t, { nodes: most, initialMembers: INITIAL_MEMBERS });
   const client = await cluster.connect();
@@ -41,7 +41,7 @@ test('a cluster grows and shrinks under load, a node killed during each change, 
   await load.more('acknowledged', 500);
   const figures = [`p99 ${(await load.p99While(() => hold(MEASURED_MS))).toFixed(0)} ms at rest`];
 
-  /** A change that is under way: one of its nodes dies, whichever, and comes back. */
+  /** Kills and restarts one node during a reconfiguration. */
   const change = async (what: string, running: number, members: number): Promise<void> => {
     const begunMs = Date.now();
     const watch = await ReconfigurationWatch.begun(admin);

@@ -3,7 +3,7 @@ import { checkLines } from '../../harness/history/check-lines.js';
 import { decodeHistory, encodeHistory, type HistoryLine } from '../../harness/history/history-line.js';
 import { runHistory } from '../../harness/history/run-history.js';
 
-test('serial operations of eight clients on five processes are linearizable under kills and cuts', async (t) => {
+test('serial operations of 8 clients on 5 processes are linearizable under kills and partitions', async (t) => {
   const { lines, faults, uncut } = await runHistory(t, {
     nodes: 5,
     clients: 8,
@@ -15,7 +15,7 @@ test('serial operations of eight clients on five processes are linearizable unde
   t.log(`${lines.length} operations, faults: ${JSON.stringify(faults)}`);
 });
 
-test('a history with a lost write, or a comparison against its order, is refused', (t) => {
+test('the linearizability checker rejects a lost write and an impossible compare-and-set', (t) => {
   const line = (start: number, rest: Pick<HistoryLine, 'operation' | 'arguments' | 'result'>): HistoryLine => {
     return { process: 0, key: 'k', outcome: 'ok', start, end: start + 1, ...rest };
   };

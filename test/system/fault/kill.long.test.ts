@@ -22,7 +22,7 @@ test('every acknowledged write is found after kill -9 of one, two and all three 
     await Promise.all(victims.map((node) => node.kill()));
     for (const { program } of victims) t.is((await program.ended).signal, 'SIGKILL');
     killed[count]++;
-    // One of three is no loss to a majority; with two away a majority is refused, at once and for certain.
+    // With one of three down a majority remains. With two down, writes fail at once as not applied.
     if (count === 1) await load.more('acknowledged', 20);
     if (count === 2) await load.more('not-applied', 20);
     await Promise.all(victims.map((node) => node.start()));
@@ -41,7 +41,7 @@ test('killing, stopping and restarting nodes changes no ownership', async (t) =>
   const client = await cluster.connect();
   const keys = Array.from({ length: 40 }, (_, number) => `key ${number}`);
   for (const key of keys) await client.set(key, 'v', { consistency: 'all' });
-  /** Who is asked about each key, whether it answers or not. */
+  /** The replicas of each key, whether they are up or not. */
   const owners = async (): Promise<string[]> => {
     const results = await Promise.all(keys.map((key) => client.quorumGet(key)));
     const all = await Promise.all(keys.map((key) => client.quorumGet(key, { replies: 'all' }).catch(() => undefined)));
@@ -63,7 +63,7 @@ test('killing, stopping and restarting nodes changes no ownership', async (t) =>
   }
   await killed.start();
   stopped.program.signal('SIGSTOP');
-  // It may be the one that coordinates this write: then what became of that is unknown until it goes on.
+  // That node may coordinate this write, whose outcome is then unknown until the node resumes.
   await client.set('key 0', 'w').catch((error: unknown) => {
     if (!(error instanceof MemDbError) || error.outcome !== 'unknown') throw error;
   });

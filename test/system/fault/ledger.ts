@@ -2,10 +2,10 @@ import type { MemDbError } from '@memdb/client';
 
 export type Outcome = 'running' | 'acknowledged' | 'not-applied' | 'unknown';
 
-/** One set or delete at consistency `quorum`. Beginnings and ends of all operations are numbered in their order. */
+/** One set or delete at consistency `quorum`. `begun` and `ended` are positions in one global order of events. */
 export interface Write {
   readonly key: string;
-  /** No two writes have the same one; undefined for a delete. */
+  /** Unique for each write; undefined for a delete. */
   readonly value: string | undefined;
   readonly begun: number;
   ended: number;
@@ -23,7 +23,7 @@ export interface Read {
   readonly begun: number;
   /** The highest stamp of a value that a read of this key had returned before this one began. */
   readonly seenBefore: SeenStamp;
-  /** The same of a read that found nothing. */
+  /** The same for reads that found no value. */
   readonly goneBefore: SeenStamp;
 }
 
@@ -35,7 +35,7 @@ interface KeyHistory {
 
 const NEVER: SeenStamp = { counter: 0, node: 0 };
 
-/** What a client was told about its writes, and what a cluster may therefore answer (docs: testing, "Real processes"). */
+/** Records the outcomes of writes, and checks reads against them (docs: testing, "Real processes"). */
 export class Ledger {
   readonly #keys: Map<string, KeyHistory> = new Map();
   readonly #counts: Record<Outcome, number> = { running: 0, acknowledged: 0, 'not-applied': 0, unknown: 0 };
@@ -44,7 +44,7 @@ export class Ledger {
   #moment = 0;
   #nextValue = 0;
 
-  /** Begins a write of a value that is written once, `bytes` long or a little more. */
+  /** Begins a write of a unique value, `bytes` long or a little more. */
   beginSet(key: string, bytes: number): Write {
     return this.#begin(key, `${key}#${this.#nextValue++}`.padEnd(bytes, '.'));
   }
@@ -68,10 +68,10 @@ export class Ledger {
   }
 
   /**
-   * Judges what a read returned. The sentence names the broken promise; undefined when there is none.
+   * Checks the result of a read. Returns a description of the violated guarantee, or undefined.
    *
-   * The stamp of an absent key is a bound, the floor of a replica: nothing at or below it comes back. It may be lower at the
-   * next replica, where less was purged, so a read that finds nothing is held against values that were seen only.
+   * The stamp of an absent key is a replica's purge watermark: nothing at or below it may reappear. Another replica
+   * may have a lower one, so a read that finds nothing is checked only against values that were seen.
    */
   judge(read: Read, value: string | undefined, stamp: SeenStamp): string | undefined {
     const history = this.#history(read.key);
@@ -138,8 +138,8 @@ export class Ledger {
 }
 
 /**
- * A refused write may never stand. An acknowledged one may not when another was acknowledged that began after it. One
- * whose outcome is unknown, or that is running, may surface whenever it likes.
+ * Whether a read may return this write: never if it was refused, or if it was acknowledged before another
+ * acknowledged write began. A write that is in flight or has an unknown outcome may surface at any time.
  */
 function mayStand(write: Write, acknowledged: readonly Write[]): boolean {
   if (write.outcome === 'not-applied') return false;

@@ -3,8 +3,8 @@ import { isAlive } from '../e2e/memdb-process.js';
 import { run } from './machine.js';
 
 /**
- * Takes away what tests of processes that are gone have left behind, which happens only when they are killed: the names
- * of mounts and namespaces carry their process id. Loop devices go with their mounts.
+ * Removes mounts that killed test processes left behind; the names of mounts and namespaces contain the process id.
+ * Loop devices are released with their mounts.
  */
 export function removeLeftMounts(): void {
   const mounts = readFileSync('/proc/mounts', 'utf8')

@@ -17,13 +17,13 @@ async function started(t: ExecutionContext): Promise<Cluster> {
   return { network, ...(await underLoad(t, cluster, { timeoutMs: 1_000 })) };
 }
 
-/** Ends all trouble, and the load. */
+/** Clears all network faults, and stops the load. */
 async function healed(t: ExecutionContext, cluster: Cluster): Promise<void> {
   for (const node of [0, 1, 2]) cluster.network.heal(node);
   await endsWell(t, cluster);
 }
 
-test.serial('with one node cut off from its peers the other two go on, and it catches up', async (t) => {
+test.serial('with one node partitioned off, the other two keep serving, and it catches up', async (t) => {
   if (!can(t, 'namespaces')) return;
   const cluster = await started(t);
   const { network, load } = cluster;
@@ -35,7 +35,7 @@ test.serial('with one node cut off from its peers the other two go on, and it ca
   await healed(t, cluster);
 });
 
-test.serial('with links cut in one direction, around in a circle, nothing acknowledged is lost', async (t) => {
+test.serial('a cycle of one-way link cuts loses no acknowledged write', async (t) => {
   if (!can(t, 'namespaces')) return;
   const cluster = await started(t);
   const { network, load } = cluster;
@@ -59,7 +59,7 @@ test.serial('with links cut in one direction, around in a circle, nothing acknow
   await healed(t, cluster);
 });
 
-test.serial('with every link cut nothing is acknowledged at quorum, and healing is enough to go on', async (t) => {
+test.serial('with every link cut no quorum write is acknowledged, and healing restores service', async (t) => {
   if (!can(t, 'namespaces')) return;
   const cluster = await started(t);
   const { network, load, ledger } = cluster;
@@ -74,7 +74,7 @@ test.serial('with every link cut nothing is acknowledged at quorum, and healing 
   const acknowledged = ledger.count('acknowledged');
   await load.more('not-applied', 20);
   t.is(ledger.count('acknowledged'), acknowledged);
-  // Every replica answers for itself what one replica may.
+  // An isolated replica still serves requests at consistency `one`.
   await cluster.client.set('alone', 'v', { consistency: 'one' });
   t.is(await cluster.client.get('alone', { consistency: 'one' }), 'v');
   for (const node of [0, 1, 2]) t.true(network.hits('cut', node) > 0);
@@ -82,7 +82,7 @@ test.serial('with every link cut nothing is acknowledged at quorum, and healing 
 });
 
 test.serial(
-  'a fifth of all packets lost, connections reset, and a narrow line lose nothing acknowledged',
+  '20% packet loss, connection resets and a link with limited bandwidth lose no acknowledged write',
   async (t) => {
     if (!can(t, 'namespaces')) return;
     const cluster = await started(t);

@@ -5,7 +5,7 @@ import type { Ledger } from './ledger.js';
 
 /** Keys that several writers overwrite, delete and read at the same time. */
 const SHARED_KEYS = 40;
-/** A writer that was refused waits this long: a node that is down shall not cost a core. */
+/** Backoff after a refusal, so that writers do not spin while a node is down. */
 const REFUSED_PAUSE_MS = 5;
 
 export interface LoadOptions {
@@ -15,8 +15,8 @@ export interface LoadOptions {
 }
 
 /**
- * Writers that each do one thing after the other: half of it writes a key of its own once, the rest overwrites,
- * deletes and reads keys that all share. What was answered goes to the ledger; what a read breaks is in `broken`.
+ * Concurrent writers, each sequential. Half of the operations write a unique key; the rest overwrite, delete and
+ * read shared keys. Outcomes go to the ledger, and violations that reads reveal to `broken`.
  */
 export class Load {
   readonly broken: string[] = [];
@@ -25,7 +25,7 @@ export class Load {
   readonly #valueBytes: number;
   readonly #done: Promise<unknown>;
   readonly #name: string;
-  /** Milliseconds that operations took which succeeded, while somebody measures. */
+  /** Latencies of successful operations in milliseconds; collected only during `p99While`. */
   #tookMs: number[] | undefined;
   #reads = 0;
   #stopping = false;
@@ -37,7 +37,7 @@ export class Load {
     this.#name = `${ledger.moment}`;
     const writers = Array.from({ length: options.writers ?? 24 }, (_, number) => this.#write(number));
     this.#done = Promise.all(writers);
-    // A test that failed does not write on for ever.
+    // Stops the writers even if the test fails.
     t.teardown(() => this.stop());
   }
 
@@ -55,7 +55,7 @@ export class Load {
     );
   }
 
-  /** The 99th percentile of what succeeded while `work` went on, in milliseconds. */
+  /** The p99 latency of the operations that succeeded during `work`, in milliseconds. */
   async p99While(work: () => Promise<unknown>): Promise<number> {
     const tookMs: number[] = [];
     this.#tookMs = tookMs;
@@ -64,7 +64,7 @@ export class Load {
     return tookMs.sort((a, b) => a - b)[Math.floor(tookMs.length * 0.99)] ?? Number.NaN;
   }
 
-  /** Ends every writer after what it is doing. */
+  /** Stops every writer after its current operation. */
   async stop(): Promise<void> {
     this.#stopping = true;
     await this.#done;

@@ -5,7 +5,7 @@ import { Load, type LoadOptions } from './load.js';
 import { agreement, readBack } from './read-back.js';
 import type { RealCluster } from './real-cluster.js';
 
-/** A load that runs, through this client, and what it was told. */
+/** A running load with its client and its ledger. */
 export interface Loaded {
   readonly client: Client;
   readonly ledger: Ledger;
@@ -26,7 +26,7 @@ export async function underLoad(
   return { client, ledger, load };
 }
 
-/** Once all trouble is over: the load ends, everything acknowledged is found, and the replicas come to agree. */
+/** Call after the last fault. Stops the load, and checks that no acknowledged write is lost and replicas converge. */
 export async function endsWell(t: ExecutionContext, { client, ledger, load }: Loaded): Promise<void> {
   await load.more('acknowledged', 200);
   await load.stop();

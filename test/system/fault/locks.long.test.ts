@@ -9,14 +9,14 @@ const KILLS = 3;
 /** Locks that are taken between two faults. */
 const LOCKS_BETWEEN = 10;
 
-/** What the lock guards. One holder at a time may be here. */
+/** The critical section. At most one lock holder may be inside. */
 class Witness {
   entered = 0;
   readonly broken: string[] = [];
   #holder: Lock | undefined;
   #waiting: { readonly entered: number; readonly resolve: () => void }[] = [];
 
-  /** Resolves once so many more holders were here. */
+  /** Resolves after `count` more holders have entered. */
   more(count: number): Promise<void> {
     return new Promise((resolve) => this.#waiting.push({ entered: this.entered + count, resolve }));
   }

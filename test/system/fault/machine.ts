@@ -7,13 +7,13 @@ import type { ExecutionContext } from 'ava';
 /** libfaketime of the distribution's package `faketime`. */
 export const FAKETIME_LIBRARY = '/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1';
 
-/** Not what npm puts before it: a package has a program `nft`, too. */
+/** Without the folders that npm prepends, since an npm package also has a program `nft`. */
 const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** Something that a machine may not allow. */
+/** A capability that the test machine may lack. */
 export type Need = 'root' | 'faketime' | 'tmpfs' | 'loop' | 'namespaces' | 'containers' | 'perl' | 'exfat';
 
-/** How to find out: each says why not, or throws. */
+/** Each probe returns why its capability is missing, or throws. */
 const probes: Readonly<Record<Need, () => string | undefined>> = {
   root: () => (process.getuid?.() === 0 ? undefined : 'not root'),
   faketime: () => (existsSync(FAKETIME_LIBRARY) ? undefined : 'the package faketime is not installed'),
@@ -62,8 +62,8 @@ function missing(...tools: readonly string[]): string | undefined {
 }
 
 /**
- * Whether this machine can do what a fault needs. If not, the test says `skipped: why` and passes: the simulation has a
- * twin of every fault here (docs/testing.md).
+ * Whether this machine has these capabilities. If not, the test logs `skipped: why` and passes: the simulator has an
+ * equivalent of every fault here (docs/testing.md).
  */
 export function can(t: ExecutionContext, ...needs: readonly Need[]): boolean {
   for (const need of ['root', ...needs] as const) {
@@ -85,13 +85,13 @@ export function problemOf(need: Need): string | undefined {
   }
 }
 
-/** Runs a program of the system to its end and returns what it printed. Throws what it said when it fails. */
+/** Runs a system program to completion and returns its output. Throws its error output if it fails. */
 export function run(program: string, ...words: readonly string[]): string {
   const env = { ...process.env, PATH: SYSTEM_PATH };
   return execFileSync(program, words, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], env });
 }
 
-/** The letter that the kernel gives for what a process does: `T` is stopped. */
+/** The kernel's state letter for a process: `T` is stopped. */
 export function processState(pid: number): string {
   return run('ps', '-o', 'state=', '-p', String(pid)).trim();
 }

@@ -15,7 +15,7 @@ for (const [stopped, milliseconds] of [
   [2, 1_000],
 ] as const) {
   test.serial(
-    `every acknowledged write is found after ${stopped} of three nodes stood still for ${milliseconds / 1_000} s`,
+    `every acknowledged write is found after ${stopped} of three nodes were paused for ${milliseconds / 1_000} s`,
     async (t) => {
       const cluster = await RealCluster.start(t, { nodes: 3 });
       const loaded = await underLoad(t, cluster);
@@ -33,7 +33,7 @@ for (const [stopped, milliseconds] of [
   );
 }
 
-test.serial('a wall clock that jumps a day forth and back, and is a day off at a restart, loses nothing', async (t) => {
+test.serial('wall clock jumps of a day, also across a restart, lose no write', async (t) => {
   if (!can(t, 'faketime')) return;
   const directory = mkdtempSync(join(tmpdir(), 'memdb-clock-'));
   t.teardown(() => rmSync(directory, { recursive: true }));
@@ -51,7 +51,7 @@ test.serial('a wall clock that jumps a day forth and back, and is a day off at a
       },
     }),
   });
-  /** How far the wall clock of a node is off, by what it logs when it reads its configuration again. */
+  /** Reloads per node. The log line of a reload shows how far the node's wall clock is off. */
   const reloads = [0, 0, 0];
   const daysOff = async (index: number): Promise<number> => {
     const { program } = cluster.node(index);

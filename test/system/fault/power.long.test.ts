@@ -28,7 +28,7 @@ for (const [nodes, ci] of [
         const load = new Load(t, client, ledger, { valueBytes: 100 + 700 * (cycle % 4) });
         await load.more('acknowledged', 50 + 61 * (cycle % 9));
         disk.cutPower();
-        // A node that has something to write notices and ends itself. Once a majority did, nothing is written any more.
+        // A node exits at its next failed write. Once a majority has exited, no write succeeds.
         await load.more('unknown', 1);
         const { programs } = cluster;
         await within(
@@ -75,7 +75,7 @@ test.serial(
     const more = new Load(t, client, ledger);
     await more.more('acknowledged', 500);
     await more.stop();
-    // The interval and the sync at its end; what came before is durable then.
+    // Waits for the interval and its sync, after which all earlier writes are durable.
     await hold(1_000);
     disk.cutPower();
     await cluster.node(0).kill();

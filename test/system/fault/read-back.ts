@@ -2,14 +2,14 @@ import { type Client, MemDbError } from '@memdb/client';
 import { deadlineMs } from './events.js';
 import type { Ledger } from './ledger.js';
 
-/** Reads under way at the same time. */
+/** Reads in flight at once. */
 const WINDOW = 128;
 /** Reading stops after so many problems, since each may have taken a whole deadline. */
 const BROKEN_MAX = 20;
 
 /**
- * Reads every key that was written since `moment` from a majority, and returns each broken promise as a sentence. A
- * cluster that has just healed may refuse for a while: refusals are asked again until the key's own deadline.
+ * Reads every key written since `moment` at quorum, and describes each violation. A cluster that has just healed may
+ * refuse for a while, so refused reads are retried until a deadline per key.
  */
 export async function readBack(client: Client, ledger: Ledger, moment: number = 0): Promise<string[]> {
   const keys = ledger.keysSince(moment);

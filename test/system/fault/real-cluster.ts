@@ -12,7 +12,7 @@ import type { Teardown } from '../e2e/teardown.js';
 export interface NodePlace {
   /** Default: loopback. */
   readonly host?: string;
-  /** Default: a directory that goes with the test. */
+  /** Default: a directory that is removed with the test. */
   readonly dataDir?: string;
   readonly environment?: Readonly<Record<string, string>>;
   readonly through?: readonly string[];
@@ -23,7 +23,7 @@ export interface RealClusterOptions {
   /** Those that form the cluster, and are started at first. Default: all. */
   readonly initialMembers?: number;
   readonly place?: (index: number) => NodePlace;
-  /** More lines for `[storage]`. Segments are small, so that load changes them often. */
+  /** More lines for `[storage]`. Segments are small, so that they roll over often under load. */
   readonly storage?: string;
 }
 
@@ -45,7 +45,7 @@ export class RealServer {
     return this.#program;
   }
 
-  /** Starts the process; `program` tells what becomes of it. */
+  /** Starts the process without waiting for it to serve. */
   launch(): Program {
     const { environment, through } = this.#place;
     this.#program = startMemDb(this.#t, ['server', '--config', this.configFile], {
@@ -86,7 +86,7 @@ export class RealCluster {
     this.#secret = secret;
   }
 
-  /** Resolves when every founder serves. */
+  /** Resolves when every initial member serves. */
   static async start(t: Teardown, options: RealClusterOptions): Promise<RealCluster> {
     const directory = temporaryDirectory(t);
     const port = await freePorts(options.nodes);
@@ -145,7 +145,7 @@ export class RealCluster {
   }
 }
 
-/** Nodes have no web server here, whose port this would be. */
+/** Uses the HTTP port, which is free because these nodes run no web server. */
 function redisAddress(address: string): string {
   const { host, port } = parseAddress(address);
   return formatAddress({ host, port: port + 100 });

@@ -9,7 +9,7 @@ const COUNTERS = 4;
 /** A writer tries again after this time. */
 const REFUSED_PAUSE_MS = 5;
 
-/** What clients of Redis were told, while nodes die. */
+/** A load of Redis clients that records their replies while nodes are killed. */
 class RedisLoad {
   /** Acknowledged values, by their keys. */
   readonly stored: Map<string, string> = new Map();
@@ -17,7 +17,7 @@ class RedisLoad {
   readonly counted: Map<string, number[]> = new Map();
   /** INCRs that may have been applied, by their key. */
   readonly inDoubt: Map<string, number> = new Map();
-  /** The first words of all errors, with how many there were. */
+  /** Error counts, by the first word of the error. */
   readonly errors: Map<string, number> = new Map();
   #acknowledged = 0;
   #isStopping = false;

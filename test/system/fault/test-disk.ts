@@ -19,7 +19,7 @@ import { removeLeftMounts } from './leftovers.js';
 import { run } from './machine.js';
 
 const MIB = 1024 * 1024;
-/** In front of the data of an `Ext4Image` lie the tables of its file system; so few files fit that these are short. */
+/** An `Ext4Image` starts with its metadata tables, which this low file limit keeps short. */
 const FILES_MAX = 1024;
 const TABLES_BYTES: number = 2 * MIB;
 /** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH: nothing that was not synced reaches the device any more. */
@@ -27,8 +27,8 @@ const SHUTDOWN =
   'open(my $f, "<", $ARGV[0]) or die $!; my $flags = pack("L", 2); ioctl($f, 0x8004587d, $flags) or die $!';
 
 /**
- * A small memory file system, to be filled up; an `Ext4Image` lies in one too. All that is mounted is
- * unmounted when the test ends; the name of the directory is this process's own.
+ * A small tmpfs that tests fill up, or put an `Ext4Image` in. Everything is unmounted when the test ends. The name
+ * of the directory contains the process id.
  */
 export class MemoryDisk {
   readonly directory: string;
@@ -39,8 +39,8 @@ export class MemoryDisk {
     this.directory = mkdtempSync(join(tmpdir(), `memdb-disk-${process.pid}-`));
     this.#filler = join(this.directory, 'filler');
     run('mount', '-t', 'tmpfs', '-o', `size=${mebibytes}m`, 'memdb-fault', this.directory);
-    // Tests beside this one take copies of all mounts (`ip netns exec`): what is unmounted below here goes there as well. Else an
-    // image would be mounted again while it still is, and written to by both.
+    // Concurrent tests copy all mounts (`ip netns exec`). A shared mount propagates unmounts to those copies; otherwise
+    // an image could be mounted twice, and written through both mounts.
     run('mount', '--make-shared', this.directory);
     t.teardown(() => {
       run('umount', '--lazy', this.directory);
@@ -86,7 +86,7 @@ export class Ext4Image {
   readonly #image: string;
   #mounted = false;
 
-  /** Without a journal a failed write of data is all that fails: the tables have their space from the beginning. */
+  /** Without a journal only data writes can fail, since the metadata tables are preallocated. */
   constructor(
     t: ExecutionContext,
     memory: MemoryDisk,
@@ -119,7 +119,7 @@ export class Ext4Image {
     });
   }
 
-  /** Writes the tables as they are, zeros too, which `mkfs` leaves out. */
+  /** Allocates the metadata tables by rewriting them, including the zeros that `mkfs` skips. */
   #fillTables(): void {
     const file = openSync(this.#image, 'r+');
     const tables = new Uint8Array(TABLES_BYTES);
@@ -134,12 +134,12 @@ export class Ext4Image {
     // Page by page, a write succeeds or fails as a whole.
     writeFileSync(`/sys/block/${basename(device)}/queue/max_sectors_kb`, '4');
     run('mount', device, this.directory);
-    // It is in use: it goes when it is unmounted, whoever does that.
+    // The device is in use, so it is detached only at unmount, by any process.
     run('losetup', '--detach', device);
     this.#mounted = true;
   }
 
-  /** Also forgets what the page cache held. Every process that used it has ended. */
+  /** Also drops its page cache. All processes that used it must have exited. */
   unmount(): void {
     run('umount', this.directory);
     this.#mounted = false;
@@ -150,7 +150,7 @@ export class Ext4Image {
     run('perl', '-e', SHUTDOWN, this.directory);
   }
 
-  /** Flips a bit of a text that a file holds, below its file system, as a device does that grows old. */
+  /** Flips a bit of `text` in the image, below the file system, to simulate bit rot. */
   flipBitOf(text: string): void {
     const file = openSync(this.#image, 'r+');
     try {
@@ -164,8 +164,8 @@ export class Ext4Image {
   }
 
   /**
-   * Gives the blocks of the image that hold only zeros back, behind the tables, so that writing them needs space again. Whoever writes
-   * must stand still: what comes between looking and giving back would be lost.
+   * Punches holes for the all-zero data blocks of the image, so that writing them needs space again. Writers must be
+   * paused: a write between the scan and the punch would be lost.
    */
   punchZeros(): void {
     run('sync', '--file-system', this.directory);

@@ -7,12 +7,12 @@ interface Counted {
   readonly nftables: readonly { readonly counter?: { readonly name: string; readonly packets: number } }[];
 }
 
-/** Kinds of trouble on the packets that a node is sent. */
+/** The faults that can be applied to a node's incoming packets. */
 type Trouble = 'cut' | 'lossy' | 'reset';
 
 /**
- * Rules at the entrance of each node. A source address stands in the set of the trouble that it has; every rule counts
- * what it hit.
+ * Ingress rules of each node. Each fault has a set of the source addresses that it applies to, and every rule counts
+ * the packets that it matched.
  */
 const RULES = `
 table inet fault {
@@ -31,8 +31,8 @@ table inet fault {
 }`;
 
 /**
- * A network of namespaces, one for each node, on a bridge that stands in one of its own; the test process has an
- * address there too. Names and addresses carry the process id, and all goes when the test ends.
+ * One network namespace per node, joined by a bridge in its own namespace, where the test process has an address
+ * too. Names and addresses contain the process id, and everything is removed when the test ends.
  */
 export class TestNetwork {
   readonly #subnet: string;
@@ -61,12 +61,12 @@ export class TestNetwork {
     return `${this.#subnet}.${node + 1}`;
   }
 
-  /** What a program of this node is started through. */
+  /** The command prefix that runs a program in this node's namespace. */
   through(node: number): readonly string[] {
     return ['ip', 'netns', 'exec', this.#space(node)];
   }
 
-  /** What `from` sends to `to` has this trouble from now on. The other direction has not. */
+  /** Applies the fault to packets from `from` to `to`, in that direction only. */
   oneWay(trouble: Trouble, from: number, to: number): void {
     this.#nft(to, 'add', 'element', 'inet', 'fault', `${trouble}_from`, `{ ${this.addressOf(from)} }`);
   }
@@ -77,19 +77,19 @@ export class TestNetwork {
     this.oneWay(trouble, other, one);
   }
 
-  /** No trouble at this node's entrance any more. */
+  /** Clears all faults on this node's incoming packets. */
   heal(node: number): void {
     for (const trouble of ['cut', 'lossy', 'reset'])
       this.#nft(node, 'flush', 'set', 'inet', 'fault', `${trouble}_from`);
   }
 
-  /** Packets that this trouble hit at the node's entrance. */
+  /** The number of the node's incoming packets that this fault has affected. */
   hits(trouble: Trouble, node: number): number {
     const listed = JSON.parse(this.#nft(node, '--json', 'list', 'counters')) as Counted;
     return listed.nftables.find(({ counter }) => counter?.name === `${trouble}_hits`)?.counter?.packets ?? 0;
   }
 
-  /** What the node sends leaves at this rate from now on. */
+  /** Limits the node's outgoing bandwidth. */
   limit(node: number, kilobits: number): void {
     const rate = ['rate', `${kilobits}kbit`, 'burst', '16kb', 'limit', '64kb'];
     run('tc', '-n', this.#space(node), 'qdisc', 'replace', 'dev', 'eth0', 'root', 'tbf', ...rate);
@@ -105,7 +105,7 @@ export class TestNetwork {
     run('tc', '-n', this.#space(node), 'qdisc', 'del', 'dev', 'eth0', 'root');
   }
 
-  /** A cable from the bridge to a namespace, or to this process's own. */
+  /** Connects a namespace, or this process's own, to the bridge with a veth pair. */
   #plug(end: number | string, space: string | undefined, address: string): void {
     const bridge = this.#space('b');
     const outer = `${this.#prefix}${end}`;
@@ -126,7 +126,7 @@ export class TestNetwork {
     return `memdb-${process.pid}-${end}`;
   }
 
-  /** Cables go with the namespaces at their ends. */
+  /** Removing the namespaces removes their veth pairs too. */
   #remove(nodes: number): void {
     const there = run('ip', 'netns', 'list');
     for (const end of ['b', ...Array.from({ length: nodes }, (_, node) => node)]) {

@@ -46,16 +46,16 @@ javaTest(
   },
 );
 
-javaTest('the JUnit tests that need no other process', async (t, built) => {
+javaTest('the standalone JUnit tests pass', async (t, built) => {
   const selection = ['--select-package=memdb.client', '--exclude-classname=.*\\.(Cluster|Tls)Test'];
   t.true((await junit(built, selection)) > 40);
 });
 
-javaTest('the Java client does what the cases say, which the TypeScript client runs too', async (t, built) => {
+javaTest('the Java client passes the shared conformance cases', async (t, built) => {
   await runCases(t, startJavaCaller(t, built));
 });
 
-javaTest('TLS: trust, names, and what is refused', async (t, built) => {
+javaTest('the Java client verifies TLS certificates and host names', async (t, built) => {
   const [authority, stranger] = [await TlsAuthority.make('authority'), await TlsAuthority.make('stranger')];
   if (authority === undefined || stranger === undefined) return skip(t, 'there is no openssl to make certificates');
   const secure = async (options: CertificateOptions): Promise<string> => {
@@ -72,7 +72,7 @@ javaTest('TLS: trust, names, and what is refused', async (t, built) => {
   t.true((await junit(built, ['--select-class=memdb.client.TlsTest'], properties)) > 3);
 });
 
-javaTest('a real cluster runs the code of the manual, and the JUnit tests kill one of its nodes', async (t, built) => {
+javaTest('the Java examples and failover tests pass against a real cluster', async (t, built) => {
   const dev = await startDev(t, temporaryDirectory(t));
   const db = await dev.connect();
   const { clientUrl, nodes } = dev.cluster();

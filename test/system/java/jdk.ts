@@ -8,7 +8,7 @@ export const CLIENT: string = join(repository, 'clients/java');
 const JUNIT = ['junit-platform-console', 'junit-platform-reporting', 'junit-jupiter-api', 'junit-jupiter-engine'].map(
   (name) => `/usr/share/java/${name}.jar`,
 );
-/** Programs of a few seconds are done sooner without the optimizing compiler, and leave other tests their cores. */
+/** Short runs finish sooner without the optimizing compiler, and leave more cores to other tests. */
 export const SHORT_RUN: readonly string[] = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
 
 export interface Built {

@@ -9,7 +9,7 @@ import { Problem } from './problem.js';
 
 type Pending = NonNullable<Cluster['pending']>;
 
-/** Shows the problems of the cluster, and the pending change. */
+/** Shows the problems of the cluster, and the pending reconfiguration. */
 export function Banner({ cluster, isUp }: { readonly cluster: Cluster | undefined; readonly isUp: boolean }) {
   if (!isUp) {
     return (
@@ -47,7 +47,7 @@ function Sentences({ sentences }: { readonly sentences: readonly string[] }) {
   );
 }
 
-/** The pending change of owners, with its progress and buttons to pause or abort it. */
+/** The pending reconfiguration, with its progress and buttons to pause or abort it. */
 function Change({ pending }: { readonly pending: Pending }) {
   const { isPaused, changes, partitionsMoving, copies, copiesDone, bytesTaken } = pending;
   const [problem, setProblem] = useState('');

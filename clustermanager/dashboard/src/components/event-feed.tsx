@@ -1,7 +1,7 @@
 import type { ClusterEvent } from '../documents.js';
 import { showTime } from '../format.js';
 
-/** What happened, the newest first. */
+/** Recent cluster events, the newest first. */
 export function EventFeed({ events }: { readonly events: readonly ClusterEvent[] }) {
   return (
     <section class="card" aria-labelledby="events-title">

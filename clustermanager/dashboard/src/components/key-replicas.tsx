@@ -8,7 +8,7 @@ const TONES = { newest: 'good', older: 'warning', nothing: 'info', 'no-answer': 
 type Replica = Explanation['replicas'][0];
 type Ballot = NonNullable<Replica['consensus']>['promised'];
 
-/** What each owner of a key holds and, of a serial key, what it has promised and accepted. */
+/** The version on each replica of a key and, for a serial key, its promised and accepted ballots. */
 export function KeyReplicas({ found }: { readonly found: Explanation }) {
   return (
     <div class="scrolls">

@@ -109,7 +109,7 @@ export function ActionDialog({ kind, node, onClose }: ActionDialogProps) {
   );
 }
 
-/** What a change would move, and what it would cost. */
+/** Previews the data that a reconfiguration would move, and its cost. */
 function Movement({ kind, node }: { readonly kind: 'leave' | 'remove'; readonly node: number }) {
   const [preview, setPreview] = useState<Preview>();
   const [problem, setProblem] = useState('');

@@ -21,7 +21,7 @@ const BAND = 13;
 const GAP = 3;
 const MARK = 3;
 
-/** Draws the owners of the partitions: one band per place in the preference lists, the first outermost. */
+/** Draws the replicas of the partitions: one band per position in the preference lists, the first outermost. */
 export function RingCard({ ring, states }: RingCardProps) {
   return (
     <section class="card ring-card" aria-labelledby="ring-title">
@@ -150,7 +150,7 @@ function RingPicture({ ring, states }: RingCardProps & { readonly ring: Ring }) 
         )),
       )}
       {[
-        // Each mark has its own radius, since a partition can lack an owner and be moving at once.
+        // Each mark has its own radius, since a partition can lack a replica and be moving at once.
         { arcs: lacking, tone: 'critical', radius: OUTER + GAP + MARK },
         { arcs: moving, tone: 'warning', radius: OUTER + GAP + 2 * MARK + 1 },
       ].map(({ arcs, tone, radius }) =>

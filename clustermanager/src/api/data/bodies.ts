@@ -55,7 +55,7 @@ function bounded(budget: DataContext['budget'], bytesMax: number): MiddlewareHan
   };
 }
 
-/** Buffers a body that has no Content-Length, reserving room as it grows, and puts it back into the request. */
+/** Buffers a body that has no Content-Length, reserving memory as it grows, and puts it back into the request. */
 async function gather({ req, env }: DataRequest, budget: DataContext['budget'], bytesMax: number): Promise<void> {
   const { url, method, headers, body } = req.raw;
   const reader = body?.getReader();

@@ -61,7 +61,7 @@ export function registerCommands(api: Api, context: DataContext): void {
     if (last?.db !== db) last = { db, runner: context.options.commands(db, keyCount) };
     return last.runner;
   };
-  /** The room of a request, which has reserved what its many keys take while they are in flight. */
+  /** Reserves memory for the keys of a request that has very many, and returns the budget for its replies. */
   const roomFor = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyBudget => {
     const words = asked.reduce((sum, { length }) => sum + length, 0);
     context.budget.take(request.env?.outgoing, (words - WORDS_FREE) * WORD_BYTES);
@@ -104,12 +104,12 @@ export function registerCommands(api: Api, context: DataContext): void {
   });
 }
 
-/** The words of a command, from its JSON text. Throws ApiError. */
+/** Parses a command's name and arguments from its JSON text. Throws ApiError. */
 function wordsOf(json: string): CommandWords {
   return jsonParts(json).map(({ source }) => new Uint8Array(Buffer.from(checkedText(wordOf(source)))));
 }
 
-/** A whole number becomes its digits, since programs write a count as 60.0 or 1e3 too. */
+/** One argument as text. Integers are normalized, since programs also write a count as 60.0 or 1e3. */
 function wordOf(source: string): string {
   const isWhole = Number.isSafeInteger(Number(source)) && inexactNumber(source) === undefined;
   return isWhole ? `${Number(source)}` : storedText(source);

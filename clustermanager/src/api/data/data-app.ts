@@ -15,8 +15,8 @@ import { refuseConditions } from './versions.js';
 import { registerWatch, WATCH_PATH } from './watch.js';
 
 /**
- * Adds the data routes. `before` runs ahead of each, and then the guard. The guarded paths are taken from the routes
- * themselves, so that none can be forgotten.
+ * Adds the data routes. Each runs `before`, then the guard that authenticates and validates the request. The guarded
+ * paths are taken from the routes themselves, so that none can be forgotten.
  */
 export function addData(app: Api, context: DataContext, before: readonly MiddlewareHandler<ApiEnvironment>[]): void {
   const data = newApi();

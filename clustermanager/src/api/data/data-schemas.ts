@@ -75,7 +75,7 @@ export const amountSchema = exact({
     .describe('a whole number of 64 bits, as text beyond 2^53; 1 when absent. Negative ones subtract'),
 });
 
-/** A value in a JSON body. A string is stored as it is, anything else as it was written. */
+/** A value in a JSON body. A string is stored as its content, anything else as its JSON source text. */
 export const valueSchema = z
   .unknown()
   .refine((value) => value !== undefined && value !== null, 'it is missing; text, a number or any other JSON will do')

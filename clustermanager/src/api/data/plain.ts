@@ -46,7 +46,7 @@ const create = {
   responses: { 201: { description: 'it is stored' }, ...failures },
 } as const;
 
-/** The short forms that people type first. */
+/** Registers the shorthand routes `/set`, `/get`, `/delete` and `POST /key`. */
 export function registerPlain(api: Api, context: DataContext): void {
   const limit = limitJson(context);
   const limitPair = limitJson(context, JSON_FORMS.value);

@@ -14,7 +14,7 @@ export class ReplyBudget implements ReplyBound {
   #bytes = 0;
   #heldBytes = 0;
 
-  /** Throws ApiError `overloaded` while replies to earlier writes have overdrawn the room. */
+  /** Throws ApiError `overloaded` while replies to earlier writes have overdrawn the memory budget. */
   constructor(budget: MemoryBudget, exchange: Exchange | undefined) {
     budget.makeWay(exchange, 0);
     this.#budget = budget;
@@ -49,7 +49,7 @@ export class ReplyBudget implements ReplyBound {
     return new Response(bytes, { headers: { ...PRIVATE, 'Content-Type': 'application/json' } });
   }
 
-  /** Reserves by the total, since many short replies may be long together. */
+  /** Adds to the reservation. The size threshold applies to the total, since many small replies add up. */
   #count(bytes: number): void {
     this.#bytes += bytes;
     if (this.#bytes < LONG_BYTES_MIN) return;

@@ -7,7 +7,7 @@ export function etagOf({ counter, node }: Stamp): string {
   return `"${counter}-${node}"`;
 }
 
-/** People leave out the quotes, and proxies that compress add `W/`. */
+/** Lenient, since people leave out the quotes, and proxies that compress add `W/`. */
 const ETAG = /^\s*(?:W\/)?"?(\d{1,16})-(\d{1,5})"?\s*$/;
 
 /** The condition that `If-Match` and `If-None-Match` put on a write; undefined without one. Throws ApiError. */

@@ -83,7 +83,7 @@ async function answerWatch(request: DataRequest, context: DataContext, token: st
     return done ? undefined : `${value.filter(isWanted).map(textOf).join('')}id: ${watch.token}\n\n`;
   };
   const first = nextText();
-  // A watch that the cluster refuses at once fails here. An unreachable cluster is waited for after a status of 200.
+  // A watch that the cluster refuses at once fails here. If it is unreachable, respond 200 and keep waiting.
   await waitFor(context.world, first, WATCH_BEGIN_MS);
   return new Response(
     streamOf(first, nextText, () => watch.return()),

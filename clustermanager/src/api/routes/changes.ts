@@ -25,7 +25,7 @@ const summaries: Readonly<Record<NodeAction, string>> = {
   replace: 'For a dead node: what it owned goes to the next node that joins',
 };
 
-/** Routes that ask for a change of ownership. The nodes decide on it, and later epochs show the result. */
+/** Routes that request a reconfiguration. The nodes decide on it, and later epochs show the result. */
 export function registerChanges(api: Api, context: ManagerContext): void {
   for (const kind of ['leave', 'remove', 'replace'] as const)
     registerNodeChange(api, context, 'post', `/${kind}`, kind);
@@ -112,13 +112,13 @@ async function ask({ link, watcher }: ManagerContext, change: ClusterChange): Pr
   return { asked: change.kind, epoch: watcher.topology?.epoch ?? 0 };
 }
 
-/** With no change pending, an abort cancels the changes that wait to begin. Any node may hold one. */
+/** Aborts queued reconfigurations, for when none is pending. Any node may hold one. */
 async function abortWaiting(client: Client, nodes: readonly NodeView[]): Promise<void> {
   const asked = nodes.filter(({ state }) => state !== 'dead');
   const answers = await Promise.allSettled(
     asked.map(({ number }) => client.admin.change({ kind: 'abort' }, { node: number })),
   );
-  // A node that holds no change refuses, so the abort fails only if all nodes do.
+  // A node that has none queued refuses, so the abort fails only if all nodes do.
   const refusal = answers.find((answer) => answer.status === 'rejected');
   if (refusal !== undefined && answers.every(({ status }) => status === 'rejected')) throw refusal.reason;
 }

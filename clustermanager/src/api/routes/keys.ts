@@ -99,7 +99,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
   });
 }
 
-/** The lifetime for a write: the given one, or with `keepExpiry` the deadline of the current value. */
+/** The lifetime for a write: the given one, or with `keepExpiry` the expiry of the current value. */
 async function timeOf(
   context: ManagerContext,
   key: Uint8Array,

@@ -24,7 +24,7 @@ const login = route({
   responses: responses(tokenSchema, 'the token'),
 });
 
-/** Both rate limits count failures only. The shared one refills within a second, so it delays other users briefly. */
+/** Failed logins are limited per address and globally. The global limit refills fast, so it delays others briefly. */
 export function registerLogin(api: Api, { options, world, tokens, audit }: ManagerContext): void {
   const { sessionMs, telemetry } = options;
   const limits = { refillMs: LOGIN_REFILL_MS, burst: LOGIN_FAILURES_MAX, sourcesMax: LOGIN_ADDRESSES_MAX };
