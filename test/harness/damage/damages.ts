@@ -3,7 +3,7 @@ import type { Expected, Judge } from './judge.js';
 import { blocksOf, type FileLayout, type LogLayout, layoutOf, type PlacedRecord } from './log-layout.js';
 import type { LogSample } from './log-sample.js';
 
-/** Which of all damages are tried: the `part`-th of `parts` equal parts, from 1 on. */
+/** One shard of the damage cases: number `part` (from 1) of `parts`. */
 export interface Stratum {
   readonly part: number;
   readonly parts: number;
@@ -13,15 +13,15 @@ export interface DamageReport {
   readonly tried: number;
   readonly refused: number;
   readonly recovered: number;
-  /** What went otherwise than it must, with the place. */
+  /** One message for each unexpected outcome, with the position of the damage. */
   readonly wrong: readonly string[];
 }
 
 const SEGMENT_HEADER_BYTES = 64;
-/** Enough to see what is wrong. */
+/** The most messages in a report. */
 const WRONG_MAX = 20;
 
-/** Damages one log in every way of a kind, each by itself, and counts what starts make of it. */
+/** Damages a log in every possible way, one at a time, and checks the outcome of recovery. */
 export class Damages {
   readonly #files: Map<string, Uint8Array>;
   readonly #layout: LogLayout;
@@ -54,13 +54,13 @@ export class Damages {
     };
   }
 
-  /** Every bit of every file, one at a time; of the zeros behind the records only every `zeroStride`th byte. */
+  /** Flips each bit of each file in turn; in the zeros after the records, only in every `zeroStride`th byte. */
   flipBits(zeroStride: number): void {
     for (const [path, bytes] of this.#files) {
       const file = this.#layout.files.find((layout) => layout.path === path);
       for (let position = 0; position < bytes.length; position++) {
         if (position > this.#interesting(file, bytes) && position % zeroStride !== 0) continue;
-        // Few, and each matters: every bit of the manifest and of the headers is in the first part too.
+        // The first shard also tries every bit of the manifest and the headers: they are few, and each matters.
         const always = this.#stratum.part === 1 && (file === undefined || position < SEGMENT_HEADER_BYTES);
         for (let bit = 0; bit < 8; bit++) {
           if (!this.#isMine() && !always) continue;
@@ -72,7 +72,7 @@ export class Damages {
     }
   }
 
-  /** Every file cut off at every offset. */
+  /** Truncates each file at each offset. */
   truncate(): void {
     for (const [path, bytes] of [...this.#files]) {
       const file = this.#layout.files.find((layout) => layout.path === path);
@@ -85,13 +85,13 @@ export class Damages {
     }
   }
 
-  /** Every file lost. */
+  /** Deletes each file in turn. */
   loseFiles(): void {
     for (const [path, bytes] of [...this.#files]) {
       const role = this.#layout.files.find((layout) => layout.path === path)?.role;
       this.#files.delete(path);
       const next = this.#layout.files.filter((layout) => layout.role === 'chain' && layout.path > path);
-      // The youngest file of all leaves no trace when it held nothing.
+      // Recovery cannot notice the loss of the newest file if that was empty.
       const mayGo = role === 'prepared' || role === 'left';
       const expected: Expected = mayGo ? this.#everything() : { kind: 'refused', files: [path] };
       if (role !== 'chain' || next.length > 0) this.#try(`${path} lost`, expected, role === 'prepared');
@@ -99,7 +99,7 @@ export class Damages {
     }
   }
 
-  /** What the last write may leave behind the proven point: its records up to an offset, and zeros. */
+  /** Simulates a torn last write: zeroes the log from each offset after the point that is proven durable. */
   tearTail(): void {
     const { provenId, provenOffset, files } = this.#layout;
     for (const file of files) {
@@ -108,7 +108,7 @@ export class Damages {
       const whole = bytes.slice();
       for (let from = file.end - 1; from >= (file.id === provenId ? provenOffset : 0); from--) {
         bytes[from] = 0;
-        // Records after it, in later files, would have to be gone with it.
+        // Only the last file can be torn: otherwise the records in later files would have to be lost too.
         if (file !== files.findLast(({ role }) => role === 'chain') || !this.#isMine()) continue;
         this.#try(`${file.path} with zeros from ${from}`, {
           kind: 'recovered',
@@ -123,7 +123,7 @@ export class Damages {
     return this.#number++ % this.#stratum.parts === this.#stratum.part - 1;
   }
 
-  /** `either`: a refusal is as good. */
+  /** `either`: recovery may also refuse the log. */
   #try(what: string, expected: Expected, either: boolean = false): void {
     this.#tried++;
     if (expected.kind === 'refused') this.#refused++;
@@ -143,7 +143,7 @@ export class Damages {
 
   #interesting(file: FileLayout | undefined, bytes: Uint8Array): number {
     if (file === undefined || file.isCompressed) return bytes.length;
-    // A little further: the zeros that end the chain.
+    // Includes some of the zeros that mark the end of the log.
     return file.end + SEGMENT_HEADER_BYTES;
   }
 
@@ -162,7 +162,7 @@ export class Damages {
     if (file?.role === 'left') return this.#everything();
     if (file?.isCompressed === true) return { kind: 'refused', files: [path] };
     if (file?.role === 'named' && length >= file.end) return this.#everything();
-    // A file of zeros may be shorter: a crash comes while it is made. Without a whole header it says nothing, though.
+    // A crash during preallocation may leave a short file, but one shorter than a header is refused.
     if (file?.role === 'prepared' && length >= SEGMENT_HEADER_BYTES) return this.#everything();
     return { kind: 'refused', files: [path] };
   }
@@ -172,7 +172,7 @@ export class Damages {
     return file.id < provenId || (file.id === provenId && position < provenOffset);
   }
 
-  /** The header of a segment ties it to the one before: its damage may be named at either. */
+  /** A segment header links to the previous segment, so the error for a damaged one may name a neighbour. */
   #refusal(file: FileLayout, record: PlacedRecord | undefined): Expected {
     if (record !== undefined) return { kind: 'refused', files: [file.path], offset: record.offset };
     const index = this.#layout.files.indexOf(file);
@@ -182,7 +182,7 @@ export class Damages {
     return { kind: 'refused', files };
   }
 
-  /** Where the block of a compressed file begins that this byte belongs to; 0: its header. */
+  /** The offset of the compressed block that contains this byte; 0: the file header. */
   #blockAt(path: string, position: number): number {
     return blocksOf(this.#files.get(path) ?? new Uint8Array(0)).findLast((start) => start <= position) ?? 0;
   }
@@ -191,7 +191,7 @@ export class Damages {
     return (file.records[0]?.lsn ?? this.#lastLsn + 1) - 1;
   }
 
-  /** The last LSN whose record ends at or before `from`. Zero bytes at its end may be zero anyway. */
+  /** The last LSN that survives zeroing from `from` on. A record that has only zeros there stays intact. */
   #lastBefore(file: FileLayout, from: number, whole: Uint8Array): number {
     const damaged = file.records.find((record) =>
       whole.subarray(Math.max(from, record.offset), record.end).some((byte) => byte !== 0),

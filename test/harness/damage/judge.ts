@@ -11,7 +11,7 @@ import { MemoryFiles } from './memory-files.js';
 
 const PLACEMENT = { partitions: 16, hashSeed: 7 };
 
-/** What a start must make of a damaged log. */
+/** The expected outcome of recovering a damaged log. */
 export type Expected =
   /** All records up to this LSN, and nothing else. */
   | { readonly kind: 'recovered'; readonly lsn: number }
@@ -22,17 +22,17 @@ interface SampleKey {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   readonly hash: number;
-  /** LSN of the version in force after each LSN; 0: none. */
+  /** By LSN: the LSN of the key's newest version at that point; 0: none. */
   readonly newest: Int32Array;
 }
 
-/** Starts on damaged copies of one sample and compares what comes out with what is in it. */
+/** Runs recovery on damaged copies of a sample log, and compares the result with the sample's records. */
 export class Judge {
   readonly #sample: LogSample;
   readonly #keys: readonly SampleKey[];
   readonly #metas: ReadonlyMap<string, Int32Array>;
   readonly #pool: BufferPool = new ReusedMemory();
-  /** What compaction had left out of the log before it was damaged. */
+  /** The LSNs that compaction had removed before the log was damaged. */
   readonly #leftOut: ReadonlySet<number>;
 
   constructor(sample: LogSample) {
@@ -55,7 +55,7 @@ export class Judge {
     this.#leftOut = missingOf(this.#recover(sample.files), sample.records.length);
   }
 
-  /** Undefined when a start does as expected, else what it does instead. */
+  /** Describes how recovery deviates from `expected`; undefined if it does not. */
   verdict(files: ReadonlyMap<string, Uint8Array>, expected: Expected): string | undefined {
     let log: RecoveredLog;
     try {
@@ -68,7 +68,7 @@ export class Judge {
     return this.#contentProblem(log, expected.lsn);
   }
 
-  /** As `verdict`, of any damage: refused, or recovered as far as it says. */
+  /** For arbitrary damage: recovery must refuse the log or return an intact prefix. Returns the problem, if any. */
   beginning(files: ReadonlyMap<string, Uint8Array>): string | undefined {
     let log: RecoveredLog;
     try {
@@ -130,7 +130,7 @@ export class Judge {
   }
 }
 
-/** One judge looks at one log at a time: their segments may all lie in the same few buffers. */
+/** A pool that cycles through a few buffers, which is safe because only one log is recovered at a time. */
 class ReusedMemory extends BufferPool {
   readonly #buffers: readonly Uint8Array[];
   #next = 0;

@@ -2,7 +2,7 @@ import { expandFile } from '../../../src/platform/disk/expand-file.js';
 import { decodeManifest, MANIFEST_PATH } from '../../../src/storage/log/manifest.js';
 import { COPY_ID_FIRST, segmentFile, segmentIdOf } from '../../../src/storage/log/segment-header.js';
 
-/** Where a record lies; the LSN of a batch header is that of the record behind it. */
+/** The position of a record. A batch header has the LSN of the record after it. */
 export interface PlacedRecord {
   readonly offset: number;
   readonly end: number;
@@ -13,19 +13,22 @@ export interface PlacedRecord {
 export interface FileLayout {
   readonly path: string;
   readonly id: number;
-  /** `left`: not part of the log any more, and removed by the next start. */
+  /**
+   * `named`: listed in the manifest. `chain`: written since. `prepared`: preallocated. `left`: obsolete, and removed at
+   * the next startup.
+   */
   readonly role: 'named' | 'chain' | 'prepared' | 'left';
   readonly records: readonly PlacedRecord[];
-  /** Where the records end; of a named file, where the manifest says so. */
+  /** The offset at which the records end; for a `named` file, according to the manifest. */
   readonly end: number;
-  /** Records and their end are those of what it holds, not of the file itself. */
+  /** If so, `records` and `end` refer to the decompressed content. */
   readonly isCompressed: boolean;
 }
 
 export interface LogLayout {
   /** In the order of LSNs. */
   readonly files: readonly FileLayout[];
-  /** Everything before this point of the chain is proven durable; a file behind it is not at all. */
+  /** The segment and offset up to which a batch header proves the log durable. */
   readonly provenId: number;
   readonly provenOffset: number;
 }
@@ -33,7 +36,7 @@ export interface LogLayout {
 const HEADER_BYTES = 64;
 const COMPRESSED_HEADER_BYTES = 32;
 
-/** A second, plain reading of docs/log-format.md. Of an undamaged log only. */
+/** Parses an undamaged log with a simple, independent implementation of docs/log-format.md. */
 export function layoutOf(files: ReadonlyMap<string, Uint8Array>): LogLayout {
   const manifest = decodeManifest(files.get(MANIFEST_PATH) ?? new Uint8Array(0));
   if (manifest === undefined) throw new Error('the sample has no manifest');
@@ -69,7 +72,7 @@ export function layoutOf(files: ReadonlyMap<string, Uint8Array>): LogLayout {
   return { files: found, provenId, provenOffset };
 }
 
-/** Where the blocks of a compressed file begin. */
+/** The offsets of the blocks of a compressed file. */
 export function blocksOf(image: Uint8Array): number[] {
   const view = viewOf(image);
   const starts: number[] = [];

@@ -6,11 +6,11 @@ export interface SampleRecord {
   readonly key: string;
   readonly kind: number;
   readonly counter: number;
-  /** As it lies in the log from its kind on, padding included: what does not depend on the place. */
+  /** The record's bytes from its kind on, padding included: the part that does not depend on its position. */
   readonly content: Uint8Array;
 }
 
-/** A log as its process left it, and what is in it. */
+/** The files of a sample log, and the records that were appended to it. */
 export interface LogSample {
   readonly name: SampleName;
   readonly files: ReadonlyMap<string, Uint8Array>;
@@ -20,13 +20,13 @@ export interface LogSample {
 export const SAMPLE_NAMES = ['closed', 'crashed', 'restarted', 'chain', 'compacted', 'compressed'] as const;
 export type SampleName = (typeof SAMPLE_NAMES)[number];
 
-/** A log of this size is damaged in every way that there is. */
+/** Small enough to be damaged exhaustively. */
 const LOG_BYTES: number = 64 * 1024;
 
 interface Shape {
   /** Bytes of records that are appended. */
   readonly bytes: number;
-  /** Few keys: nearly all versions are replaced soon. */
+  /** Number of distinct keys. With few, most versions are soon overwritten. */
   readonly keys: number;
 }
 
@@ -38,16 +38,18 @@ const SHAPES: Readonly<Record<SampleName, Shape>> = {
   compacted: { bytes: 4.5 * LOG_BYTES, keys: 90 },
   compressed: { bytes: SMALL_SEGMENT_BYTES + 8 * 1024, keys: 3001 },
 };
-/** Longer than it takes until a full segment is compressed. */
+/** Long enough for a full segment to be compressed. */
 const COMPRESSION_MS = 60_000;
 
 /**
- * - `closed`: ended in order; the closing header proves everything.
- * - `crashed`: its last batch was synced, but nothing behind it says so.
- * - `restarted`: with a crash in between: segments that the manifest names, one of them a copy, and a chain behind them.
+ * Builds a sample log. The chain is the sequence of segments that the manifest does not list yet.
+ *
+ * - `closed`: shut down cleanly; the closing header proves all records durable.
+ * - `crashed`: the last batch was synced, but no later header proves it.
+ * - `restarted`: crashed midway; segments in the manifest, one of them compacted, then a chain.
  * - `chain`: three segments, ended by a crash. Larger than the others.
- * - `compacted`: as large, of few keys: a copy that compaction made, what it was made from, and a chain.
- * - `compressed`: a compressed file, and a chain behind it.
+ * - `compacted`: as large, with few keys; a compacted segment, its sources, and a chain.
+ * - `compressed`: a compressed file, then a chain.
  */
 export function logSample(name: SampleName): LogSample {
   const shape = SHAPES[name];
@@ -60,7 +62,7 @@ export function logSample(name: SampleName): LogSample {
   let bytes = 0;
   for (let number = 0; bytes < shape.bytes; number++) {
     const key = `key ${(number * 37) % shape.keys}`;
-    // Every seventh version comes late: a newer one may stand in the log before it.
+    // Every seventh version arrives late, so a newer one may precede it in the log.
     const counter = number % 7 === 6 ? number * 2 - 60 : number * 2;
     if (number % 29 === 28) {
       world.store.putMeta(`meta ${number % 3}`, bytesOf(`${number}`.repeat(9)));

@@ -1,6 +1,6 @@
 /**
- * `npm run recovery-exhaustive`: every flipped bit and every cut of a log of 64 KiB, in each of its states.
- * `--sample NAME`: one state only. `--part I --parts N`: only the I-th of N parts, from 1 on.
+ * `npm run recovery-exhaustive`: tests recovery after every bit flip and truncation of each sample log.
+ * `--sample NAME`: one sample only. `--part I --parts N`: only shard I (from 1) of N.
  */
 import { fork } from 'node:child_process';
 import { availableParallelism } from 'node:os';

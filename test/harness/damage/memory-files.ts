@@ -1,11 +1,11 @@
 import { expandFile } from '../../../src/platform/disk/expand-file.js';
 import { type Disk, DiskError, type DiskFile } from '../../../src/ports/disk.js';
 
-/** A data directory as a start sees it, in memory and without any delay: half a million starts take minutes. */
+/** An in-memory, synchronous data directory, so that half a million recoveries take only minutes. */
 export class MemoryFiles implements Disk {
   readonly files: Map<string, Uint8Array>;
 
-  /** The contents are shared with the caller: a start that writes replaces whole files. */
+  /** Shares the contents with the caller, which is safe because recovery only replaces whole files. */
   constructor(files: ReadonlyMap<string, Uint8Array>) {
     this.files = new Map(files);
   }

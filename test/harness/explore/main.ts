@@ -1,4 +1,4 @@
-/** `npm run explore -- [--minutes 10]`: runs the random checks with fresh seeds for so long, and ends the one that has begun. */
+/** `npm run explore -- [--minutes 10]`: runs the random checks with fresh seeds. The last one may overrun. */
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';

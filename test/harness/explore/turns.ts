@@ -16,7 +16,7 @@ const LOADS_PER_ROUND = 3;
 /** The folders with tests that draw their inputs from `TEST_SEED`, besides the fuzzers. */
 const SEEDED = ['protocol', 'ring', 'storage', 'cluster', 'keys', 'counters', 'replicas', 'client', 'manager', 'redis'];
 
-/** Endless rounds over all random checks. Loads and mutants take turns from a random one on, so that each gets its own. */
+/** Cycles endlessly through all random checks. Loads and mutants go round robin from a random start. */
 export function* turnsOf(random: SimRandom): Generator<Turn> {
   const seed = (): number => 1 + random.below(SEED_MAX);
   let load = random.below(WORKLOADS.length);

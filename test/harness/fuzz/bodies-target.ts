@@ -83,7 +83,7 @@ import { refusing } from './refusing.js';
 
 type Decoder = (bytes: Uint8Array, view: DataView, start: number, end: number) => unknown;
 
-/** What a client or a node reads out of a reply. Batch and quorumGet replies count from the start of the frame. */
+/** The decoders under test. Those of batch and quorumGet replies take offsets from the start of the frame. */
 const decoders: readonly Decoder[] = [
   decodeErrorBody,
   decodeTopology,
@@ -160,7 +160,7 @@ const node: WireNode = {
 const ballot = { counter: 7, node: 1, generation: 2 };
 const member = startOf(node.uuid, 1, 5);
 
-/** No body makes a decoder do anything but return or refuse. The first byte says which decoder. */
+/** Every decoder must return or throw `ProtocolError`, whatever the body. The first byte selects the decoder. */
 export const bodiesTarget: FuzzTarget = {
   name: 'bodies',
   corpus: () => {

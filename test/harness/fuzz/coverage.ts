@@ -1,6 +1,6 @@
 import { type Profiler, Session } from 'node:inspector';
 
-/** Which blocks of our own compiled code have run: an input that reaches a new one is worth changing further. */
+/** Block coverage of the compiled code. An input that reaches a new block is worth mutating further. */
 export class Coverage {
   readonly #session: Session = new Session();
   readonly #seen: Set<string> = new Set();
@@ -15,7 +15,7 @@ export class Coverage {
     return this.#seen.size;
   }
 
-  /** Blocks that ran since the last call and never before. */
+  /** The number of blocks that were covered for the first time since the last call. */
   fresh(): number {
     const before = this.#seen.size;
     this.#session.post(

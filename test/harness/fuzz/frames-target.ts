@@ -6,7 +6,7 @@ import { refusing } from './refusing.js';
 
 const FRAME_BYTES_MAX = 4096;
 
-/** However the network cuts a stream, the same frames come out of it, or the same refusal. */
+/** A byte stream must yield the same frames, or the same error, however it is split into chunks. */
 export const framesTarget: FuzzTarget = {
   name: 'frames',
   corpus: () => [

@@ -6,7 +6,7 @@ import { targets } from './targets.js';
 const RUNS = 150;
 
 for (const target of targets) {
-  test(`bytes do no harm: ${target.name}`, (t) => {
+  test(`fuzzing finds no failure in the target: ${target.name}`, (t) => {
     const { runs, blocks, corpus, failure } = fuzz(target, { seed: SEED, runs: RUNS });
     const command = `npm run fuzz -- --target ${target.name} --seed ${SEED} --runs ${RUNS}`;
     t.is(failure, undefined, `${command}: ${failure && Buffer.from(failure.input).toString('hex')}`);

@@ -2,19 +2,19 @@ import { SimRandom } from '../simulator/world/sim-random.js';
 import { Coverage } from './coverage.js';
 import { mutated } from './mutate.js';
 
-/** Something that takes bytes from outside. */
+/** Code under fuzzing that parses untrusted bytes. */
 export interface FuzzTarget {
   readonly name: string;
   /** Valid inputs to begin with. */
   readonly corpus: () => Uint8Array[];
-  /** Throws when the input does harm: anything but a refusal. */
+  /** Throws if the input exposes a bug. Rejecting the input is not one. */
   readonly run: (input: Uint8Array, random: SimRandom) => void;
 }
 
 export interface FuzzOptions {
   readonly seed: number;
   readonly runs: number;
-  /** Ends earlier when this says so. */
+  /** Stops the run early when it returns true. */
   readonly until?: () => boolean;
 }
 
@@ -25,10 +25,10 @@ export interface FuzzReport {
   readonly failure: { readonly run: number; readonly input: Uint8Array; readonly error: unknown } | undefined;
 }
 
-/** Inputs kept because they reached something new. */
+/** The most inputs that are kept for reaching new code. */
 const CORPUS_MAX = 4096;
 
-/** Changes inputs and keeps those that reach code that none before did. Ends at the first failure. */
+/** Coverage-guided fuzzing: mutates inputs and keeps those that reach new code. Stops at the first failure. */
 export function fuzz(target: FuzzTarget, options: FuzzOptions): FuzzReport {
   const random = new SimRandom(options.seed);
   const corpus = target.corpus();
@@ -36,7 +36,7 @@ export function fuzz(target: FuzzTarget, options: FuzzOptions): FuzzReport {
   let runs = 0;
   let failure: FuzzReport['failure'];
   while (runs < options.runs && failure === undefined && options.until?.() !== true) {
-    // The valid ones first, as they are; then, half of the time, one of the latest finds.
+    // Runs the valid inputs unchanged first. After that, half of the picks are recent additions to the corpus.
     const chosen = runs < corpus.length ? corpus[runs] : pick(random, corpus);
     const input =
       runs < corpus.length

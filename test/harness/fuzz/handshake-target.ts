@@ -13,8 +13,8 @@ const right = converse(clientHandshake(), serverHandshake());
 const genuine = [right.hello, right.welcome, right.proof, right.ready];
 
 /**
- * Whatever is said in a handshake, nobody is let in who does not send the very proof, and nobody is believed who does
- * not send the very welcome. The first byte says which of the four frames is replaced.
+ * The server must accept only the genuine proof, and the client only the genuine welcome. The first byte selects which
+ * of the four handshake frames is replaced.
  */
 export const handshakeTarget: FuzzTarget = {
   name: 'handshake',

@@ -6,13 +6,13 @@ const sample = logSample('restarted');
 const judge = new Judge(sample);
 const paths = [...sample.files.keys()];
 
-/** A log with any file replaced by other bytes is refused, or what is recovered is a beginning of it. */
+/** With any file replaced by arbitrary bytes, recovery must refuse the log or return a prefix of it. */
 export const logTarget: FuzzTarget = {
   name: 'log',
   corpus: () => paths.map((path, index) => new Uint8Array([index, ...used(sample.files.get(path))])),
   run: (input) => {
     const path = paths[(input[0] ?? 0) % paths.length] ?? '';
-    // Files have one size: what is missing is zeros.
+    // Files have a fixed size, so the input is padded with zeros.
     const bytes = new Uint8Array(sample.files.get(path)?.length ?? 0);
     bytes.set(input.subarray(1, 1 + bytes.length));
     const problem = judge.beginning(new Map([...sample.files, [path, bytes]]));

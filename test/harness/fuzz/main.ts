@@ -1,6 +1,6 @@
 /**
- * `npm run fuzz -- [--minutes 1] [--target NAME] [--seed N] [--runs N]`: changes bytes and looks whether they do harm. The
- * minutes are for each target. A failure prints its input and the command that repeats it, and ends with 1.
+ * `npm run fuzz -- [--minutes 1] [--target NAME] [--seed N] [--runs N]`: fuzzes each target for `--minutes`. On a
+ * failure it prints the input and the command that reproduces it, and exits with 1.
  */
 import { parseArgs } from 'node:util';
 import { fuzz } from './fuzz.js';

@@ -1,14 +1,14 @@
 import type { SimRandom } from '../simulator/world/sim-random.js';
 
-/** Values at the edges of what fields hold. */
+/** Boundary values of integer fields. */
 const EDGES: readonly number[] = [
   0, 1, 2, 3, 4, 7, 8, 23, 24, 27, 28, 63, 64, 127, 128, 255, 256, 4095, 4096, 65_535, 65_536, 0x00ffffff, 0x0fffffff,
   0x10000028, 0x7fffffff, 0x80000000, 0xfffffffe, 0xffffffff,
 ];
-/** Longest input: some things happen only with many bytes, most with few. */
+/** The longest input. Most bugs need only a few bytes, but some need many. */
 const INPUT_BYTES_MAX: number = 64 * 1024;
 
-/** A copy of `input` with a few changes; parts of `other` may come in. */
+/** A copy of `input` with a few mutations, which may splice in parts of `other`. */
 export function mutated(random: SimRandom, input: Uint8Array, other: Uint8Array): Uint8Array {
   let bytes: Uint8Array = input.slice();
   for (let changes = 1 + random.below(4); changes > 0; changes--) bytes = changed(random, bytes, other);

@@ -32,13 +32,13 @@ import {
 } from '../support/wire.js';
 import type { FuzzTarget } from './fuzz.js';
 
-/** After so many inputs another client must be served as if nothing had happened. */
+/** After every n-th input, checks that the node still serves another client. */
 const CHECK_EVERY = 16;
 const RETRIES = 20;
-/** What a peer says of its clock is believed, by design: its frames carry this. */
+/** Nodes trust a peer's Lamport counter by design, so fuzzed peer frames carry this fixed one. */
 const PEER_COUNTER = 1000;
 
-/** A node in a simulated world, and connections that say anything to it. */
+/** A simulated node that is sent arbitrary bytes over authenticated connections. */
 class Victim {
   readonly #world: SimWorld;
   readonly #cluster: SimCluster;
@@ -66,7 +66,7 @@ class Victim {
     const [name = ''] = this.#cluster.names;
     const value = `${this.#inputs}`;
     let stored = this.#session.set(name, 'alive', value);
-    // A client may move the clock by 2^32 at a time: while the lease is made longer, writes are refused for a moment.
+    // A client may advance the Lamport clock by 2^32. Writes are briefly refused while its lease is extended.
     for (let tries = 0; stored.error?.retryable === true && tries < RETRIES; tries++) {
       this.#world.run(this.#world.nowMs + 20);
       stored = this.#session.set(name, 'alive', value);
@@ -102,7 +102,7 @@ function nodeTarget(name: string, role: Role, corpus: () => Uint8Array[]): FuzzT
       victim ??= new Victim(role);
       const bytes = input.length < FRAME_HEADER_BYTES ? new Uint8Array(FRAME_HEADER_BYTES) : input;
       const view = viewOf(bytes);
-      // Most inputs are whole frames of this version, or all would end at the first check.
+      // Most inputs get a valid length and version, or they would all fail the first check.
       if (random.chance(0.9)) {
         view.setUint32(0, bytes.length - 4, true);
         view.setUint8(4, PROTOCOL_VERSION);
@@ -116,7 +116,7 @@ function nodeTarget(name: string, role: Role, corpus: () => Uint8Array[]): FuzzT
   };
 }
 
-/** No request of a client that proved its key ends the node or disturbs others. */
+/** No request of an authenticated client may crash the node or disturb other clients. */
 export const clientTarget: FuzzTarget = nodeTarget('client', Role.client, () => [
   written((out) => writeKeyRequest(out, Opcode.get, 1, 100, 7, 1, 2, 'user:1')),
   written((out) => writeKeyRequest(out, Opcode.delete, 1, 100, 7, 1, 1, 'user:1')),
@@ -143,7 +143,7 @@ export const clientTarget: FuzzTarget = nodeTarget('client', Role.client, () => 
   written((out) => writeFrame(out, Opcode.status, 0, 6, 100, 7, 1)),
 ]);
 
-/** No request of a node that proved its key does: bytes that were damaged on the way are refused. */
+/** No request of an authenticated peer may crash the node: bytes damaged in transit must be rejected. */
 export const peerTarget: FuzzTarget = nodeTarget('peer', Role.node, () => [
   streamRun(),
   ...[
@@ -179,7 +179,7 @@ function scans(flags: number): Uint8Array[] {
   );
 }
 
-/** Header of readVersion and repair: a key of three bytes, and for a value three of that. */
+/** The body of a readVersion or repair request: a key of three bytes and, unless `kind` is 0, three more. */
 function version(kind: number): Uint8Array {
   const body = new Uint8Array(16 + 6);
   const view = viewOf(body);
@@ -191,7 +191,7 @@ function version(kind: number): Uint8Array {
   return kind === 0 ? body.subarray(0, 19) : body;
 }
 
-/** Two records as another node's log holds them. */
+/** A streamRun frame with two records from another node's log. */
 function streamRun(): Uint8Array {
   const other = new StorageWorld(5);
   other.set('user:1', 'Ada', 900, 2);

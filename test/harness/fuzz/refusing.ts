@@ -1,6 +1,6 @@
 import { ProtocolError } from '@memdb/protocol';
 
-/** Runs `read`; undefined when it refused the bytes, by a `ProtocolError`. Everything else is harm. */
+/** Returns the result of `read`, or undefined if it throws `ProtocolError`. Any other exception is a bug. */
 export function refusing<Result>(read: () => Result): Result | undefined {
   try {
     return read();

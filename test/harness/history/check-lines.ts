@@ -2,12 +2,12 @@ import { checkRegister, type RegisterOperation } from '../simulator/checks/check
 import type { RegisterInput, RegisterOutput } from '../simulator/checks/register-model.js';
 import { encodeHistory, type HistoryLine } from './history-line.js';
 
-/** Why a history breaks what serial operations promise: a text for each key that does. Empty: every key is linearizable. */
+/** Checks a history for linearizability. Returns one message for each key that violates it. */
 export function checkLines(lines: readonly HistoryLine[]): string[] {
   const keys = new Map<string, HistoryLine[]>();
   for (const line of lines) keys.set(line.key, [...(keys.get(line.key) ?? []), line]);
   return [...keys].flatMap(([key, ofKey]) => {
-    // What surely had no effect is nowhere, and a read without an answer says nothing.
+    // Leaves out operations that certainly had no effect, and unanswered reads.
     const counted = ofKey.filter(
       ({ outcome, operation }) => outcome === 'ok' || (outcome === 'unknown' && operation !== 'get'),
     );

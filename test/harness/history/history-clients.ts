@@ -7,16 +7,16 @@ const random = seededRandom('history clients');
 const KEYS = 4;
 /** Operations on one key, before another takes its place: the checker's work grows fast with them. */
 const KEY_OPERATIONS_MAX = 120;
-/** A key that has had its operations is deleted, and used once more after this time, in which a purge can erase it. */
+/** A retired key is deleted, and reused once after this delay, which is long enough for a purge. */
 const REUSED_AFTER_MS = 35_000;
-/** A client that was refused waits this long: a node that is down shall not cost a core. */
+/** Backoff after a refusal, so that clients do not spin while a node is down. */
 const REFUSED_PAUSE_MS = 20;
-/** So often an unknown outcome is asked for (`resolve`); otherwise it stays unknown. */
+/** Share of the unknown outcomes that are settled with `resolve`. The others stay unknown. */
 const RESOLVED_SHARE = 0.5;
 
 type Asked = Pick<HistoryLine, 'operation' | 'arguments'>;
 
-/** Programs that do serial operations on the same few keys, each one after the other, and what they saw. */
+/** Sequential clients that run serial operations on a few shared keys, and record the history. */
 export class HistoryClients {
   readonly lines: HistoryLine[] = [];
   readonly #clients: readonly Client[];
@@ -24,7 +24,7 @@ export class HistoryClients {
   readonly #counts: Map<string, number> = new Map();
   readonly #keys: string[] = [];
   readonly #seen: Map<string, string | null> = new Map();
-  /** Keys that wait for their second use, the oldest first, and those that have begun it. */
+  /** Retired keys that wait for reuse, oldest first, and keys that are being reused. */
   readonly #resting: { readonly key: string; readonly sinceMs: number }[] = [];
   readonly #reused: Set<string> = new Set();
   readonly #done: Promise<unknown>;
@@ -32,7 +32,7 @@ export class HistoryClients {
   #names = 0;
   #values = 0;
   #isStopping = false;
-  /** Keys whose record was gone when their second use began. */
+  /** Number of keys that had been purged when they were reused. */
   purgedKeys = 0;
 
   constructor(clients: readonly Client[]) {
@@ -45,7 +45,7 @@ export class HistoryClients {
     return this.lines.filter((line) => line.outcome === outcome).length;
   }
 
-  /** Ends every client after what it is doing, and reads each key once more: what they saw must end in that. */
+  /** Stops each client after its current operation, then ends each key's history with a final read. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     await this.#done;
@@ -65,7 +65,7 @@ export class HistoryClients {
       if (count === 1 && this.#reused.has(key)) await this.#countIfPurged(client, key);
       const asked: Asked = count === KEY_OPERATIONS_MAX ? { operation: 'delete', arguments: {} } : this.#pick(key);
       const outcome = await this.#do(client, process, key, asked);
-      // Whoever does not know what became of its operation may still be doing it.
+      // An operation of unknown outcome may still be in flight, so the client continues as a new process.
       if (outcome === 'unknown') process = this.#processes++;
       if (outcome !== 'ok') await new Promise((resolve) => setTimeout(resolve, REFUSED_PAUSE_MS));
     }
@@ -156,7 +156,7 @@ export class HistoryClients {
     }
   }
 
-  /** What became of an operation whose outcome was unknown, as far as it is asked for. */
+  /** Tries to resolve an unknown outcome, for a share of the operations (`RESOLVED_SHARE`). */
   async #settle(client: Client, { operationId }: MemDbError): Promise<'applied' | 'not-applied' | 'unknown'> {
     if (operationId === undefined || !random.chance(RESOLVED_SHARE)) return 'unknown';
     try {

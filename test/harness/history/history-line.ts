@@ -1,29 +1,29 @@
-/** One operation of a history, as it stands in a line of its file (docs/testing.md). */
+/** One operation of a history: one line of the history file (docs/testing.md). */
 export interface HistoryLine {
-  /** Does one thing after the other; one whose operation has an unknown outcome does nothing any more. */
+  /** A sequential client. It runs no further operation after one of unknown outcome. */
   readonly process: number;
   readonly operation: 'get' | 'set' | 'delete' | 'cas';
   readonly key: string;
   readonly arguments: { readonly value?: string; readonly expected?: string | null; readonly next?: string | null };
-  /** Null where there is none, or it is not known. Within it, null is the absence of a value. */
+  /** Null if there is no result or it is unknown. In its fields, null means that the key has no value. */
   readonly result: {
     readonly value?: string | null;
     readonly applied?: boolean;
     readonly actual?: string | null;
   } | null;
   readonly outcome: 'ok' | 'not-applied' | 'unknown';
-  /** Nanoseconds since the history began; `end` is null while nobody knows the outcome. */
+  /** Nanoseconds since the history began; `end` is null if the outcome is unknown. */
   readonly start: number;
   readonly end: number | null;
 }
 
-/** The file: a line of JSON for each operation, in the order in which they began. */
+/** Encodes a history as JSON lines, in the order in which the operations began. */
 export function encodeHistory(lines: readonly HistoryLine[]): string {
   const sorted = [...lines].sort((one, other) => one.start - other.start);
   return sorted.map((line) => `${JSON.stringify(line)}\n`).join('');
 }
 
-/** Throws an Error with the number of a line that is none. */
+/** Parses a history file. Throws an Error with the line number if a line is invalid. */
 export function decodeHistory(text: string): HistoryLine[] {
   return text
     .split('\n')

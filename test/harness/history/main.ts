@@ -1,4 +1,4 @@
-/** `npm run history -- --out FILE`: a history of serial operations on real processes, checked (docs/testing.md). */
+/** `npm run history -- --out FILE`: records and checks serial operations on real processes (docs/testing.md). */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { ProgramTeardown } from '../../system/e2e/teardown.js';

@@ -4,21 +4,21 @@ import type { TestNetwork } from '../../system/fault/test-network.js';
 import { seededRandom } from '../support/seed.js';
 
 const random = seededRandom('nemesis');
-/** Between two faults, and how long one lasts. */
+/** Ranges for the pause between two faults, and for the duration of one. */
 const PAUSE_MS = [200, 1500] as const;
 const LASTS_MS = [300, 2500] as const;
 
 type Fault = 'kill' | 'kill-two' | 'pause' | 'cut' | 'one-way-cut' | 'isolate';
 
-/** Random faults of real processes, one after the other: kill -9, SIGSTOP, links that are cut in one direction or both. */
+/** Injects random faults into real processes, one at a time: kill -9, SIGSTOP, one-way and two-way link cuts. */
 export class Nemesis {
-  /** How often each struck. */
+  /** How often each kind of fault was injected. */
   readonly struck: Record<string, number> = {};
   readonly #cluster: RealCluster;
   readonly #network: TestNetwork | undefined;
   #isStopping = false;
 
-  /** Without a network of namespaces no links are cut. */
+  /** Links are cut only if there is a `network` (of network namespaces). */
   constructor(cluster: RealCluster, network: TestNetwork | undefined) {
     this.#cluster = cluster;
     this.#network = network;

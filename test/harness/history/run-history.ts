@@ -8,13 +8,16 @@ import { HistoryClients } from './history-clients.js';
 import type { HistoryLine } from './history-line.js';
 import { Nemesis } from './nemesis.js';
 
-/** After everything has healed. */
+/** How long the load continues after all faults are healed. */
 const CALM_MS = 1000;
 
 export interface HistoryOptions {
   readonly nodes: number;
   readonly clients: number;
-  /** Of load under faults, and longer until so many operations had their effect and a fault has struck. */
+  /**
+   * Duration of the load under faults. It is extended until `operationsMin` operations have taken effect and a fault
+   * has occurred.
+   */
   readonly milliseconds: number;
   readonly operationsMin?: number;
   readonly timeoutMs?: number;
@@ -29,7 +32,7 @@ export interface History {
   readonly uncut: string | undefined;
 }
 
-/** Serial operations of real clients on real processes, under random faults. */
+/** Records a history of serial operations by real clients on real processes, under random faults. */
 export async function runHistory(owner: Teardown, options: HistoryOptions): Promise<History> {
   const uncut = problemOf('root') ?? problemOf('namespaces');
   const network = uncut === undefined ? new TestNetwork(owner, options.nodes) : undefined;

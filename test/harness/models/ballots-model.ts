@@ -14,17 +14,17 @@ import {
 import type { Model, OnStep } from './explore.js';
 
 /**
- * The decision of one epoch, by the code that makes it: three voters, a proposer that crashes and begins again with
- * another value, and a second one. Messages come late, in any order, or never; voters crash.
+ * The Paxos instance that decides one epoch, run with the product's code: three voters, a proposer that crashes and
+ * retries with another value, and a second proposer. Messages are delayed, reordered or lost; voters crash.
  */
 export interface BallotRules {
-  /** A voter answers once what it says is durable. */
+  /** A voter answers only after its state is durable. */
   readonly isDurable: boolean;
-  /** The restart count is part of a ballot: the proposer that crashed does not use one twice. */
+  /** Ballots include the restart count, so a restarted proposer never reuses one. */
   readonly isRestartCounted: boolean;
-  /** A proposer takes the highest accepted value that it is shown. */
+  /** A proposer adopts the value with the highest accepted ballot among its promises. */
   readonly isHighestTaken: boolean;
-  /** Answers may be lost on their way: without, there are far fewer states. */
+  /** Answers may be lost. Without that, there are far fewer states. */
   readonly areAnswersLost: boolean;
 }
 
@@ -36,13 +36,13 @@ export const BALLOT_RULES: BallotRules = {
 };
 
 const VOTERS = [1, 2, 3] as const;
-/** Of node 1, of node 1 after a crash, and of node 2. */
+/** The value of each proposer: node 1, node 1 after a crash, and node 2. */
 const WANTED = ['a', 'b', 'c'] as const;
 
 interface State {
-  /** What a voter answers by, and what it finds after a crash. */
+  /** Each voter's state in memory (`now`) and on disk (`kept`). */
   readonly voters: readonly { readonly now: AcceptorState<string>; readonly kept: AcceptorState<string> }[];
-  /** Undefined before it begins; node 1 has crashed when its second one is there. */
+  /** By proposer; undefined until it begins. Node 1 has crashed once its second round exists. */
   readonly rounds: readonly (Round<string> | undefined)[];
   /** Values sent with accept, by proposer. */
   readonly sent: readonly (string | undefined)[];
@@ -77,7 +77,7 @@ export function ballotsModel(rules: BallotRules): Model {
   };
 }
 
-/** Equal for states that go on alike: in which order answers came makes no difference, nor what a crashed proposer knew. */
+/** A key that is equal for equivalent states. It ignores the order of answers and a crashed proposer's state. */
 function textOf({ voters, rounds, sent, decided }: State): string {
   const isCrashed = rounds[1] !== undefined;
   const roundTexts = rounds.map((round, proposer) => (proposer === 0 && isCrashed ? 'crashed' : roundText(round)));
@@ -130,7 +130,7 @@ function next(rules: BallotRules, state: State, to: To): void {
   }
 }
 
-/** What a proposer sent comes to a voter; the answer reaches it, if it still lives, or is lost. */
+/** Delivers a proposer's messages to each voter. The answer reaches the proposer, if it is alive, or is lost. */
 function deliver(rules: BallotRules, state: State, proposer: number, round: Round<string>, to: To): void {
   const { ballot } = round;
   const lives = proposer !== 0 || state.rounds[1] === undefined;

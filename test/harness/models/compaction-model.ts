@@ -2,18 +2,18 @@ import type { Model, OnStep } from './explore.js';
 import { Steps } from './steps.js';
 
 /**
- * What compaction may leave out of one replica's log (docs/design/replication.md#purged-tombstones-stay-in-the-log). The log
- * holds records of one key, k@30 and its deletion t@40, and the floor that says that t was purged. Each lies in a
- * segment of its own, which can be compacted at any time; k may come once more, late, from a peer's stream. A restart
- * knows nothing but the log.
+ * Models which records compaction may drop from one replica's log
+ * (docs/design/replication.md#purged-tombstones-stay-in-the-log). The log holds a value k@30, its tombstone t@40, and
+ * the watermark record that purges t. Each is in its own segment, which can be compacted at any time; k may arrive
+ * again, late, from a peer's stream. A restart recovers from the log alone.
  */
 export interface CompactionRules {
   /**
-   * A purged tombstone is carried on as long as anything that it hides lies in the log, or only in an older segment, or not
-   * at all.
+   * When compaction keeps a purged tombstone: while a value that it hides is anywhere in the log, only while one is in
+   * an older segment, or never.
    */
   readonly carried: 'while-hiding' | 'behind-older' | 'never';
-  /** What comes below a floor does not reach the log. */
+  /** A version that arrives below the purge watermark is not appended. */
   readonly isBelowWatermarkKeptOut: boolean;
 }
 
@@ -21,7 +21,7 @@ export const COMPACTION_RULES: CompactionRules = { carried: 'while-hiding', isBe
 
 const SLOTS: readonly number[] = [0, 1, 2, 3, 4];
 
-/** What lies in a segment. */
+/** The possible contents of a segment. */
 const NOTHING = 0;
 const VALUE = 1;
 const TOMBSTONE = 2;
@@ -31,7 +31,7 @@ const WATERMARK = 3;
 const LENGTH: number = SLOTS.length;
 /** What the index points to: nothing, the value, the tombstone. */
 const INDEX: number = LENGTH + 1;
-/** The floor is in force. */
+/** The purge watermark has been raised. */
 const RAISED: number = INDEX + 1;
 const SIZES: readonly number[] = [...SLOTS.map(() => 4), SLOTS.length + 1, 3, 2];
 
@@ -104,7 +104,7 @@ class CompactionModel {
     return SLOTS.some((other) => fields[other] === VALUE && (carried === 'while-hiding' || other < slot));
   }
 
-  /** Everything is admitted, then the floor erases what it covers. */
+  /** Recovery indexes all records, then erases those that the purge watermark covers. */
   #restart(): void {
     const steps = this.#steps;
     const { fields } = steps;

@@ -2,19 +2,18 @@ import type { Model, OnStep } from './explore.js';
 import { Steps } from './steps.js';
 
 /**
- * What a coordinator owes a peer (docs/design/replication.md#streams). It appends three records and sends each, in any
- * order: what is streamed after the link came back and what is written meanwhile overtake each other. The link may be
- * cut, the peer may crash before it has synced, and so may the coordinator, whose next records then take the same LSNs
- * again.
+ * Models the replication stream from a coordinator to a peer (docs/design/replication.md#streams). The coordinator
+ * appends three records and sends them in any order, since catch-up and new writes overtake each other. The link may be
+ * cut, and either node may crash before it has synced; the coordinator then reuses the lost LSNs.
  */
 export interface CursorRules {
-  /** The cursor is the end of what is acknowledged without a gap, or the highest LSN that is. */
+  /** The cursor is the end of the acknowledged prefix, or the highest acknowledged LSN. */
   readonly cursor: 'prefix' | 'maximum';
-  /** A peer acknowledges what it has synced. */
+  /** A peer acknowledges only synced records. */
   readonly isAckDurable: boolean;
-  /** The cursor is kept in the log, behind what it speaks of, or where it outlives the end of the log. */
+  /** The cursor is stored in the log, after the records that it covers, or elsewhere, where it may outlive them. */
   readonly kept: 'in-log' | 'aside';
-  /** After a cut all above the cursor is sent again, or only what was not sent before. */
+  /** After a cut, the stream resends all records above the cursor, or sends only those never sent. */
   readonly resumed: 'from-cursor' | 'from-sent';
 }
 
@@ -146,7 +145,7 @@ class Owing {
     this.#cut().take('the peer crashes');
   }
 
-  /** Acknowledgements on their way are lost with what is in flight: they were not taken. */
+  /** Cuts the link. Records and acknowledgements in flight are lost. */
   #cut(): Steps {
     const steps = this.#steps;
     const { fields } = steps;
@@ -163,7 +162,7 @@ class Owing {
     const steps = this.#steps;
     const { fields } = steps;
     if (fields[KEPT] === fields[CURSOR]) return;
-    // A record behind what it speaks of: once it is there, so is all before it.
+    // The cursor's record follows those that it covers, so they are durable once it is.
     if (this.#rules.kept === 'in-log') steps.set(SYNCED, fields[LENGTH]);
     steps.set(KEPT, fields[CURSOR]).take('the cursor is kept');
   }
@@ -174,7 +173,7 @@ class Owing {
     const kept = fields[KEPT];
     for (const record of RECORDS) {
       steps.set(IN_FLIGHT + record, 0);
-      // What was sent is kept as well, where that is what a link goes on from.
+      // With `from-sent`, the sent position survives the crash too.
       if (this.#rules.resumed === 'from-cursor' || record >= fields[SYNCED]) steps.set(SENT + record, 0);
       steps.set(ACKNOWLEDGED + record, record < kept ? 1 : 0);
       // Another record will have this LSN.

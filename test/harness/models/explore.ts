@@ -1,33 +1,33 @@
 import { StateTable } from './state-table.js';
 
-/** Takes a state that may come next, and what happened: numbers stand in `what` as `%`, in their order. */
+/** Receives a successor state and a description of the step. Each `%` in `what` is replaced by the next number. */
 export type OnStep = (to: number, what: string, first?: number, second?: number) => void;
 
 /**
- * An explicit-state model: all states that can be reached from the first ones, by every order of steps. The name of a
- * state is a number that says all of it, so that states which are the same are found to be.
+ * An explicit-state model: all states reachable from the initial ones, by any order of steps. A state is identified by
+ * a number, which is equal for equal states.
  */
 export interface Model {
   readonly first: readonly number[];
-  /** Calls `step` with every state that may come next. */
+  /** Calls `step` with every successor state. */
   next(state: number, step: OnStep): void;
-  /** The promise that does not hold in this state; undefined when all do. */
+  /** Describes the invariant that this state violates; undefined if all hold. */
   broken(state: number): string | undefined;
 }
 
 export interface Explored {
-  /** States looked at: all there are, unless a promise was broken. */
+  /** Number of states visited: all reachable ones, unless an invariant was violated. */
   readonly states: number;
-  /** The first broken promise, on a shortest path. */
+  /** The first violation found, which has a shortest trace. */
   readonly broken: string | undefined;
-  /** What led to it. */
+  /** The steps that led to the violation. */
   readonly trace: readonly string[];
 }
 
 /** A model larger than this is a mistake: it would not end within seconds. */
 const STATES_MAX = 4_000_000;
 
-/** Breadth first, so that the trace to a broken promise is as short as any. */
+/** Checks all reachable states, breadth first, so that the trace to a violation is a shortest one. */
 export function explore(model: Model): Explored {
   const reached = new StateTable();
   const from: number[] = [];
@@ -59,8 +59,8 @@ function traceOf(model: Model, reached: StateTable, from: readonly number[], las
 }
 
 /**
- * States from which no path leads to one that is `settled`: whoever gets there stays stuck, whatever happens. The model
- * is explored as a whole, so it must keep its promises.
+ * Liveness check: returns the states from which no `settled` state is reachable. Explores the whole model, so its
+ * invariants must hold.
  */
 export function stuckStates(model: Model, settled: (state: number) => boolean): number[] {
   const reached = new StateTable();

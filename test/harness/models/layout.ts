@@ -1,12 +1,12 @@
-/** Small numbers side by side in one: the name of a state. */
+/** Packs the small integer fields of a state into one mixed-radix number. */
 export class Layout {
   readonly #sizes: readonly number[];
   readonly #weights: readonly number[];
-  /** Fields up to here fit into an integer of 31 bits, and so do those behind: division of those is fast. */
+  /** Splits the fields into two parts that each fit into 31 bits, where division is fast. */
   readonly #low: number;
   readonly #lowStates: number;
 
-  /** How many values each field has; their product stays below 2^53. */
+  /** `sizes`: the number of values of each field. Their product must be below 2^53. */
   constructor(sizes: readonly number[]) {
     let weight = 1;
     this.#weights = sizes.map((size) => {
@@ -25,7 +25,7 @@ export class Layout {
     return fields.reduce((state, field, index) => state + field * this.#weights[index], 0);
   }
 
-  /** Reads all fields into an array that is used again and again. */
+  /** Unpacks a state into `fields`, which the caller reuses. */
   unpack(state: number, fields: number[]): void {
     const high = Math.floor(state / this.#lowStates);
     this.#read(state - high * this.#lowStates, fields, 0, this.#low);
@@ -42,13 +42,13 @@ export class Layout {
     }
   }
 
-  /** What setting a field from one value to another adds to the name of the state. */
+  /** The amount by which the packed state changes when a field goes from one value to another. */
   change(field: number, from: number, to: number): number {
     return (to - from) * this.#weights[field];
   }
 }
 
-/** Members of four, as bits: a majority of each group. */
+/** Whether `answered` contains a majority of each group. All are bit masks over four nodes. */
 export function isMajority(groups: readonly number[], answered: number): boolean {
   for (const group of groups) if (COUNT[group & answered] * 2 <= COUNT[group]) return false;
   return true;

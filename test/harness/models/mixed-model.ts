@@ -3,28 +3,27 @@ import { isMajority } from './layout.js';
 import { Steps } from './steps.js';
 
 /**
- * A plain write W and a compare-and-set C of one key with the acceptors R0 R1 R2
- * (docs/design/serial-keys.md#a-promise-refuses-plain-writes). W is sent to all of them; once one of them says that the
- * key is serial, its coordinator makes it a round. Each ballot is another coordinator's, and carries whatever has been
- * sent there: C, and W as a round, or copies of what an earlier ballot carried, in either order, or nothing but a read.
- * C replaces what it finds, whatever that is.
+ * Models a plain write W racing a compare-and-set C on one key with the acceptors R0 R1 R2
+ * (docs/design/serial-keys.md#a-promise-refuses-plain-writes). W is sent to all of them; once one reports that the key
+ * is serial, W's coordinator retries it as a round. Each ballot belongs to a different coordinator and carries C, W,
+ * both in either order, or only a read; these may be retries of operations in an earlier ballot. C replaces any value.
  *
- * What a ballot proposes is named by what has had its effect in it, in order: `WC` is the value of C, and W was there before.
+ * A proposal is named by the operations applied in it, in order: `WC` is the value of C, written after W.
  */
 export interface MixedRules {
-  /** A replica that has promised takes no plain version, though it has accepted nothing. */
+  /** A replica that has promised refuses plain versions, even if it has accepted nothing. */
   readonly isPromiseFence: boolean;
-  /** A replica that says that the key is serial does not count as one that has stored W: not for a write, nor a write-back. */
+  /** A replica that reports the key as serial does not count as having stored W, for a write or a read repair. */
   readonly isRefusalHeeded: boolean;
-  /** Of a majority that has accepted nothing, the newest plain version is where the first round begins. */
+  /** If its majority has accepted nothing, a round starts from their newest plain version. */
   readonly isPlainAdopted: boolean;
-  /** Its stamp enters as the id of an operation that was applied. */
+  /** The stamp of that plain version is recorded as the id of an applied operation. */
   readonly isAdoptedNamed: boolean;
   /** A state keeps the ids of the operations that it has applied. */
   readonly isAppliedKnown: boolean;
-  /** A proposer goes on from what was accepted, where anything was. */
+  /** A proposer starts from the accepted state, if there is one. */
   readonly isAcceptedTaken: boolean;
-  /** A copy of another acceptor's state obeys the promise. */
+  /** An acceptor refuses a relayed state whose ballot is below its promise. */
   readonly isCopyFenced: boolean;
   /** Acceptors that must report the same ballot to a fast read. */
   readonly fastReadVotes: number;
@@ -46,33 +45,33 @@ const ALL: readonly number[] = [0b111];
 const BALLOTS = [1, 2] as const;
 const NOTHING = 0;
 const PLAIN = 1;
-/** What has had its effect, in order; a small letter is W without its id, and the last one anything that was done twice. */
+/** The operations applied, in order. `w` is W without its id; `twice`: some operation was applied twice. */
 const EFFECTS: readonly string[] = ['', 'W', 'C', 'WC', 'CW', 'w', 'wC', 'twice'];
 const TWICE: number = EFFECTS.length - 1;
 /** What a ballot may carry. */
 const BATCHES: readonly string[] = ['', 'C', 'W', 'CW', 'WC'];
 
-/** The highest ballot that it has promised. */
+/** Per acceptor: the highest promised ballot. */
 const PROMISED = 0;
-/** `NOTHING`, `PLAIN`, or the ballot that it has accepted, counted from there. */
+/** Per acceptor: `NOTHING`, `PLAIN`, or `PLAIN` plus the accepted ballot. */
 const HELD = 4;
-/** It has said that it holds W: to the coordinator, or to who reads. */
+/** Per acceptor: it has reported W as stored, to the coordinator or a reader. */
 const STORED = 8;
-/** W was acknowledged as a plain write, or shown to somebody who reads. */
+/** W was acknowledged as a plain write, or returned by a read. */
 const IS_SHOWN = 12;
-/** Its coordinator was told that the key is serial. */
+/** W's coordinator has learned that the key is serial. */
 const IS_ROUND = 13;
 const FIRST_BALLOT = 14;
-/** Of each ballot: who has answered the present question, the highest `HELD` among the promises, what is proposed. */
+/** Per ballot: the acceptors that answered the current phase, the highest `HELD` promised, and the proposal. */
 const ANSWERED = 0;
 const BASE = 4;
 /** 0: not known yet; otherwise an index of `EFFECTS`, plus one. */
 const PROPOSED = 5;
-/** Somebody knows that it was decided: its proposer, or a fast read. */
+/** The ballot's proposer or a fast read knows that it was decided. */
 const IS_CHOSEN = 6;
 const BALLOT_FIELDS = 7;
 
-/** Three acceptors, and none in the fourth place. */
+/** Field sizes for three acceptors; the fourth slot is unused. */
 const each = (size: number): readonly number[] => [size, size, size, 1];
 const SIZES: readonly number[] = [
   ...each(BALLOTS.length + 1),
@@ -126,7 +125,7 @@ class MixedModel {
     }
   }
 
-  /** Copies of W arrive at any time, from its coordinator or in the write-back of who reads. */
+  /** W may arrive at any time, from its coordinator or by read repair. */
   #write(): void {
     const steps = this.#steps;
     const { fields } = steps;
@@ -151,7 +150,7 @@ class MixedModel {
     }
   }
 
-  /** Repair, catch-up and comparison bring what one acceptor has accepted to another. */
+  /** Read repair, catch-up and anti-entropy relay one acceptor's accepted state to another. */
   #copy(): void {
     const steps = this.#steps;
     const { fields } = steps;
@@ -230,7 +229,7 @@ class MixedModel {
     return this.#rules.isAdoptedNamed ? 'W' : 'w';
   }
 
-  /** Applies each operation that the state does not know; returns the index of the effects that there are then. */
+  /** Applies the operations that the state does not remember. Returns the result as an index of `EFFECTS`. */
   #apply(base: string, batch: string): number {
     let effects = base;
     for (const operation of batch) {

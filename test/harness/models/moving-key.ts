@@ -3,12 +3,15 @@ export const NODES = [0, 1, 2, 3] as const;
 export const OLD: readonly number[] = [0, 1, 2];
 export const NEW: readonly number[] = [1, 2, 3];
 
-/** Who of the new replicas copies the state of whom of the old ones. */
+/** All possible transfers, from an old replica to a new one. */
 export const STREAMS: readonly (readonly [to: number, from: number])[] = NEW.flatMap((to) =>
   OLD.filter((from) => from !== to).map((from) => [to, from] as const),
 );
 
-/** Whether every new replica holds the state of so many old ones, itself included; streams stand from `first` on. */
+/**
+ * Whether every new replica holds the state of `sources` old ones, itself included. The flags for `STREAMS` begin at
+ * the field `first`.
+ */
 export function holdsEnough(fields: readonly number[], first: number, sources: number): boolean {
   return NEW.every((target) => {
     let held = OLD.includes(target) ? 1 : 0;

@@ -19,30 +19,30 @@ import { LoneProposer, operationOf, writeOf } from '../support/serial-rounds.js'
 import type { Model } from './explore.js';
 
 /**
- * What becomes of an operation whose copies come to several coordinators, late, or after it was given up
- * (docs/design/serial-keys.md#an-operation-has-its-effect-once), by the code that applies them. That rounds follow each
- * other is taken for granted here (`mixed-model.ts`); between them others write the key, so often that it forgets, and
- * delete it, and it is purged.
+ * Models exactly-once execution, with the product's code, when attempts of an operation reach several coordinators,
+ * arrive late, or arrive after the client gave up (docs/design/serial-keys.md#an-operation-has-its-effect-once). Rounds
+ * are assumed to be totally ordered (see `mixed-model.ts`). Between them, other clients write the key so often that it
+ * forgets operation ids, and delete it, and it is purged.
  *
- * The client's operation C turns `a` into `b`. W is a plain write of `a` that was under way when the key became serial: its
- * coordinator makes it a round.
+ * The client's operation C turns `a` into `b`. W is a plain write of `a` that was in flight when the key became serial,
+ * so its coordinator retries it as a round.
  */
 export interface OperationsRules {
-  /** Of the cluster. */
+  /** The cluster's format version. */
   readonly format: number;
-  /** A plain version that the first round takes over enters with its stamp as the id of an operation. */
+  /** When the first round adopts a plain version, it records the stamp as an operation id. */
   readonly isAdoptedNamed: boolean;
-  /** A state keeps ids at all. */
+  /** A state remembers the ids of applied operations. */
   readonly areIdsKept: boolean;
-  /** It keeps how far it has forgotten them, and an operation that is older has no effect. */
+  /** A state records up to which id it has forgotten operations, and refuses older ones. */
   readonly isForgettingKept: boolean;
-  /** A copy that is not the first says so: that it compared in vain is kept. */
+  /** Retries are marked as such, so that a retry's failed comparison is remembered. */
   readonly areCopiesMarked: boolean;
-  /** An operation that had no effect when it was asked about is cancelled. */
+  /** `resolve` cancels an operation that has not taken effect yet. */
   readonly isResolvedKept: boolean;
-  /** Who has sent an operation again does not go by an answer to the first copy. */
+  /** A client that has retried ignores the answer to its first attempt. */
   readonly isFirstAnswerDropped: boolean;
-  /** The floor keeps how far the operations of a purged key are forgotten. */
+  /** The purge watermark records up to which id the operations of a purged key are forgotten. */
   readonly isPurgedKept: boolean;
 }
 
@@ -57,7 +57,7 @@ export const OPERATIONS_RULES: OperationsRules = {
   isPurgedKept: true,
 };
 
-/** What somebody was told of an operation; `open` while that is nothing. */
+/** The outcome that was reported for an operation; `open`: none yet. */
 type Told = 'open' | 'applied' | 'not-applied' | 'unknown';
 
 interface Operation {
@@ -66,18 +66,18 @@ interface Operation {
 }
 
 interface State {
-  /** A purged key has accepted nothing, and its stamp and `forgotten` are those of the floor. */
+  /** A purged key has no accepted ballot, and takes its stamp and `forgotten` from the purge watermark. */
   readonly key: SerialState;
   readonly client: Operation;
   readonly plain: Operation;
-  /** Of the client's id: below those of the key's first rounds, or above. */
+  /** The sequence number in C's id: below or above those of the key's first rounds. */
   readonly sequence: number;
-  /** The first copy has not come to anybody yet. */
+  /** The first attempt has not reached a coordinator yet. */
   readonly isFirstLate: boolean;
-  /** What the first copy was answered, while that is on its way. */
+  /** The answer to the first attempt, while it is in flight. */
   readonly firstAnswer: Told;
   readonly isSentAgain: boolean;
-  /** Others may still do so much. */
+  /** How many writes, bursts of writes and deletions other clients have left. */
   readonly writes: number;
   readonly floods: number;
   readonly deletions: number;
@@ -121,12 +121,12 @@ function brokenOf(name: string, { effects, told }: Operation): string | undefine
   return told === 'not-applied' && effects === 1 ? `${name} is said to have had no effect, and had one` : undefined;
 }
 
-/** The first round found W at a majority, or did not. */
+/** The initial state. `isAdopted`: the first round found W in its majority. */
 function begin(rules: OperationsRules, isAdopted: boolean, sequence: number): State {
   const plain = { ...FRESH_SERIAL_STATE, content: SerialContent.value, stamp: PLAIN_STAMP, value: A };
   const found = isAdopted ? plain : { ...FRESH_SERIAL_STATE, stamp: PLAIN_STAMP };
   const adopted = PROPOSERS[rules.format].propose(found, operationOf('settle'));
-  // A later round would name the version that it finds.
+  // Changes the stamp too, or a later round would record it as an operation id.
   const key = rules.isAdoptedNamed ? adopted : { ...adopted, operations: NO_OPERATIONS, stamp: adopted.accepted };
   return {
     key,
@@ -167,7 +167,7 @@ function next(rules: OperationsRules, state: State, to: To): void {
   if (client.told === 'open' || client.told === 'unknown') {
     const resolved = decide(rules, state.key, operationOf('resolve', id), false);
     const key = rules.isResolvedKept ? resolved.key : state.key;
-    // From here on nobody sends it, or waits for it; what was sent may come nevertheless.
+    // The client stops retrying and waiting, but attempts in flight may still arrive.
     to({ ...state, key, client: { ...client, told: resolved.told } }, `C is resolved: ${resolved.told}`);
   }
   const plain = decide(rules, state.key, writeOf(A, PLAIN_ID), true);
@@ -205,14 +205,14 @@ function decide(rules: OperationsRules, base: SerialState, operation: SerialOper
   const isApplied = operation.isWrite && operation.result.kind === 'applied';
   const effects = isApplied && state.stamp.counter > state.accepted.counter ? 1 : 0;
   const operations = rules.areIdsKept ? state.operations : NO_OPERATIONS;
-  // Nothing has changed but the ballot: the same state, for all that follows.
+  // Only the ballot has changed, so the state is equivalent to the previous one.
   if (effects === 0 && Buffer.compare(operations, base.operations) === 0) return { key: base, told, effects };
   const isKept = rules.areIdsKept && rules.isForgettingKept;
   const forgetting = isKept ? {} : { forgotten: 0, forgottenRetries: state.forgottenRetries && 0 };
   return { key: { ...state, operations, ...forgetting }, told, effects };
 }
 
-/** What the coordinator answers with. */
+/** The outcome that the coordinator reports. */
 function toldBy({ task, result }: SerialOperation, isRepeated: boolean): Told {
   if (task === 'resolve') {
     if (Number(result.number) === Resolution.unknown) return 'unknown';

@@ -4,19 +4,18 @@ import { holdsEnough, NEW, NODES, OLD, STREAMS } from './moving-key.js';
 import { Steps } from './steps.js';
 
 /**
- * A plain write and the read that follows it, while a key moves from the replicas R0 R1 R2 to R1 R2 R3
- * (docs/design/membership.md#a-change-has-two-epochs). Epoch 0 is the one before, 1 is pending, 2 is committed, or the
- * change is aborted and it names the old replicas again. Each node learns an epoch when it likes. The write may begin in
- * any epoch, at any node that may coordinate then; so may the read, once the write was acknowledged.
+ * Models a plain write and a later read while a key moves from the replicas R0 R1 R2 to R1 R2 R3
+ * (docs/design/membership.md#a-change-has-two-epochs). Epoch 0 precedes the reconfiguration, in epoch 1 it is pending,
+ * and epoch 2 commits or aborts it. Each node learns of an epoch at any time. The write may begin in any epoch, at any
+ * node that may coordinate then; so may the read, once the write is acknowledged.
  *
- * A write-back is a write with a stamp that exists already, and a read that came first is a reason for one: what holds
- * here for the write holds for "reads never go back".
+ * A read repair is a write with an existing stamp, so the result also shows that reads are monotonic.
  */
 export interface PlainRules {
-  /** Quorums while the change is pending. */
+  /** The replica sets of which a quorum needs a majority while the reconfiguration is pending. */
   readonly pendingRead: 'both' | 'old' | 'new';
   readonly pendingWrite: 'both' | 'old' | 'new';
-  /** A node answers requests of its very epoch only, and answers of another epoch are not counted. */
+  /** A node answers only requests of its own epoch, and answers from another epoch are not counted. */
   readonly isFenced: boolean;
   /** How many old replicas each new replica must hold the state of, itself included where it is one. */
   readonly sources: number;
@@ -35,17 +34,17 @@ export const PLAIN_RULES: PlainRules = {
 const EPOCH = 0;
 const STORED = 4;
 const STREAMED = 8;
-/** Of epoch 2: 0 nothing yet, 1 the new replicas, 2 the old ones again. */
+/** The replicas of epoch 2: 0 undecided, 1 the new ones (commit), 2 the old ones (abort). */
 const DECIDED: number = STREAMED + STREAMS.length;
 const WRITER: number = DECIDED + 1;
-/** The epoch in which the write began; 3: it did not yet. */
+/** The epoch in which the write began; 3: not begun. */
 const BEGUN: number = WRITER + 1;
-/** Answered the writer. */
+/** Per node: it has answered the writer. */
 const COUNTED: number = BEGUN + 1;
 const ACKNOWLEDGED: number = COUNTED + 4;
-/** 4: nobody reads yet. */
+/** The node that coordinates the read; 4: none yet. */
 const READER: number = ACKNOWLEDGED + 1;
-/** Answered the reader, without the write. */
+/** Per node: it has answered the reader without having the write. */
 const ANSWERED_OLD: number = READER + 1;
 const SIZES: readonly number[] = [
   3,
@@ -121,7 +120,7 @@ class PlainModel {
     for (const node of NODES) {
       for (let epoch = fields[EPOCH + node] + 1; epoch <= newest; epoch++) {
         const steps = this.#steps.set(EPOCH + node, epoch);
-        // Whoever learns an epoch starts its quorums again.
+        // A coordinator that learns of a new epoch restarts its quorums.
         if (node === fields[WRITER] && this.#rules.isFenced) steps.clear(COUNTED);
         if (node === fields[READER] && this.#rules.isFenced) steps.clear(ANSWERED_OLD);
         steps.take('R% learns epoch %', node, epoch);
@@ -164,7 +163,7 @@ class PlainModel {
     const { isFenced } = this.#rules;
     for (const node of NODES) {
       const own = fields[EPOCH + node];
-      // What was sent in an epoch may arrive at any later time: the receiver goes by what the request says.
+      // A request may arrive at any later time; the receiver checks the epoch in the request.
       const isTaken = !isFenced || (own >= begun && own <= epoch && this.#replicas(own).includes(node));
       const counts = !isFenced || own === epoch;
       const isHeld = fields[STORED + node] === 1;
@@ -189,14 +188,14 @@ class PlainModel {
     }
     const epoch = fields[EPOCH + reader];
     for (const node of this.#replicas(epoch)) {
-      // Who has the write makes the read return it: nothing can be broken any more.
+      // An answer with the write makes the read correct, so that branch need not be explored.
       if (fields[STORED + node] === 1 || fields[ANSWERED_OLD + node] === 1) continue;
       if (this.#rules.isFenced && fields[EPOCH + node] !== epoch) continue;
       steps.set(ANSWERED_OLD + node, 1).take('R% answers without the write', node);
     }
   }
 
-  /** A new replica that is not complete coordinates nothing. */
+  /** A new replica coordinates nothing before the commit. */
   #mayCoordinate(node: number): boolean {
     const epoch = this.#steps.fields[EPOCH + node];
     return epoch === 2 ? this.#replicas(2).includes(node) : OLD.includes(node);
@@ -207,7 +206,7 @@ class PlainModel {
     return epoch === 2 && this.#steps.fields[DECIDED] === 1 ? NEW : OLD;
   }
 
-  /** As bits. */
+  /** The replica sets of which a quorum needs a majority, as bit masks. */
   #groups(epoch: number, pending: 'both' | 'old' | 'new'): readonly number[] {
     if (epoch === 1) return pending === 'both' ? [0b0111, 0b1110] : [pending === 'old' ? 0b0111 : 0b1110];
     return [epoch === 2 && this.#steps.fields[DECIDED] === 1 ? 0b1110 : 0b0111];

@@ -2,22 +2,22 @@ import type { Model, OnStep } from './explore.js';
 import { Steps } from './steps.js';
 
 /**
- * When a replica may forget a tombstone (docs/design/replication.md#purging-deletions). R0 R1 R2 own a partition with two
- * keys. Of one all hold v@30, until its deletion d@44 is stored somewhere. Of the other nobody holds anything, until R2
- * stamps r, @40 or
- * @50, and it is acknowledged once two hold it. Everything a replica holds may reach any other at any time, or a comparison
- * comes first. A replica that purged d answers for what it lacks with its floor, 44.
+ * Models when a replica may purge a tombstone (docs/design/replication.md#purging-deletions). R0 R1 R2 replicate a
+ * partition with two keys. All hold v@30 of the first, until its deletion d@44 arrives. The second is absent until R2
+ * writes r, stamped @40 or @50, which is acknowledged once two replicas hold it. Any record may reach any other replica
+ * at any time, before or after an anti-entropy exchange. A replica that has purged d answers for absent keys with its
+ * purge watermark, 44.
  */
 export interface PurgeRules {
-  /** A floor is raised on one's own comparisons, or taken over from another. */
+  /** A replica raises its watermark only after its own anti-entropy exchanges, or may adopt another's. */
   readonly evidence: 'own' | 'adopted';
-  /** With how many others a replica has compared equal before it purges. */
+  /** How many other replicas it must have found equal before it purges. */
   readonly compared: 1 | 2;
-  /** Only comparisons count that came after it held the tombstone. */
+  /** An exchange counts only if the replica already held the tombstone. */
   readonly isAfterHeld: boolean;
-  /** Only comparisons of durable records count. */
+  /** An exchange counts only if the compared records are durable. */
   readonly isDurable: boolean;
-  /** A current replica that finds itself below another's floor keeps its copy. */
+  /** A current replica keeps its data when it finds that another has a higher watermark. */
   readonly isCopyKept: boolean;
   /** A coordinator stamps above all that it holds. */
   readonly isStampAboveHeld: boolean;
@@ -37,18 +37,18 @@ const EARLY = 0;
 const WATERMARK_COUNTER = 44;
 const COUNTERS: readonly number[] = [40, 50];
 
-/** Of the deleted key. */
+/** A replica's possible states for the deleted key. */
 const HOLDS_VALUE = 0;
 const HOLDS_TOMBSTONE = 1;
 const PURGED = 2;
 
-/** Per replica, each. */
+/** These fields exist once per replica. */
 const DELETED = 0;
 const SYNCED = 3;
 const HELD = 6;
-/** Its clock has reached the counter of the deletion: it has held it once. */
+/** The replica has held the deletion at some time, so its clock has reached that counter. */
 const CLOCK = 9;
-/** By pairs: replica × 3 + other. */
+/** Whether a replica has found another equal; indexed by replica × 3 + other. */
 const EQUAL = 12;
 const BEGUN = 21;
 const ACKNOWLEDGED = 22;
@@ -167,7 +167,7 @@ class PurgeModel {
     }
   }
 
-  /** Tombstones below the higher floor are left out. */
+  /** Ignores tombstones below the higher of the two watermarks. */
   #areEqual(left: number, right: number): boolean {
     const { fields } = this.#steps;
     const hasValue = (replica: number): boolean => fields[DELETED + replica] === HOLDS_VALUE;
@@ -197,14 +197,14 @@ class PurgeModel {
     }
   }
 
-  /** What it knows of others serves no further purpose. */
+  /** Purges the tombstone, and clears the replica's anti-entropy results, which no longer matter. */
   #forget(replica: number): Steps {
     const steps = this.#steps.set(DELETED + replica, PURGED).set(SYNCED + replica, 0);
     for (const other of REPLICAS) steps.set(EQUAL + replica * 3 + other, 0);
     return steps;
   }
 
-  /** What was not synced is gone, and with it what it knew of others. */
+  /** A crash loses the unsynced tombstone and the replica's anti-entropy results. */
   #crash(): void {
     const steps = this.#steps;
     const { fields } = steps;

@@ -4,28 +4,28 @@ import { holdsEnough, NEW, NODES, OLD, STREAMS } from './moving-key.js';
 import { Steps } from './steps.js';
 
 /**
- * Two consensus rounds on one key while it moves from the acceptors R0 R1 R2 to R1 R2 R3
- * (docs/design/serial-keys.md#copies-obey-promises). Ballot b1 proposes v1; b2 is the higher one and proposes v2 unless
- * a promise shows it v1. A proposer that learns of another epoch while it prepares starts its quorum again; once it has
- * sent a value it needs another ballot for that, and so is another proposer.
+ * Models two Paxos rounds on one key while it moves from the acceptors R0 R1 R2 to R1 R2 R3
+ * (docs/design/serial-keys.md#copies-obey-promises). Ballot b1 proposes v1; the higher b2 proposes v2 unless a promise
+ * reports v1. A proposer that learns of a new epoch during Prepare restarts its quorum. Once it has sent a value it
+ * would need a new ballot, and so counts as another proposer.
  */
 export interface RoundsRules {
-  /** State that is streamed to a new replica is kept although it promised a higher ballot. */
+  /** A new replica keeps transferred state even if it has promised a higher ballot. */
   readonly isStreamedKept: boolean;
-  /** It counts as a vote in a fast read. */
+  /** Transferred state counts as a vote in a fast read. */
   readonly isStreamedVote: boolean;
-  /** A fast read asks both groups while the change is pending. */
+  /** A fast read queries both the old and the new replicas while the reconfiguration is pending. */
   readonly isFastReadJoint: boolean;
 }
 
 export const ROUNDS_RULES: RoundsRules = { isStreamedKept: true, isStreamedVote: false, isFastReadJoint: true };
 
 const EPOCH = 0;
-/** Promised b2. A promise of b1, the lowest, refuses nothing. */
+/** Per node: it has promised b2. A promise of b1, the lowest ballot, rules out nothing. */
 const PROMISED = 4;
-/** 0 nothing, 1 b1, 2 b2. */
+/** Per node, the accepted ballot: 0 none, 1 b1, 2 b2. */
 const ACCEPTED = 8;
-/** What is accepted here was streamed, and not voted for. */
+/** Per node: its accepted state was transferred, not voted for. */
 const IS_STREAMED = 12;
 const STREAMED = 16;
 const DECIDED: number = STREAMED + STREAMS.length;
@@ -38,7 +38,7 @@ const SAW_V1: number = PROMISES_2 + 4;
 /** What b2 proposes: 0 not known yet, 1 v1, 2 v2. */
 const VALUE_2: number = SAW_V1 + 1;
 const VOTES_2: number = VALUE_2 + 1;
-/** Somebody knows that b1, or b2, was chosen: its proposer, or a fast read. */
+/** The proposer or a fast read knows that b1, or b2, was chosen. */
 const CHOSEN_1: number = VOTES_2 + 4;
 const CHOSEN_2: number = CHOSEN_1 + 1;
 
@@ -58,7 +58,7 @@ const SIZES: readonly number[] = [
 ];
 const OLD_BITS = 0b0111;
 const NEW_BITS = 0b1110;
-/** By epoch, as bits. */
+/** By epoch: the replica sets of which a quorum needs a majority, as bit masks. */
 const GROUPS: readonly (readonly number[])[] = [[OLD_BITS], [OLD_BITS, NEW_BITS], [NEW_BITS]];
 const ACCEPTORS: readonly (readonly number[])[] = [OLD, NODES, NEW];
 
@@ -79,7 +79,7 @@ class RoundsModel {
     this.#rules = rules;
   }
 
-  /** b1 is proposed in this epoch. */
+  /** The initial state in which b1 is proposed in `epoch`. */
   first(epoch: number): number {
     const fields: number[] = new Array(SIZES.length).fill(0);
     fields[EPOCH_1] = epoch;
@@ -95,7 +95,7 @@ class RoundsModel {
 
   next(state: number, step: OnStep): void {
     this.#steps.at(state, step);
-    // b2 proposes v1: whatever comes is well.
+    // Once b2 proposes v1, no later step can violate agreement.
     if (this.#steps.fields[VALUE_2] === 1) return;
     this.#learn();
     if (this.#steps.fields[DECIDED] === 0) this.#stream();
@@ -136,7 +136,7 @@ class RoundsModel {
     steps.set(DECIDED, 1).take('the change is committed');
   }
 
-  /** b1 is the lowest ballot: its prepare would show it nothing, and is left out. */
+  /** The round of b1. Its Prepare is omitted, since the lowest ballot can find no accepted value. */
   #lowRound(): void {
     const steps = this.#steps;
     const { fields } = steps;
@@ -179,7 +179,7 @@ class RoundsModel {
     else steps.set(VALUE_2, 2).take('b2 proposes v2');
   }
 
-  /** A quorum that reports the same accepted ballot, all by vote: whoever reads takes it for chosen. */
+  /** A fast read takes a ballot as chosen if a quorum reports having voted for it. */
   #fastRead(): void {
     const steps = this.#steps;
     const { fields } = steps;

@@ -2,7 +2,7 @@ const FIRST_SLOTS: number = 2 ** 16;
 const LOAD_MAX = 0.5;
 const TWO_32 = 4294967296;
 
-/** States that were reached, numbered in that order: millions of them, at a fraction of what a `Set` costs. */
+/** A hash set that numbers states in insertion order. It holds millions far more cheaply than a `Set`. */
 export class StateTable {
   #slots: Int32Array = new Int32Array(FIRST_SLOTS).fill(-1);
   #states: Float64Array = new Float64Array(FIRST_SLOTS);
@@ -12,7 +12,7 @@ export class StateTable {
     return this.#states[index];
   }
 
-  /** The number of a state, which is a new one when it was the size before. */
+  /** Adds a state if it is new, and returns its index. A new state's index equals the previous `size`. */
   add(state: number): number {
     const mask = this.#slots.length - 1;
     const high = Math.floor(state / TWO_32);

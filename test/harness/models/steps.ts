@@ -1,7 +1,7 @@
 import type { OnStep } from './explore.js';
 import { Layout } from './layout.js';
 
-/** The fields of the state that is looked at, and the steps away from it. One object for a whole exploration: fast. */
+/** Unpacks the current state and builds its successors. One instance serves a whole exploration, for speed. */
 export class Steps {
   readonly fields: number[] = [];
   readonly #layout: Layout;
@@ -13,12 +13,12 @@ export class Steps {
     this.#layout = new Layout(sizes);
   }
 
-  /** Names a state that is given as fields, in the order of the layout. */
+  /** Packs fields, in the order of the layout, into a state number. */
   name(fields: readonly number[]): number {
     return this.#layout.pack(fields);
   }
 
-  /** Looks at a state: `fields` are its own from now on. */
+  /** Makes `state` the current state, and unpacks it into `fields`. */
   at(state: number, step: OnStep = () => {}): void {
     this.#state = state;
     this.#to = state;
@@ -26,25 +26,25 @@ export class Steps {
     this.#layout.unpack(state, this.fields);
   }
 
-  /** One change of the step that comes next. */
+  /** Sets a field in the successor that is being built. */
   set(field: number, value: number): this {
     this.#to += this.#layout.change(field, this.fields[field], value);
     return this;
   }
 
-  /** As `set`, for four fields side by side. */
+  /** Zeroes four consecutive fields in the successor. */
   clear(first: number): this {
     for (let field = first; field < first + 4; field++) this.set(field, 0);
     return this;
   }
 
-  /** The step with the changes made since the last one; numbers stand in `what` as `%`. */
+  /** Emits the successor, and begins the next one. Each `%` in `what` is replaced by the next number. */
   take(what: string, first = 0, second = 0): void {
     this.#step(this.#to, what, first, second);
     this.#to = this.#state;
   }
 
-  /** Four fields side by side, as bits: those that have a value. */
+  /** A bit mask of which of four consecutive fields equal `value`. */
   bits(first: number, value = 1): number {
     const { fields } = this;
     return (

@@ -2,12 +2,12 @@ import type { Model } from './explore.js';
 import { Steps } from './steps.js';
 
 /**
- * Who decides epochs (docs/design/membership.md#epochs): R0 R1 R2 are the members of epoch 0; epoch 1 is pending and brings
- * four joiners, each of which may die for good at any time, as may one of the members. Epoch 2 is the abort, or the
- * commit once the joiners are complete, decided by a majority of the voters.
+ * Models which nodes vote on epochs (docs/design/membership.md#epochs). R0 R1 R2 are the members of epoch 0; the
+ * pending epoch 1 adds four joiners. Each joiner, and one member, may die permanently at any time. A majority of the
+ * voters decides epoch 2: an abort, or a commit once the joiners have all their data.
  */
 export interface VoterRules {
-  /** The members of the last committed epoch, or all that the pending one names. */
+  /** The voters are the members of the last committed epoch, or all nodes of the pending one. */
   readonly voters: 'committed' | 'all';
 }
 
@@ -16,13 +16,13 @@ const JOINERS = 4;
 const EVERYBODY: number = MEMBERS + JOINERS;
 /** Per node: dead. */
 const DEAD = 0;
-/** Per joiner: complete. */
+/** Per joiner: it has all its data. */
 const COMPLETE: number = EVERYBODY;
 /** Per node: voted for epoch 2. */
 const VOTED: number = COMPLETE + JOINERS;
 /** 0: epoch 1 is pending. 1 committed, 2 aborted. */
 const SETTLED: number = VOTED + EVERYBODY;
-/** What is being voted on: as `SETTLED`. */
+/** The proposal, encoded like `SETTLED`. */
 const PROPOSED: number = SETTLED + 1;
 
 export interface VotersModel extends Model {

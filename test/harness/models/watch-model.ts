@@ -1,21 +1,22 @@
 import type { Model, OnStep } from './explore.js';
 
 /**
- * A watcher of one key that turns serial (docs/design/watch.md#logs-name-keys). Three replicas take a plain write, and then rounds of
- * clients and of the watcher's own reads, each of which may stop anywhere. An Accept may come late, as copies do.
+ * Models a watcher of one key that turns serial (docs/design/watch.md#logs-name-keys). Three replicas receive a plain
+ * write, then rounds of clients and of the watcher's own reads. A round may stop at any point, and an Accept may arrive
+ * late, like a relayed state.
  */
 export interface WatchRules {
   /** How many rounds may begin. */
   readonly ballots: number;
-  /** Logs that are followed: all three, or fewer. */
+  /** How many of the three replicas' logs the watcher follows. */
   readonly logs: 1 | 2 | 3;
-  /** A record of a promise names its key. It takes the place of the record before, which compaction may drop. */
+  /** A promise record triggers a read of its key, since it replaces the previous record, which compaction may drop. */
   readonly isPromiseNamed: boolean;
-  /** Where replicas disagree, a read runs a round, and does not tell the highest that one of them has accepted. */
+  /** If replicas disagree, a read runs a round instead of returning the highest accepted state. */
   readonly isReadDecided: boolean;
   /** A round stamps above the version that it starts from. */
   readonly isStampAbove: boolean;
-  /** A name that comes while the key is read leads to another read. */
+  /** A notification that arrives while the key is being read triggers another read. */
   readonly isReadAgain: boolean;
 }
 
@@ -31,7 +32,7 @@ export const WATCH_RULES: WatchRules = {
 interface Copy {
   promised: number;
   accepted: number;
-  /** The stamp of what it holds; 0: nothing. */
+  /** The stamp of the stored version; 0: none. */
   version: number;
 }
 
@@ -41,7 +42,7 @@ interface Replica extends Copy {
   isUnheard: boolean;
   /** The ballots that it has ever accepted, as bits. */
   votes: number;
-  /** The read under way has its answer. */
+  /** The replica has answered the read in flight. */
   hasAnswered: boolean;
 }
 
@@ -49,17 +50,17 @@ interface State {
   replicas: Replica[];
   /** By ballot: the version that it proposes, -1 where it has none. */
   proposals: number[];
-  /** The ballot that was decided last, 0 for none, and the version that the key has by that or by a plain majority. */
+  /** The last decided ballot (0: none), and the key's version by that ballot or by a plain majority. */
   decided: number;
   current: number;
   isNamed: boolean;
-  /** A copy: the first answer. `plain`: the plain write is written back. A number: the ballot of its round. */
+  /** The read in flight. An object: its first answer. `plain`: in read repair. A number: the ballot of its round. */
   read: 'none' | Copy | 'plain' | 'disagrees' | number;
   told: number;
   broken?: string;
 }
 
-/** Above the ballots, as the stamp of a write may be that the proposer has not heard of. */
+/** The stamp of the plain write. It is above all ballots, as that of a write unknown to the proposer may be. */
 const PLAIN = 40;
 const REPLICAS = [0, 1, 2];
 const MAJORITIES = [
@@ -77,7 +78,10 @@ const rankOf = (replica: Replica): number =>
   (Number(replica.isUnheard) << 1) |
   Number(replica.hasAnswered);
 
-/** Replicas are alike, so they stand in the order of what they hold, and a trace calls each by its place at that step. */
+/**
+ * Builds the model. Replicas are sorted by state (symmetry reduction), so their numbers in a trace may change from step
+ * to step.
+ */
 export function watchModel(rules: WatchRules): Model {
   const states: State[] = [];
   const numbers = new Map<string, number>();
@@ -139,14 +143,14 @@ function replicaSteps(now: State, rules: WatchRules, attempt: Attempt): void {
     attempt(`a write is prepared at ${asked.join(' and ')}`, (state) => prepare(state, rules, asked, true));
 }
 
-/** The next ballot is promised by these replicas. With a majority it has a proposal. */
+/** The given replicas promise the next ballot. If they are a majority, it gets a proposal. */
 function prepare(state: State, rules: WatchRules, asked: readonly number[], writes: boolean): void {
   const ballot = state.proposals.length;
   const replicas = asked.map((at) => state.replicas[at]);
   const { version } = newestOf(replicas);
   for (const replica of replicas)
     Object.assign(replica, { promised: ballot, isUnheard: replica.isFollowed && rules.isPromiseNamed });
-  // A stamp is a counter and, in its last two bits, what tells proposers apart.
+  // A stamp is a counter with the proposer's id in its two lowest bits.
   const written = (((rules.isStampAbove ? Math.max(version >> 2, ballot) : ballot) + 1) << 2) | ballot;
   state.proposals = [...state.proposals, asked.length < 2 ? -1 : writes ? written : version];
 }
@@ -206,7 +210,7 @@ function onQuorum(state: State, rules: WatchRules, one: Copy, other: Copy): void
 function tell(state: State, version: number): void {
   if (version < state.told) state.broken = `it is told ${version} after ${state.told}`;
   const wasDecided = state.proposals.some((proposal, ballot) => proposal === version && isDecided(state, ballot));
-  // What is told of a plain key stood on a majority, which promises may have come to since.
+  // A plain version was on a majority when it was read, even if those replicas have promised since.
   if (!wasDecided && version !== 0 && version !== PLAIN) state.broken = `it is told ${version}, which is not decided`;
   state.told = version;
   state.read = 'none';

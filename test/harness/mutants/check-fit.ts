@@ -1,4 +1,4 @@
-/** `npm run check`: each mutant finds its place in the compiled code, and leaves code that can run. */
+/** `npm run check`: verifies that each mutant still matches the compiled code and leaves valid syntax. */
 import { readFileSync } from 'node:fs';
 import { misfitOf } from './misfit.js';
 import { MUTANTS } from './mutants.js';

@@ -2,7 +2,7 @@ import test from 'ava';
 import { huntMutant, SoundSeeds } from './hunt-mutant.js';
 import { mutantOf } from './mutants.js';
 
-/** `npm run mutants` hunts all planted bugs. These few show that planting and hunting work. */
+/** `npm run mutants` runs all mutants. These few show that the mechanism works. */
 const part = ['quorum-one-too-small', 'forgotten-id-applied-again'].map(mutantOf);
 const SEEDS_MAX = 500;
 

@@ -6,23 +6,23 @@ export interface Caught {
   readonly seed: number;
   /** Seeds run until it was caught. */
   readonly seeds: number;
-  /** The first promise that it broke. */
+  /** The first failure that the mutant caused. */
   readonly broken: string;
 }
 
 export interface Hunt {
   /** Undefined when nothing broke in all the seeds. */
   readonly caught: Caught | undefined;
-  /** Seeds that break promises without the bug too: they say nothing of it, and something of the node. */
+  /** Seeds that fail without the mutant too. They indicate a real bug, and do not count as catching it. */
   readonly unsound: readonly string[];
 }
 
-/** What seeds show without any planted bug, remembered: most hunts end at the same few. */
+/** Caches the results of seeds without any mutant, since most mutants are caught by the same few seeds. */
 export class SoundSeeds {
   readonly #pool: WorkerPool = new WorkerPool(1);
   readonly #known: Map<string, string | undefined> = new Map();
 
-  /** The first promise that a run breaks by itself; undefined when it keeps all of them. */
+  /** The first failure of a run without a mutant; undefined if it passes. */
   async brokenBy(options: SimulateOptions): Promise<string | undefined> {
     const name = `${options.workload} ${options.seed}`;
     if (!this.#known.has(name)) this.#known.set(name, (await this.#pool.runOne(options)).broken[0]);
@@ -34,10 +34,7 @@ export class SoundSeeds {
   }
 }
 
-/**
- * Runs seeds from 1 on with a planted bug until a promise breaks that the same seed keeps without it, in the kind of load
- * that the mutant names.
- */
+/** Runs the mutant's load with seeds from 1 on, until one fails with the mutant and passes without it. */
 export async function huntMutant(name: string, seedsMax: number, processes: number, sound: SoundSeeds): Promise<Hunt> {
   const { workload } = mutantOf(name);
   const pool = new WorkerPool(processes, name);

@@ -1,4 +1,4 @@
-/** The loader hook of `plantMutant`; runs on a thread of its own. */
+/** The module loader hook of `plantMutant`. It runs on its own thread. */
 import type { LoadHook } from 'node:module';
 import type { MessagePort } from 'node:worker_threads';
 import type { Edit } from './mutants.js';

@@ -14,7 +14,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'client-lost-as-not-applied',
-    why: 'A write whose connection was lost, or whose time is over, is reported as not applied.',
+    why: 'A write that lost its connection or timed out is reported as not applied.',
     workload: 'client',
     file: `${CLIENT}/request/failures.js`,
     find: "return operation.acts ? 'unknown' : 'not-applied';",
@@ -38,7 +38,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'client-token-stands-still',
-    why: 'The session token does not follow what the client sees.',
+    why: 'The session token does not advance with the stamps that the client sees.',
     workload: 'client',
     file: `${CLIENT}/connection/session.js`,
     find: 'if (counter > this.counter) this.counter = counter;',
@@ -46,7 +46,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'client-deadline-ignored',
-    why: 'An operation that is sent waits for its answer for ever.',
+    why: 'An operation never times out once it is sent.',
     workload: 'client',
     file: `${CLIENT}/dispatch/dispatcher.js`,
     find: 'if (nowMs >= operation.deadlineAt) {',
@@ -70,7 +70,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'client-repeats-in-new-cluster',
-    why: 'A serial operation that was in flight is repeated in the cluster that was founded anew.',
+    why: 'A serial operation that was in flight is retried in a newly bootstrapped cluster.',
     workload: 'resets',
     file: `${CLIENT}/calls/serial-call.js`,
     find: 'era: this.#era,',
@@ -94,7 +94,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'client-dial-time-stands-still',
-    why: 'A client gives each handshake the same time, and begins anew behind all others when that is over.',
+    why: 'A client never lengthens its handshake timeout, and rejoins the back of the queue after each one.',
     workload: 'reconnects',
     file: `${CLIENT}/connection/handshake-timeouts.js`,
     find: 'Math.min(MOST_MS, 2 * this.with(address))',
@@ -102,7 +102,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'hellos-answered-on-arrival',
-    why: 'A node works on handshakes as they are read: whose client has given up, too, and before those that are half done.',
+    why: 'A node computes handshakes on arrival, even abandoned ones, and ahead of those that are half done.',
     workload: 'reconnects',
     file: 'dist/src/server/handshake-queue.js',
     find: '(isUrgent ? this.#urgent : this.#others).add(greeter);',

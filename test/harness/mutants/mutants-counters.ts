@@ -8,7 +8,7 @@ const READS = 'dist/src/replicas/quorum-reads.js';
 export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'counter-entry-sent-early',
-    why: 'A state of an own entry leaves before it is on the device: after a power cut the node goes on below it.',
+    why: 'A node replicates its counter entry before syncing it, and resumes from an older one after a power cut.',
     workload: 'counters',
     file: 'dist/src/replicas/outgoing-stream.js',
     find: 'if (this.#runSyncLsns[sent] > syncedLsn) break;',
@@ -16,7 +16,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-add-acknowledged-early',
-    why: 'An add is acknowledged before its entry is on the device.',
+    why: 'An add is acknowledged before its entry is synced.',
     workload: 'counters',
     file: ADDS,
     find: 'return this.#options.store.syncedLsn;',
@@ -24,7 +24,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-entry-continued-after-refill',
-    why: 'A node that dropped a partition continues its entries from what comes back from its peers, or from nothing.',
+    why: "A node that dropped a partition reuses its old counter entries, from a peer's version or from zero.",
     workload: 'moves',
     file: 'dist/src/storage/index/counter-entries.js',
     find: 'this.#generations[partition] = generation;',
@@ -32,7 +32,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-entry-without-generation',
-    why: 'An entry is known by its node alone, whatever generation the node is in.',
+    why: 'A counter entry is identified by its node alone, without the generation.',
     workload: 'moves',
     file: ADDS,
     find: 'const generation = store.entries.generationOf(partitionOfHash(hash, sets.partitions));',
@@ -40,7 +40,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-entries-added-up',
-    why: 'A read adds up what several replicas hold of one entry, in place of taking the larger.',
+    why: "A read sums the replicas' versions of one counter entry instead of taking the larger.",
     workload: 'counters',
     file: 'dist/src/counters/merged-entries.js',
     find: 'if (at === -1) {',
@@ -48,7 +48,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-overflow-wraps',
-    why: 'A value beyond 64 bits is answered as whatever its lower bits say.',
+    why: 'A counter value that overflows 64 bits wraps around.',
     workload: 'counters',
     file: 'dist/src/counters/sum.js',
     find: 'return this.high >= -HIGH_END && this.high < HIGH_END;',
@@ -56,7 +56,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-read-of-a-minority',
-    why: 'A read at quorum is answered with what the first replica holds.',
+    why: "A quorum read of a counter returns the first replica's answer.",
     workload: 'counters',
     file: READS,
     find: 'return read.isEnough(read.answered);',
@@ -64,7 +64,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-read-without-write-back',
-    why: 'A read counts an entry that one replica holds, and leaves it there alone: the next read may miss it.',
+    why: 'A counter read skips read repair, so the next read may miss an entry that only one replica holds.',
     workload: 'counters',
     file: READS,
     find: 'if (read.id !== 0 && read.isEnough(read.holders))',
@@ -72,7 +72,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-add-failed-too-late',
-    why: 'An add that stands in the log is reported as not applied at its deadline.',
+    why: 'An add that is already in the log is reported as not applied when it times out.',
     workload: 'counters',
     file: 'dist/src/counters/errors.js',
     find: "code: 'timeout', outcome: 'unknown',",
@@ -80,7 +80,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'serial-add-counts-twice',
-    why: 'A copy of a serial add that the register knows is added once more.',
+    why: 'A retry of a serial add that the register remembers is applied again.',
     workload: 'counters',
     file: APPLY,
     find: 'if (operation.isWrite && (operation.sequence',
@@ -88,7 +88,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'serial-add-answered-anew',
-    why: 'A repeated serial add is answered with what the register holds now, not with what the add led to.',
+    why: 'A retried serial add returns the current value of the register instead of its original result.',
     workload: 'counters',
     file: APPLY,
     find: 'result.number = remembered.numbers[index];',
@@ -96,7 +96,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'register-left-out-of-a-read',
-    why: 'A read at quorum counts the entries of a counter alone.',
+    why: 'A quorum read of a counter sums its entries and omits its serial register.',
     workload: 'counters',
     file: 'dist/src/counters/reads.js',
     find: 'if (hasRegister)',
@@ -104,7 +104,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'register-is-a-key',
-    why: 'A scan names counters that somebody added to serially.',
+    why: 'A scan of keys also returns counters that have had a serial add.',
     workload: 'counters',
     file: 'dist/src/storage/index/ordered-scan.js',
     find: 'const isKey = namespaceOf(kind) === Namespace.key;',
@@ -112,7 +112,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counter-scan-without-registers',
-    why: 'A scan of counters misses those that were added to serially alone.',
+    why: 'A scan of counters misses those that have had only serial adds.',
     workload: 'scans',
     file: 'dist/src/storage/index/ordered-scan.js',
     find: 'if (kind !== RecordKind.register || recordHasValue(segment.view, offset))',

@@ -2,11 +2,11 @@ import type { Mutant } from './mutants.js';
 
 const REMOVER = 'dist/src/keys/remover.js';
 
-/** Planted in what lets keys go, finds flipped bits, and takes backups. */
+/** Planted in eviction, corruption detection and backups. */
 export const CUSTODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'eviction-loses-the-tie',
-    why: 'Of a value and its eviction, which have the same stamp, the value counts as the newer one.',
+    why: 'A value wins over its eviction tombstone, which has the same stamp.',
     workload: 'lru',
     file: 'dist/src/model/version-order.js',
     find: 'return kind === RecordKind.tombstone ? 1 : -1;',
@@ -14,7 +14,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'eviction-with-the-next-stamp',
-    why: 'An eviction has a stamp above that of the value, which another write may have.',
+    why: 'An eviction uses the stamp after that of the value, which may belong to another write.',
     workload: 'lru',
     file: REMOVER,
     find: 'store.append(RecordKind.tombstone, counter, node,',
@@ -22,7 +22,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'damage-is-served',
-    why: 'A record counts as sound whatever its checksum says.',
+    why: 'A record passes verification whatever its checksum.',
     workload: 'rot',
     file: 'dist/src/storage/log/verify-record.js',
     find: 'return isSoundAt(segment.view, offset, segment.tail, segment.generation, offset);',
@@ -30,7 +30,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'damaged-file-is-left',
-    why: 'A file that differs from memory is reported, and goes on being what a start reads.',
+    why: 'A damaged segment file is reported but not rewritten, so the next restart reads it.',
     workload: 'rot',
     file: 'dist/src/storage/compaction/compactor.js',
     find: 'segment.fileIsDamaged && atRest[index]',
@@ -54,7 +54,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'backup-of-what-was-given-away',
-    why: 'What a node has in its log of partitions that it dropped counts in a backup.',
+    why: 'A backup includes log records of partitions that the node has dropped.',
     workload: 'backup',
     file: 'dist/src/cli/backup/dropped-partitions.js',
     find: 'return lsn <= (this.#lsns.get(partitionOfHash(hash, partitions)) ?? 0);',
@@ -62,7 +62,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'snapshot-is-not-pinned',
-    why: 'Compaction lets go of segments that a snapshot is still being read from.',
+    why: 'Compaction frees segments that a snapshot is still reading.',
     workload: 'backup',
     file: 'dist/src/storage/log/log-snapshot.js',
     find: 'segment.pins++;',
@@ -70,7 +70,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'snapshot-beyond-what-is-durable',
-    why: 'A snapshot holds what is in memory, synced or not.',
+    why: 'A snapshot includes unsynced records.',
     workload: 'backup',
     file: 'dist/src/storage/log/log-snapshot.js',
     find: 'hasFiles ? segment.durableOffset : segment.tail',

@@ -1,10 +1,10 @@
 import type { Mutant } from './mutants.js';
 
-/** Planted in how epochs are decided. */
+/** Planted in the consensus on epochs. */
 export const EPOCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'epoch-vote-before-sync',
-    why: 'A voter answers before its vote is on the device.',
+    why: 'A voter answers before its vote is synced.',
     workload: 'contest',
     file: 'dist/src/cluster/epochs/epoch-vote.js',
     find: 'this.#store.syncNow(done);',
@@ -12,7 +12,7 @@ export const EPOCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'epoch-used-before-sync',
-    why: 'An epoch is in force before it is on the device.',
+    why: 'A node enters an epoch before it has synced it.',
     workload: 'contest',
     file: 'dist/src/cluster/epochs/epochs.js',
     find: 'this.#logged = { epoch: topology.epoch, encoded }; store.syncNow(() => this.#enter(topology, encoded));',
@@ -20,7 +20,7 @@ export const EPOCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'epoch-accepted-value-forgotten',
-    why: 'A proposer goes on with its own value, although a voter has accepted another one.',
+    why: 'A proposer keeps its own value although a voter has accepted another.',
     workload: 'contest',
     file: 'dist/src/cluster/epochs/epoch-proposer.js',
     find: 'const value = round.highest?.value ?? encodedOf(wanted);',
@@ -28,7 +28,7 @@ export const EPOCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'joiners-vote-on-epochs',
-    why: 'Nodes that are joining vote: when they die, not even an abort is possible.',
+    why: 'Joining nodes vote on epochs, so their death blocks even an abort.',
     workload: 'contest',
     file: 'dist/src/cluster/epochs/epoch-roles.js',
     find: "standing === 'member');",

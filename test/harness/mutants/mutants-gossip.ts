@@ -6,14 +6,14 @@ const RUMORS = 'dist/src/cluster/gossip/rumors.js';
 const SWIM = 'dist/src/cluster/gossip/swim.js';
 const TIMING = 'dist/src/cluster/links/timing.js';
 
-/** Not imported from the simulator: the modules in which bugs are planted would be loaded before that. */
+/** Not imported from the simulator, which would load the modules before they are mutated. */
 const workload = 'gossip';
 
-/** Planted in what members hold of each other. */
+/** Planted in gossip and failure detection. */
 export const GOSSIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'suspicion-not-refuted',
-    why: 'A member that hears that it is suspect says nothing.',
+    why: 'A member does not refute a suspicion against it.',
     file: SWIM,
     find: "this.#claimSelf(incarnation + 1, 'alive');",
     replace: '',
@@ -21,7 +21,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refutation-without-incarnation',
-    why: 'A member refutes in the incarnation in which it is accused.',
+    why: 'A member refutes a suspicion without raising its incarnation.',
     file: SWIM,
     find: "this.#claimSelf(incarnation + 1, 'alive');",
     replace: "this.#claimSelf(incarnation, 'alive');",
@@ -29,7 +29,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'incarnation-ignored-in-merge',
-    why: 'The graver claim wins, whatever was refuted since.',
+    why: 'Merging ignores incarnations, so the worse state wins even after a refutation.',
     file: MEMBER,
     find: 'return (a.incarnation - b.incarnation ||',
     replace: 'return (',
@@ -37,7 +37,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'death-below-a-newer-incarnation',
-    why: 'News of a death are believed although the member has refuted them.',
+    why: 'A death rumor is believed although the member has refuted it.',
     file: MEMBER,
     find: 'const claim = compareClaims(held.claim, heard.claim) >= 0 ?',
     replace: "const claim = heard.claim.state !== 'dead' && compareClaims(held.claim, heard.claim) >= 0 ?",
@@ -45,7 +45,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'no-indirect-probe',
-    why: 'A member that cannot be reached directly is suspected without asking others.',
+    why: 'A member that misses a direct probe is suspected without indirect probes.',
     file: PROBER,
     find: 'const relays = this.#options.relays(RELAYS, target);',
     replace: 'const relays = [];',
@@ -53,7 +53,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'restarted-generation-ignored',
-    why: 'What is held of an earlier start of a node stands for a later one.',
+    why: 'Gossip merges the states of a node without regard to its restarts.',
     file: MEMBER,
     find: 'if (later !== 0) return later > 0 ? held : heard;',
     replace: '',
@@ -61,7 +61,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'incarnation-raised-by-others',
-    why: 'Who accuses raises the incarnation of the accused.',
+    why: 'A node raises the incarnation of the member that it suspects.',
     file: SWIM,
     find: "const claim = { incarnation, state: 'suspect', by: this.#self.uuid",
     replace: "const claim = { incarnation: incarnation + 1, state: 'suspect', by: this.#self.uuid",
@@ -69,7 +69,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'death-without-time-to-refute',
-    why: 'A suspect has one round to refute.',
+    why: 'A suspect gets only one round to refute the suspicion.',
     file: TIMING,
     find: 'const min = (SUSPICION_ROUNDS + Math.log10(present)) * ROUND_MS;',
     replace: 'const min = ROUND_MS / (1 + doubt);',
@@ -77,7 +77,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'own-silence-blamed-on-others',
-    why: 'Time in which a node stood still counts against those whose answers it did not read.',
+    why: 'A node counts its own pause against the peers whose answers it did not read.',
     file: 'dist/src/cluster/gossip/attentive-clock.js',
     find: 'const countedMs = Math.min(elapsedMs, this.#tickMs * 1.5);',
     replace: 'const countedMs = elapsedMs;',
@@ -85,7 +85,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'rumor-told-once',
-    why: 'Each member tells a rumor to one other member only.',
+    why: 'Each member forwards a rumor only once.',
     file: RUMORS,
     find: 'const limit = tellings(present);',
     replace: 'const limit = 1;',
@@ -93,7 +93,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'dead-are-never-tried-again',
-    why: 'After a cut both sides hold each other for dead for ever.',
+    why: 'Dead members are never contacted again, so a network partition never heals.',
     file: SWIM,
     find: 'if (dead.length > 0)',
     replace: 'if (false)',
@@ -101,7 +101,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'contact-is-not-told-all',
-    why: 'A newcomer is answered with the one it asked, not with all that one knows.',
+    why: 'A contact sends a new node only its own record instead of the full member list.',
     file: SWIM,
     find: 'return [this.self, ...this.#others.values()];',
     replace: 'return [this.self];',

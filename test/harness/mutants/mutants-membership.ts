@@ -2,14 +2,14 @@ import type { Mutant } from './mutants.js';
 
 const DOORKEEPER = 'dist/src/cluster/links/admission-server.js';
 
-/** Not imported from the simulator: the modules in which bugs are planted would be loaded before that. */
+/** Not imported from the simulator, which would load the modules before they are mutated. */
 const workload = 'starts';
 
-/** Planted in who may start. */
+/** Planted in the admission of starting nodes. */
 export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'no-introduction-before-the-first-answer',
-    why: 'A node that starts serves before anybody confirmed that it is still itself.',
+    why: 'A starting node serves before a majority has confirmed its identity.',
     file: 'dist/src/cluster/links/admission-client.js',
     find: 'if (this.admitted || this.#votes() < majorityOf(this.#options.voters().length))',
     replace: 'if (this.admitted)',
@@ -17,7 +17,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'log-end-ignored',
-    why: 'A directory that was put back from a copy is welcome.',
+    why: 'A node with a data directory restored from an old copy is admitted.',
     file: DOORKEEPER,
     find: 'profile.logEnd >= held.profile.logEnd)',
     replace: 'profile.logEnd >= 0)',
@@ -25,7 +25,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'earlier-start-not-asked',
-    why: 'A later start of a node is welcome while the earlier one answers.',
+    why: 'A second process of a node is admitted while the first one still answers.',
     file: DOORKEEPER,
     find: 'if (held !== undefined && held.bootNonce !== self.bootNonce)',
     replace: 'if (false)',
@@ -33,7 +33,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'address-of-another-welcome',
-    why: 'A node is welcome at the address of another one that answers.',
+    why: 'A node is admitted at the address of another live node.',
     file: DOORKEEPER,
     find: 'return profile.address === own.profile.address ? addressTaken(own) : undefined;',
     replace: 'return undefined;',

@@ -6,11 +6,11 @@ const LEAVING = `${TRANSFERS}/give-away.js`;
 const PEER_REQUESTS = 'dist/src/server/peer-requests.js';
 const PURGER = 'dist/src/replicas/purge/purger.js';
 
-/** Planted in what moves partitions: quorums of two sets of replicas, transfers, handing over, purging meanwhile. */
+/** Planted in partition moves: joint quorums, transfers, handover, and purges during a move. */
 export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'stream-from-one-owner',
-    why: 'A next replica is complete with the state of one of the replicas.',
+    why: 'A new replica counts as filled after a transfer from only one old replica.',
     workload: 'moves',
     file: PLAN,
     find: 'needed: Math.ceil(now.length / 2),',
@@ -18,7 +18,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'source-of-an-earlier-epoch',
-    why: 'A replica that has not logged the pending epoch is a source: what it has, and acknowledges later, counts as taken.',
+    why: 'A replica serves as a transfer source before it logs the pending epoch, so its later writes are missed.',
     workload: 'moves',
     file: PEER_REQUESTS,
     find: 'if (replica() === undefined || asked !== epoch())',
@@ -43,7 +43,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'floor-of-an-incomplete-owner',
-    why: 'A next replica takes over the floor of a replica before it holds what that one holds.',
+    why: 'A new replica adopts the purge watermark of its source before it has the data.',
     workload: 'moves',
     file: `${TRANSFERS}/partition-fill.js`,
     find: 'this.#sourceWatermark = theirs.floor;',
@@ -52,7 +52,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'floor-survives-a-drop',
-    why: 'A node that drops a partition keeps its floor, and answers with it when it is to own the partition again.',
+    why: 'A node keeps the purge watermark of a dropped partition, and uses it when the partition returns.',
     workload: 'moves',
     file: 'dist/src/storage/store.js',
     find: 'directory.watermarks.forget(partition);',
@@ -60,7 +60,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'old-data-is-kept',
-    why: 'A former replica says that it is rid of what it still holds, and keeps it.',
+    why: 'A former replica reports a partition as released but keeps its data.',
     workload: 'moves',
     file: LEAVING,
     find: 'return (partitionVersions.keysOf(partition) === 0 &&',
@@ -68,7 +68,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'dropped-before-it-is-handed-over',
-    why: 'A former replica drops a partition although replicas lack some of what it holds.',
+    why: 'A former replica drops a partition before the current replicas have all its data.',
     workload: 'moves',
     file: `${TRANSFERS}/handover.js`,
     find: 'return this.#replicas.length === 0;',
@@ -76,7 +76,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'full-for-another-change',
-    why: 'Partitions that were filled for a change that was aborted count as full for the next one.',
+    why: 'Partitions filled for an aborted reconfiguration count as filled for the next one.',
     workload: 'moves',
     file: `${TRANSFERS}/fill-ledger.js`,
     find: "if (reader.u32('epoch') !== begun)",
@@ -84,7 +84,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'full-before-it-is-durable',
-    why: 'A partition counts as full although what was taken may be lost in a power cut.',
+    why: 'A partition counts as filled before the transferred data is synced.',
     workload: 'moves',
     file: `${TRANSFERS}/fill-ledger.js`,
     find: 'this.#store.syncNow(done);',
@@ -92,7 +92,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'leftovers-are-kept',
-    why: 'What a change that was aborted left behind is taken for what a next replica holds.',
+    why: 'A new replica keeps the leftover data of an aborted reconfiguration.',
     workload: 'moves',
     file: PLAN,
     find: 'if (!joins || !isFilled) leftovers.push(partition);',
@@ -100,7 +100,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'listed-is-held',
-    why: 'A source counts as soon as it has listed what it holds.',
+    why: 'A transfer counts as complete once the source has listed its versions, before they are fetched.',
     workload: 'moves',
     file: `${TRANSFERS}/partition-fill.js`,
     find: "if (lacking.length === 0) this.#goOn(then); else this.#step = { kind: 'fetch', lacking, then };",
@@ -108,7 +108,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purge-beside-a-former-owner',
-    why: 'Deletions are purged although a node that owned the partition may still hold what they hide.',
+    why: 'Tombstones are purged although a former replica may still hold the deleted values.',
     workload: 'moves',
     file: PURGER,
     find: 'const isSettled = former.length === 0 &&',
@@ -116,7 +116,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purge-while-a-partition-moves',
-    why: 'Deletions are purged without evidence about the replicas of a change that is pending.',
+    why: 'Tombstones are purged without checking the new replicas of a pending reconfiguration.',
     workload: 'moves',
     file: PURGER,
     find: '&& sets.ofPartition(partition).next === 0;',
@@ -132,7 +132,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'old-log-for-a-new-owner',
-    why: 'A new replica is sent what was coordinated before it was one, deleted and purged or not.',
+    why: 'A new replica is streamed writes from before it became a replica, even deleted and purged ones.',
     workload: 'moves',
     file: 'dist/src/replicas/stream-positions.js',
     find: 'Math.max(this.#ownedSince.of(replica, partition),',
@@ -140,7 +140,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'new-owner-not-owed-what-is-under-way',
-    why: 'A write that is under way when its partition gets a new replica counts as held by that one, and is not sent to it.',
+    why: 'A write in flight when its partition gets a new replica counts as stored there, and is not sent to it.',
     workload: 'moves',
     file: 'dist/src/replicas/owned-since.js',
     find: 'Math.min(lsn, (oldest.get(partition) ?? Number.POSITIVE_INFINITY) - 1)',
@@ -148,7 +148,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'cursor-above-what-is-counted-anew',
-    why: 'A restart takes for acknowledged what was sent again when the last epoch came into force.',
+    why: 'After a restart, writes that were resent at the last epoch count as acknowledged.',
     workload: 'moves',
     file: 'dist/src/replicas/stream-positions.js',
     find: 'this.#cursors.lower(number, anewLsn - 1);',
@@ -156,7 +156,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'quorum-of-the-owners-only',
-    why: 'While a change is pending a majority of the replicas now is enough.',
+    why: 'During a reconfiguration, a majority of the old replicas alone is a quorum.',
     workload: 'moves',
     file: 'dist/src/cluster/epochs/quorum.js',
     find: 'return { replicas: set.majority, next: set.nextMajority };',
@@ -164,7 +164,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'quorum-of-the-next-owners-only',
-    why: 'While a change is pending a majority of the next replicas is enough.',
+    why: 'During a reconfiguration, a majority of the new replicas alone is a quorum.',
     workload: 'moves',
     file: 'dist/src/cluster/epochs/quorum.js',
     find: 'return { replicas: set.majority, next: set.nextMajority };',

@@ -4,11 +4,11 @@ const RULES = 'dist/src/model/acceptor-rules.js';
 const PROPOSER = 'dist/src/serial/proposer.js';
 const STREAMED = 'dist/src/serial/streamed-proposals.js';
 
-/** Planted in openings, and in proposals on the streams. */
+/** Planted in openings (a key's first proposal, without Prepare), and in proposals sent on replication streams. */
 export const OPENING_MUTANTS: readonly Mutant[] = [
   {
     name: 'opening-forgets-its-base',
-    why: 'The plain write under an opening is not remembered, so its coordinator applies it again.',
+    why: 'The plain write that an opening builds on is not remembered, so its coordinator applies it again.',
     workload: 'counterexamples',
     file: 'dist/src/serial/draft.js',
     find: 'if (head.baseContent > SerialContent.never)',
@@ -17,7 +17,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'opening-over-a-newer-version',
-    why: 'A replica takes an opening although it holds a version that is newer than the base.',
+    why: 'A replica accepts an opening although it holds a version newer than the one the opening builds on.',
     workload: 'short-lived',
     file: RULES,
     find: 'return comparePlain(state, base) <= 0;',
@@ -25,7 +25,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'opening-over-a-promise',
-    why: 'A replica takes an opening although the key is serial there.',
+    why: 'A replica accepts an opening although it has already promised a ballot for the key.',
     workload: 'short-lived',
     file: RULES,
     find: 'if (state.promised.counter !== 0) return false;',
@@ -33,7 +33,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'opening-decided-by-a-majority',
-    why: 'An opening counts as decided once a majority has it.',
+    why: 'An opening counts as decided once a majority has it, instead of all replicas.',
     workload: 'short-lived',
     file: STREAMED,
     find: 'if (!round.isOpening || holders === set.currentMask)',
@@ -49,7 +49,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'opening-ignored-by-rounds',
-    why: 'A round ranks an opening below its base.',
+    why: 'A round ranks an opening below the plain version that it builds on.',
     workload: 'counterexamples',
     file: RULES,
     find: 'other.base ?? other) || ballots;',
@@ -57,7 +57,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'opening-read-from-a-majority',
-    why: 'A serial read answers an opening that only a majority holds.',
+    why: 'A serial read returns an opening that only a majority holds.',
     workload: 'counterexamples',
     file: 'dist/src/serial/quorum-states.js',
     find: 'state.isVote && isFirmState(state) &&',
@@ -65,7 +65,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'opening-relayed',
-    why: 'Repair and comparison copy an opening as if it were firm.',
+    why: 'Read repair and anti-entropy relay an opening as if it were a prepared proposal.',
     workload: 'counterexamples',
     file: RULES,
     find: '|| copy.base !== undefined ||',
@@ -73,7 +73,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refusal-counts-as-a-vote',
-    why: 'A replica that acknowledges the LSN of a proposal counts, although it has refused the record.',
+    why: 'A stream acknowledgement counts as a vote although the replica refused the proposal.',
     workload: 'short-lived',
     file: STREAMED,
     find: 'const holders = reached & ~round.refused;',
@@ -82,7 +82,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'given-up-ballot-continued',
-    why: 'A proposer goes on from its own record although no quorum has accepted that.',
+    why: 'A proposer builds on its own last proposal although no quorum has accepted it.',
     workload: 'counterexamples',
     file: PROPOSER,
     find: '&& ballots.isPromised(round.hash, lsn)',
@@ -90,7 +90,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ballot-continued-after-a-restart',
-    why: 'A proposer goes on in a ballot of its earlier run.',
+    why: 'A proposer continues in a ballot from before its restart.',
     workload: 'counterexamples',
     file: PROPOSER,
     find: '&& head.acceptedGeneration === generation',
@@ -105,7 +105,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'taken-over-version-not-remembered',
-    why: 'A proposer does not name the version that it takes over, so the former one applies its operations again.',
+    why: 'A proposer does not record the version that it adopts, so the previous proposer reapplies its operations.',
     workload: 'short-lived-redis',
     file: PROPOSER,
     find: 'else if (this.#isCompact)',
@@ -113,7 +113,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'unanswered-ids-dropped',
-    why: 'A key drops the ids of a sender that are still in flight.',
+    why: 'A key forgets the ids of operations that their sender still has in flight.',
     workload: 'short-lived-redis',
     file: 'dist/src/serial/remembered-operations.js',
     find: 'isOfSender && sequence > answeredAbove && sequence <= answeredUpTo',
@@ -121,7 +121,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'opening-not-listed',
-    why: 'A scan takes the opening of a new key for a value below the purge watermark.',
+    why: 'A scan mistakes the opening of a new key for a value below the purge watermark.',
     workload: 'redis',
     file: 'dist/src/keys/merge-pages.js',
     find: 'isOpening === true ? !isNewer(watermark, stamp) :',
@@ -129,7 +129,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'unstored-ballot-used-again',
-    why: 'A proposer whose disk is full proposes twice in the ballot that its record promises.',
+    why: 'A proposer whose disk is full makes two proposals in the same ballot.',
     workload: 'full',
     file: 'dist/src/serial/round-driver.js',
     find: 'options.ballots.doubt(hash, options.store.lastLsn);',

@@ -9,7 +9,7 @@ const STATES = 'dist/src/serial/quorum-states.js';
 export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purged-promise-forgotten',
-    why: 'A purged key takes a ballot below the floor.',
+    why: 'A purged key accepts a ballot below the purge watermark.',
     workload: 'short-lived',
     file: RULES,
     find: 'promised.counter === 0 ? ballot.counter < watermark :',
@@ -18,7 +18,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ballot-continued-after-a-purge',
-    why: 'A proposer goes on in a ballot whose promises other replicas have purged.',
+    why: 'A proposer continues in a ballot whose promises other replicas have purged.',
     workload: 'short-lived',
     file: 'dist/src/serial/ballots.js',
     find: 'return acceptedCounter === 0 || !isAlive;',
@@ -26,7 +26,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purged-ids-not-inherited',
-    why: 'A key that is opened again takes a retry whose first attempt was purged.',
+    why: 'A recreated key applies a retry whose first attempt was purged.',
     workload: 'short-lived',
     file: 'dist/src/serial/draft.js',
     find: 'inherit(forgotten) {',
@@ -42,7 +42,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purge-passes-a-round-in-flight',
-    why: 'The floor rises above the versions of operations that are still in flight.',
+    why: 'The purge watermark rises above the versions of operations that are still in flight.',
     workload: 'short-lived',
     file: REPLICA,
     find: 'limit: Math.min(limit, oldest),',
@@ -58,7 +58,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purge-ignores-restarts',
-    why: 'Replicas purge although one has not heard that another was restarted.',
+    why: 'Replicas purge although one has not learned that another has restarted.',
     workload: 'counterexamples',
     file: 'dist/src/replicas/purge/purge-round.js',
     find: 'starts !== own.starts',
@@ -66,7 +66,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purge-passes-a-base',
-    why: 'A survey leaves out the plain version under a promise or an opening.',
+    why: 'A purge survey omits the plain version that underlies a promise or an opening.',
     workload: 'counterexamples',
     file: SURVEY,
     find: 'this.#toggleBase(hash);',
@@ -74,7 +74,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purge-erases-a-live-lock',
-    why: 'The floor covers a serial value that has not expired.',
+    why: 'The purge watermark covers a serial value that has not expired.',
     workload: 'short-lived',
     file: 'dist/src/model/purge-rules.js',
     find: '(head.expiresAtMs === 0 || head.expiresAtMs > cutoffMs)',
@@ -98,7 +98,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'copy-taken-for-clean-for-ever',
-    why: 'Compaction leaves out a purged tombstone whose value has died in an older copy since that was made.',
+    why: 'Compaction drops a purged tombstone although an older compacted segment still holds its value.',
     workload: 'sediment',
     file: 'dist/src/storage/compaction/compactor.js',
     find: 'job.copy.cleanLsn = log.lastLsn;',

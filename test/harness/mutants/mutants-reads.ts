@@ -3,7 +3,7 @@ import type { Mutant } from './mutants.js';
 const QUESTIONS = 'dist/src/replicas/quorum-requests.js';
 const READS = 'dist/src/replicas/quorum-reads.js';
 
-/** Planted in the way of a read. */
+/** Planted in the read path. */
 export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: 'write-back-skipped',
@@ -14,14 +14,14 @@ export const READ_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read-answered-by-one',
-    why: 'A quorum read is content with its own version.',
+    why: 'A quorum read returns the local version without waiting for other replicas.',
     file: 'dist/src/keys/reads.js',
     find: 'if (!read.isEnough(read.answered))',
     replace: 'if (read.answered === 0)',
   },
   {
     name: 'repair-counts-when-refused',
-    why: 'A replica that could not store the repair counts as a holder.',
+    why: 'A replica that failed to store a read repair counts as holding the version.',
     workload: 'full',
     file: QUESTIONS,
     find: 'if ((frameFlags(view, start) & Flag.error) === 0) return request;',
@@ -59,7 +59,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'replica-speaks-of-what-is-not-durable',
-    why: "A replica answers a coordinator's question with a record that is not synced.",
+    why: "A replica answers a coordinator's read with an unsynced record.",
     workload: 'slow',
     file: 'dist/src/keys/replica.js',
     find: 'const durable = !has || found.durable;',
@@ -67,7 +67,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'held-replies-leave-early',
-    why: 'Replies that wait for the log leave with the next sync, whatever it covers.',
+    why: 'Replies that wait for a sync are released by the next one, even if it does not cover their records.',
     workload: 'slow',
     file: 'dist/src/replies/held-replies.js',
     find: 'index < this.#lsns.length && this.#lsns[index] <= lsn',
@@ -90,7 +90,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'serial-write-passed-by-a-read',
-    why: 'A plain read does not wait for the round that an earlier operation of its connection goes through.',
+    why: 'A plain read does not wait for the Paxos round of an earlier operation on its connection.',
     workload: 'pipelines',
     file: 'dist/src/server/key-router.js',
     find: 'if (!(isHere && isSerial) && coordinator.isInFlight(session, hash, isWrite, true)) return false;',

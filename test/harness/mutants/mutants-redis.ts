@@ -7,7 +7,7 @@ const APPLY = 'dist/src/serial/apply.js';
 export const REDIS_MUTANTS: readonly Mutant[] = [
   {
     name: 'promises-stay-behind',
-    why: 'A partition moves without the promises of its replicas.',
+    why: 'A partition moves without the Paxos promises of its replicas.',
     workload: 'redis-moves',
     file: 'dist/src/storage/index/serial-intake.js',
     find: 'const held = this.#own(namespace, hash, key);',
@@ -16,7 +16,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'late-answer-is-a-fast-clock',
-    why: "A member's clock counts as read when it was asked, however late its answer comes.",
+    why: "A peer's clock reading is dated to the request, however late the answer arrives.",
     workload: 'redis-cuts',
     file: 'dist/src/cluster/links/peer-link.js',
     find: 'askedMs: asked.atMs, heardMs,',
@@ -40,7 +40,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refused-write-judged-again',
-    why: 'A round that is repeated judges a refused write anew, after the later writes of its first proposal.',
+    why: 'A retried round re-evaluates a refused write, after the later writes of its first proposal.',
     workload: 'redis-moves',
     file: APPLY,
     find: 'if (operation.proposed !== undefined && isProposed(draft, operation))',
@@ -56,7 +56,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'write-follows-a-forwarded-read',
-    why: 'A serial write is forwarded behind a read of its connection, which may be repeated after it.',
+    why: 'A serial write is forwarded without waiting for an earlier read, which may then be retried after it.',
     workload: 'redis',
     file: 'dist/src/replies/forwarder.js',
     find: 'isRead(earlier.opcode) ? isWrite :',

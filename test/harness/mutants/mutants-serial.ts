@@ -7,11 +7,11 @@ const KEY = 'dist/src/serial/round-driver.js';
 const STATES = 'dist/src/serial/quorum-states.js';
 const COORDINATOR = 'dist/src/serial/coordinator.js';
 
-/** Planted in the rounds of serial keys, and where plain operations meet them. */
+/** Planted in the Paxos rounds of serial keys, and in their interaction with plain operations. */
 export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'promise-not-synced',
-    why: 'An acceptor answers a promise before it is on its disk.',
+    why: 'An acceptor sends a promise before syncing it.',
     workload: 'serial',
     file: ACCEPTOR,
     find: 'this.#whenSynced(() => answer(watermark.serial === undefined ? told : { ...told, floor: watermark }));',
@@ -19,7 +19,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'acceptance-not-synced',
-    why: 'An acceptor answers an Accept before it is on its disk.',
+    why: 'An acceptor acknowledges an Accept before syncing it.',
     workload: 'serial',
     file: ACCEPTOR,
     find: "this.#whenSynced(() => answer({ kind: 'accepted' }));",
@@ -27,7 +27,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'accepted-value-forgotten',
-    why: 'A proposer takes the state of the lowest ballot that was accepted, not of the highest.',
+    why: 'A proposer adopts the state of the lowest accepted ballot instead of the highest.',
     workload: 'serial',
     file: RULES,
     find: 'isFirmState(one) && (ballots > 0 ||',
@@ -35,7 +35,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ballot-used-twice',
-    why: 'Ballots count up from the one that was in the way, not by the Lamport clock, so two rounds can get the same.',
+    why: 'Ballots count up from the competing ballot instead of the Lamport clock, so two rounds can share one.',
     workload: 'serial',
     file: KEY,
     find: 'counter: lamport.next(this.#outbid),',
@@ -43,7 +43,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'plain-write-not-fenced',
-    why: 'A replica that has promised, and accepted nothing, takes plain versions.',
+    why: 'A replica that has promised, but accepted nothing, still stores plain writes.',
     workload: 'serial',
     file: 'dist/src/storage/index/key-directory.js',
     find: 'if (isConsensus(heldKind)) {',
@@ -51,7 +51,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'adoption-ignores-the-newest-plain',
-    why: 'The first round of a key takes over the oldest plain version of its majority.',
+    why: 'The first round of a key adopts the oldest plain version in its majority.',
     workload: 'serial',
     file: STATES,
     find: '(outranks(state, best) ? state : best)',
@@ -60,7 +60,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'adopted-version-without-its-id',
-    why: 'A plain version that a round takes over is not remembered as an operation that was applied.',
+    why: 'A plain version that a round adopts is not remembered as an applied operation.',
     workload: 'serial',
     file: 'dist/src/serial/proposer.js',
     find: 'draft.remembered.addPlainWrite(head.stampCounter, head.stampNode);',
@@ -76,7 +76,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'repair-ignores-the-promise',
-    why: 'A copy of another acceptor is taken although a higher ballot was promised.',
+    why: 'An acceptor stores a relayed state although it has promised a higher ballot.',
     workload: 'serial',
     file: RULES,
     find: '|| refuses(state, copy.accepted, watermark))',
@@ -92,7 +92,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'expired-value-answered',
-    why: 'A serial read answers a value that has expired, until somebody has it deleted.',
+    why: 'A serial read returns an expired value until it is deleted.',
     workload: 'serial-expiry',
     file: STATES,
     find: 'state.expiresAtMs <= wallMs ? undefined : state',
@@ -100,7 +100,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'forgotten-id-applied-again',
-    why: 'An operation whose id the key has forgotten counts as one that it never saw.',
+    why: 'An operation whose id the key has forgotten is treated as new.',
     workload: 'serial-forgetting',
     file: APPLY,
     find: 'if (isForgotten(head, operation))',
@@ -108,7 +108,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'late-first-copy-applied-again',
-    why: 'A state does not note that a repeated copy was applied, and takes the first one once it has forgotten that.',
+    why: 'A key does not record that a retry was applied, so it later applies the delayed first attempt too.',
     workload: 'serial-forgetting',
     file: APPLY,
     find: 'operation.isElsewhere ? SerialVerdict.repeated : SerialVerdict.applied',
@@ -116,7 +116,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refusal-of-a-copy-is-definite',
-    why: 'A node that refuses a repeated copy says that the operation had no effect, although an earlier copy may have.',
+    why: 'A node that refuses a retry reports it as not applied, although an earlier attempt may have been.',
     workload: 'serial',
     file: COORDINATOR,
     find: "isWrite && (isSent || isRepeated) ? 'unknown' : 'not-applied'",
@@ -124,7 +124,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'failed-comparison-not-kept',
-    why: 'A late first copy compares anew after a repeated one has compared in vain.',
+    why: 'A delayed first attempt is evaluated again after the comparison of its retry has failed.',
     workload: 'serial',
     file: APPLY,
     find: 'if (operation.sequence === 0 || !operation.isElsewhere)',
@@ -132,7 +132,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'change-tells-another-attempt',
-    why: 'A change that another node has decided is answered with what the last proposal found, not the decided one.',
+    why: 'A change decided by another node returns the result of the last proposal instead of the decided one.',
     workload: 'serial',
     file: APPLY,
     find: 'result.copyFrom(earlier.result);',
@@ -140,7 +140,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'change-tells-what-is-there-now',
-    why: 'A change that was made before is answered with what the key holds now, as if that had been there before.',
+    why: 'A retry of an applied change returns the current value as the previous one.',
     workload: 'serial',
     file: APPLY,
     find: 'change.returns === Returns.after && counter === head.stampCounter && node === head.stampNode',
@@ -148,7 +148,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'restart-count-missing-from-ballots',
-    why: 'Ballots count up anew in each run of a node, and do not say which run it is.',
+    why: 'Ballot counters begin again after each restart, and ballots omit the restart count.',
     workload: 'serial',
     file: KEY,
     find: '{ counter: lamport.next(this.#outbid), node: self, generation }',
@@ -164,7 +164,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'streamed-state-is-a-vote',
-    why: 'A joining replica counts what was streamed to it as accepted by itself, and below its promise.',
+    why: 'A joining replica counts transferred state as its own vote, even below its promise.',
     workload: 'serial-moves',
     file: RULES,
     find: 'isVote: false, promised: isHigher',
@@ -172,7 +172,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'streamed-state-below-a-promise-dropped',
-    why: 'A joining replica that has promised drops what is streamed to it and lies below.',
+    why: 'A joining replica drops transferred state whose ballot is below its promise.',
     workload: 'serial-moves',
     file: RULES,
     find: 'const isHigher = compareBallots(copy.promised, state.promised) > 0;',
@@ -181,7 +181,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'promise-of-a-repeated-accept-forgotten',
-    why: 'An Accept of what was accepted already is answered without keeping the promise that goes with it.',
+    why: 'A repeated Accept is acknowledged without storing the promise that it carries.',
     workload: 'serial-detours',
     file: RULES,
     find: 'return compareBallots(proposal.promised, state.promised) > 0',
@@ -189,7 +189,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lagging-owner-not-settled',
-    why: 'A replica whose promise keeps out what the others have accepted stays behind until somebody writes the key.',
+    why: 'A replica whose promise blocks the state that the others accepted stays stale until the next write.',
     workload: 'serial-detours',
     file: 'dist/src/serial/settler.js',
     find: 'of store.lagging.all()',
@@ -197,7 +197,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'promises-forgotten-by-the-same-node',
-    why: 'A node that keeps nothing on disk is the same node after a restart, and may promise what it had ruled out.',
+    why: 'A diskless node keeps its identity across a restart, and may break the promises that it forgot.',
     workload: 'memory',
     file: 'dist/src/node/recovery.js',
     find: 'const identity = takeIdentity(disk, random, options.part);',

@@ -1,13 +1,13 @@
 import type { Mutant } from './mutants.js';
 
-/** Not imported from the simulator: the modules in which bugs are planted would be loaded before that. */
+/** Not imported from the simulator, which would load the modules before they are mutated. */
 const workload = 'servers';
 
-/** Planted in what makes the processes of a server one. */
+/** Planted in the code that treats the processes of a server as one unit. */
 export const SERVER_MUTANTS: readonly Mutant[] = [
   {
     name: 'processes-placed-as-servers',
-    why: 'Each process is placed as a server of its own: one machine holds two copies.',
+    why: 'Each process is placed as a separate server, so one machine holds two replicas of a partition.',
     workload,
     file: 'dist/src/cluster/epochs/place-nodes.js',
     find: 'const servers = serversOf(nodes); const placement',
@@ -23,7 +23,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'dead-server-removed-in-part',
-    why: 'Only the named process of a dead server is removed: the change waits for the others for ever.',
+    why: 'Only the named process of a dead server is removed, so the reconfiguration waits for the others for ever.',
     workload,
     file: 'dist/src/cluster/reconfiguration/whole-servers.js',
     find: 'return isAway ?',
@@ -31,7 +31,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'filled-while-it-is-erased',
-    why: 'A partition comes back while it is being dropped: what is about to be erased counts as held.',
+    why: 'A partition is reassigned to a node that is still erasing it, and the doomed data counts as held.',
     workload,
     file: 'dist/src/cluster/rebalance/give-away.js',
     find: '&& !this.#comesBack(next)',

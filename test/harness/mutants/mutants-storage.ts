@@ -39,14 +39,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'failed-sync-forgiven',
-    why: 'A failed sync is taken for one that succeeded.',
+    why: 'A failed sync is treated as successful.',
     file: WRITER,
     find: "if (error !== undefined) { this.#failed(segment, 'sync', error); return; }",
     replace: '',
   },
   {
     name: 'tail-kept-without-proof',
-    why: 'A start goes on behind a tail that nothing proves durable, instead of writing it anew.',
+    why: 'Recovery appends after a log tail that is not proven durable, instead of rewriting it.',
     file: RECOVERY,
     find: 'const unproven = hasRecordsBehind(this.#chain.slice(index), offset);',
     replace: 'const unproven = false;',
@@ -68,7 +68,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ties-ignore-the-node',
-    why: 'Of two stamps with the same counter the one that came first wins, whichever node made it.',
+    why: 'Stamps with equal counters are ordered by arrival instead of by node.',
     file: 'dist/src/storage/index/key-directory.js',
     find: 'const order = compareStamps(recordCounter(view, offset), recordNode(view, offset), heldCounter, heldNode);',
     replace: 'const order = recordCounter(view, offset) - heldCounter;',

@@ -3,11 +3,11 @@ import type { Mutant } from './mutants.js';
 const CATALOG = 'dist/src/storage/index/key-directory.js';
 const PURGE = 'dist/src/replicas/purge/purge-round.js';
 
-/** Planted in what keeps replicas equal and logs short: comparison, purge, expiry, compaction; and in scans. */
+/** Planted in anti-entropy, purges, expiry, compaction and scans. */
 export const UPKEEP_MUTANTS: readonly Mutant[] = [
   {
     name: 'floor-ignored-for-absent-keys',
-    why: 'An absent key answers as one that was never written, whatever was purged.',
+    why: 'An absent key is reported with stamp 0 instead of the purge watermark.',
     workload: 'purge',
     file: 'dist/src/storage/index/found-record.js',
     find: 'this.counter = watermarks.counters[partition];',
@@ -15,7 +15,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'floor-lets-old-versions-in',
-    why: 'A version at or below the floor of a key that was purged is taken in.',
+    why: 'A version of a purged key is stored although it is at or below the purge watermark.',
     workload: 'purge',
     file: 'dist/src/storage/index/watermarks.js',
     find: 'return counter < watermark || (counter === watermark && node <= this.nodes[partition]);',
@@ -39,7 +39,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'purged-tombstone-dropped-in-compaction',
-    why: 'Compaction leaves out a purged tombstone although older segments stand.',
+    why: 'Compaction drops a purged tombstone although older segments remain.',
     workload: 'sediment',
     file: CATALOG,
     find: 'if (kind === RecordKind.tombstone) return Fate.carry;',
@@ -47,7 +47,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'comparison-fetches-nothing',
-    why: 'Replicas compare and do not fetch what they lack.',
+    why: 'Anti-entropy finds missing versions but does not fetch them.',
     workload: 'losses',
     file: 'dist/src/replicas/anti-entropy/peer-anti-entropy.js',
     find: 'repair.missing = missingVersions(own, versions, partitionVersions.watermarkOf(repair.partition));',
@@ -55,7 +55,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'comparison-blind-to-stamps',
-    why: 'Roots are always found equal.',
+    why: 'Anti-entropy always finds the root hashes equal.',
     workload: 'losses',
     file: 'dist/src/replicas/anti-entropy/peer-anti-entropy.js',
     find: 'const different = new Set(differing);',
@@ -63,7 +63,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'expired-value-comes-back',
-    why: 'A quorum read returns a value whose deadline has passed.',
+    why: 'A quorum read returns an expired value.',
     workload: 'expiry',
     file: 'dist/src/keys/read-state.js',
     find: '(this.expiresAtMs === 0 || this.expiresAtMs > wallMs)',
@@ -71,7 +71,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'over-by-the-own-clock',
-    why: 'A node judges by its own clock alone whether a value is over, and erases it by that.',
+    why: 'A node expires and erases values by its own clock instead of the majority clock.',
     workload: 'clocks',
     file: 'dist/src/cluster/links/majority-clock.js',
     find: 'return corrected(this.#over, this.#own.wallMs());',
@@ -79,7 +79,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lives-by-the-own-clock',
-    why: 'The node that takes a value counts its time to live from its own clock alone.',
+    why: 'A coordinator computes the expiry time from its own clock instead of the majority clock.',
     workload: 'clocks',
     file: 'dist/src/cluster/links/majority-clock.js',
     find: 'return nowMs + corrected(this.#begun, this.#own.wallMs() - nowMs);',
@@ -87,7 +87,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'stamped-again-without-deadline',
-    why: 'A write that is stamped again loses its deadline.',
+    why: 'A write that is stamped again loses its expiry.',
     workload: 'expiry',
     file: 'dist/src/keys/writes.js',
     find: 'bytes, valueStart, valueLength, expiresAtMs); this.#stream(set, lsn); queue.push',
@@ -95,7 +95,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'written-back-without-deadline',
-    why: 'A version that a read writes to its own node loses its deadline.',
+    why: 'Read repair drops the expiry of a version that it stores locally.',
     workload: 'expiry',
     file: 'dist/src/keys/reads.js',
     find: 'version.expiresAtMs = read.expiresAtMs;',
@@ -103,7 +103,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'scan-believes-the-first-page',
-    why: 'A scan moves on to the end of the page that reaches furthest, past what other replicas have not shown.',
+    why: 'A scan advances to the end of the longest page, skipping keys that other replicas have not listed yet.',
     workload: 'scans',
     file: 'dist/src/keys/merge-pages.js',
     find: 'return order(key, limit) <= 0;',
@@ -111,7 +111,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'scan-takes-the-older-version',
-    why: 'Of two versions of a key a scan believes the older one.',
+    why: 'A scan picks the older of two versions of a key.',
     workload: 'scans',
     file: 'dist/src/keys/merge-pages.js',
     find: 'compareStamps(left.counter, left.node, right.counter, right.node) > 0',

@@ -9,7 +9,7 @@ const MATCHES = 'if (this.#prefixes.matches(cursor.segment.bytes, cursor.keyStar
 const GATHER = '(page === undefined ? [] : this.#gather(page, log))';
 const NEW_STEP = 'const step = new Step(watchers, request.after, pages, listed);';
 
-/** A watcher that came while the keys were read is answered by those reads. */
+/** A watcher that arrives while keys are being read is answered from those reads. */
 const LATE_WATCHERS_SHARE: Edit = {
   file: LOOP,
   find: 'for (const watcher of [...watchers].sort(',
@@ -21,7 +21,7 @@ const LATE_WATCHERS_SHARE: Edit = {
 export const WATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-tells-what-one-owner-has',
-    why: 'A watcher is told the version of one replica, which a quorum read may not return.',
+    why: 'A watcher receives the version of one replica, which a quorum read may not return.',
     workload: 'watch',
     file: 'dist/src/server/operations-for-watches.js',
     find: 'client.get(key, Consistency.quorum,',
@@ -29,7 +29,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-fed-by-coordinators',
-    why: 'A log names only the plain writes that its own node has stamped. They may reach the others, and the node die.',
+    why: 'A log reports only plain writes that its own node coordinated, so they are missed if that node dies.',
     workload: 'watch',
     file: PAGES,
     find: MATCHES,
@@ -38,7 +38,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-goes-by-stamps',
-    why: 'A log names only records above the highest stamp that it has named. Stamps do not come in their order.',
+    why: 'A log reports only records above the highest stamp so far, although stamps arrive out of order.',
     workload: 'watch',
     file: PAGES,
     find: MATCHES,
@@ -46,7 +46,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-follows-one-log',
-    why: 'Only one log names keys. The read may come before the others have the write.',
+    why: 'A watch follows only one log, so its read may run before the other replicas have the write.',
     workload: 'watch-cuts',
     file: STEP,
     find: GATHER,
@@ -55,7 +55,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-looks-for-purges-once',
-    why: 'Only the first request of a watch is held against what the logs have erased.',
+    why: 'Only the first request of a watch checks whether the logs have erased records above its positions.',
     workload: 'watch-purge',
     file: STEP,
     find: '(positions[log] < page.erasedLsn ||',
@@ -64,7 +64,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-content-with-most-logs',
-    why: 'A watcher goes on without a gap where most logs have erased nothing above its positions.',
+    why: 'A watcher gets no gap event unless most logs have erased records above its positions.',
     workload: 'watch-purge',
     file: STEP,
     find: 'this.#logs.some(isLost)',
@@ -72,7 +72,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-token-before-its-events',
-    why: 'Each event has the token of its whole reply. The program may end before the last one.',
+    why: 'Each event carries the token of its whole reply, so a program that stops midway skips the rest.',
     workload: 'watch',
     file: STATE,
     find: 'this.#newsOf(version, before)',
@@ -80,7 +80,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-skips-what-a-log-got-while-away',
-    why: 'A log that answers again is followed from its end.',
+    why: 'A log that becomes reachable again is followed from its end.',
     workload: 'watch-cuts',
     file: LOOP,
     find: NEW_STEP,
@@ -88,7 +88,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-token-at-the-end-while-behind',
-    why: 'A watcher that is catching up gets the positions at which the logs end.',
+    why: 'A watcher that is still catching up gets a token for the ends of the logs.',
     workload: 'watch',
     file: STEP,
     find: 'this.#pageFor(from, log)?.reachLsn ?? 0',
@@ -96,7 +96,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-skips-names-told-to-others',
-    why: 'A node reads no key for a record that one of its steps has seen. A watcher that has resumed never heard of it.',
+    why: 'A node skips records that it has already processed, so a resumed watcher misses them.',
     workload: 'watch',
     file: LOOP,
     find: NEW_STEP,
@@ -104,7 +104,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-positions-after-the-listing',
-    why: 'Logs are followed from where they end once all keys are listed. A key may change behind the listing.',
+    why: 'Logs are followed only from the end of the initial listing, so changes during it are missed.',
     workload: 'watch',
     file: STEP,
     find: GATHER,
@@ -112,7 +112,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-follows-unsynced-records',
-    why: 'A position passes records that are not on disk. After a power cut other records have their LSNs.',
+    why: 'A watch position advances past unsynced records, whose LSNs are reused after a power cut.',
     workload: 'watch',
     file: PAGES,
     find: 'store.syncNow(() => done(out.bytes.subarray(0, out.end)));',
@@ -120,7 +120,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-reads-a-key-twice-at-once',
-    why: 'Steps run side by side, and each answers whoever waits: the older read may be told last.',
+    why: 'Watch steps run concurrently and answer any waiting watcher, so an older read may be delivered last.',
     workload: 'watch-cuts',
     file: LOOP,
     find: 'if (this.#isStepping) return;',
@@ -133,13 +133,13 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-shares-a-read-under-way',
-    why: 'A watcher is told what was read before it came, which may be older than what it has heard.',
+    why: 'A watcher is answered from a read that began before its request, and may see a key go back.',
     workload: 'watch-cuts',
     ...LATE_WATCHERS_SHARE,
   },
   {
     name: 'watch-no-gap-when-owners-change',
-    why: 'A token counts whoever owns the keys. What the logs of new replicas name is never heard.',
+    why: 'A token stays valid when the replicas change, so records in the logs of new replicas are missed.',
     workload: 'watch-moves',
     file: 'dist/src/watch/watch-tokens.js',
     find: 'view.setUint16(clusterId.length + 2 * at, replica, true);',

@@ -1,7 +1,7 @@
 import type { Edit, Mutant } from './mutants.js';
 
 const CHANGES = 'dist/src/cluster/changes';
-/** Not imported from the simulator: the modules in which bugs are planted would be loaded before that. */
+/** Not imported from the simulator, which would load the modules before they are mutated. */
 const workload = 'wishes';
 
 const RETURNED_GO: Edit = {
@@ -10,11 +10,11 @@ const RETURNED_GO: Edit = {
   replace: 'if (false)',
 };
 
-/** Planted in what becomes of changes that operators asked for, and do not want any more. */
+/** Planted in the handling of reconfiguration requests that have become obsolete. */
 export const WISH_MUTANTS: readonly Mutant[] = [
   {
     name: 'proposal-outlives-its-reasons',
-    why: 'What was to be proposed while the majority was away is decided as it was once they are back: they are removed.',
+    why: 'A removal proposed while the majority was down is decided unchanged after those nodes return.',
     workload,
     file: 'dist/src/cluster/epochs/epochs.js',
     find: 'this.#proposer.propose(this.#current, compose);',
@@ -23,7 +23,7 @@ export const WISH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'removed-before-it-follows',
-    why: 'Of two nodes that are brought back one after the other, the second is removed as soon as the first is there.',
+    why: 'When two dead nodes restart in turn, the second is removed as soon as the first is back.',
     workload,
     file: `${CHANGES}/changes.js`,
     find: 'return this.#queue.all.filter(({ request }) => !areReturning || !isForTheDead(request));',
@@ -31,7 +31,7 @@ export const WISH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'abort-forgets-what-waits',
-    why: 'An abort where no change is pending leaves what waits to begin.',
+    why: 'An abort leaves queued requests in place if no reconfiguration is pending.',
     workload,
     file: `${CHANGES}/request-queue.js`,
     find: "if (request.kind !== 'join') this.#requests.delete(subject);",

@@ -5,11 +5,11 @@ const QUEUES = 'dist/src/replicas/write-queues.js';
 const STREAM = 'dist/src/replicas/outgoing-stream.js';
 const INBOUND = 'dist/src/replicas/incoming-stream.js';
 
-/** Planted in the way of a write: stamp, stream, acknowledgement, catch-up. */
+/** Planted in the write path: stamping, streaming, acknowledgement, catch-up. */
 export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'appends-what-it-cannot-complete',
-    why: 'A node refuses no write before it appends it, and clients use up the room in the log that replication needs.',
+    why: 'A node has no admission control, so client writes use up the log space that replication needs.',
     file: 'dist/src/replicas/write-load.js',
     find: 'refusal(inflight, bytes) {',
     replace: 'refusal() { return undefined;',
@@ -24,14 +24,14 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'quorum-one-too-small',
-    why: 'A write or read at quorum is content with one replica less than a majority.',
+    why: 'A quorum is one replica less than a majority.',
     file: 'dist/src/cluster/epochs/quorum.js',
     find: 'return { replicas: set.majority, next: set.nextMajority };',
     replace: 'return { replicas: set.majority - 1, next: set.nextMajority };',
   },
   {
     name: 'counts-across-stamps',
-    why: 'Replicas that refused the stamp count as holders once they acknowledged beyond it.',
+    why: 'A replica that refused a write counts as storing it once it acknowledges a later LSN.',
     file: QUEUES,
     find: '!isEnough(set, this.#holders(set, lsn, queue.refused(slot)), quorum)',
     replace: 'false',
@@ -45,14 +45,14 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'commit-point-one-too-far',
-    why: 'The commit point is the LSN that one replica less than needed has reached.',
+    why: 'The commit point advances with one replica less than a quorum.',
     file: QUEUES,
     find: 'return sorted[needed - 1];',
     replace: 'return sorted[Math.max(0, needed - 2)];',
   },
   {
     name: 'own-record-counts-before-sync',
-    why: 'The coordinator counts itself as a holder as soon as it has appended.',
+    why: 'The coordinator counts itself towards the quorum before its record is durable.',
     file: COORDINATOR,
     find: 'return this.#options.store.durableLsn;',
     replace: 'return this.#options.store.lastLsn;',
@@ -66,7 +66,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'stamp-ignores-stored',
-    why: 'A stamp is above what the coordinator saw, but not above the version it stores.',
+    why: 'A new stamp may be below that of the version that the coordinator already stores.',
     file: COORDINATOR,
     find: 'const counter = lamport.next(watermark);',
     replace: 'const counter = lamport.next(0) - 3;',
@@ -110,35 +110,35 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'session-token-ignored',
-    why: "A client's token does not move the clock of the node.",
+    why: "A client's session token does not advance the node's Lamport clock.",
     file: 'dist/src/model/lamport-clock.js',
     find: 'this.current = counter; return true;',
     replace: 'return true;',
   },
   {
     name: 'clock-lease-ignored',
-    why: 'A restart goes on from the highest counter in the log, not from the lease.',
+    why: 'After a restart the Lamport clock resumes from the highest counter in the log instead of its lease.',
     file: 'dist/src/node/recovery.js',
     find: 'start: Math.max(leaseMark(store), store.highestLamportCounter())',
     replace: 'start: store.highestLamportCounter()',
   },
   {
     name: 'counter-starts-at-zero',
-    why: 'A restart forgets the counter.',
+    why: 'A restart resets the Lamport clock to zero.',
     file: 'dist/src/node/recovery.js',
     find: 'start: Math.max(leaseMark(store), store.highestLamportCounter())',
     replace: 'start: 0',
   },
   {
     name: 'acknowledges-run-before-sync',
-    why: 'A replica acknowledges a run of records when it has appended it.',
+    why: 'A replica acknowledges a run of records before it is durable.',
     file: INBOUND,
     find: 'if (this.#store.lastLsn <= this.#store.durableLsn) this.onDurable(this.#store.durableLsn);',
     replace: 'this.onDurable(this.#store.lastLsn);',
   },
   {
     name: 'refusal-not-named',
-    why: 'A replica acknowledges a run without naming the record that it refused.',
+    why: 'A replica acknowledges a run of records without reporting the one that it refused.',
     workload: 'serial',
     file: INBOUND,
     find: 'this.#refusals.push({ lsn, counter, node, serial });',
@@ -146,7 +146,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'acknowledges-behind-a-refused-run',
-    why: 'A run that follows a refused one is acknowledged, and the refused one with it.',
+    why: 'A run of records after a refused run is acknowledged, which implicitly acknowledges both.',
     workload: 'full',
     file: INBOUND,
     find: 'if (streamId === this.#refusedStreamId) return;',
@@ -161,14 +161,14 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'cursor-moves-while-down',
-    why: 'A peer that is away is taken to have everything.',
+    why: 'The cursor of a peer advances while the peer is down.',
     file: STREAM,
     find: 'if (this.idle) this.acknowledgedLsn',
     replace: 'if (this.idle || this.#state.kind === "down") this.acknowledgedLsn',
   },
   {
     name: 'catch-up-drops-deletes',
-    why: 'Tombstones are not among what a peer is caught up with.',
+    why: 'Catch-up omits tombstones.',
     file: 'dist/src/server/replication-components.js',
     find: 'const isPlain = cursor.kind === RecordKind.value || cursor.kind === RecordKind.tombstone;',
     replace: 'const isPlain = cursor.kind === RecordKind.value;',

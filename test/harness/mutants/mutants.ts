@@ -17,11 +17,11 @@ import { WATCH_MUTANTS } from './mutants-watch.js';
 import { WISH_MUTANTS } from './mutants-wishes.js';
 import { WRITE_MUTANTS } from './mutants-writes.js';
 
-/** A text of the compiled code, and what stands there instead. */
+/** A text replacement in the compiled code. */
 export interface Edit {
   /** The compiled module, from the root of the repository. */
   readonly file: string;
-  /** Stands there exactly once; whitespace stands for any whitespace. */
+  /** Must occur exactly once; whitespace matches any whitespace. */
   readonly find: string;
   readonly replace: string;
 }
@@ -31,13 +31,13 @@ export interface Mutant extends Edit {
   readonly name: string;
   /** What it gets wrong, in a sentence. */
   readonly why: string;
-  /** What is checked in pairs has to go on both sides. */
+  /** Further edits, for a rule that is enforced in more than one place. */
   readonly also?: readonly Edit[];
-  /** The kind of load that shows it soonest; any, as the seed has it, when none is named. */
+  /** The load that catches it soonest. Default: drawn from the seed. */
   readonly workload?: string;
 }
 
-/** All planted bugs. Each is caught within 500 seeds, or the simulator has a hole. */
+/** All planted bugs. One that is not caught within 500 seeds shows a gap in the simulator. */
 export const MUTANTS: readonly Mutant[] = [
   ...WRITE_MUTANTS,
   ...READ_MUTANTS,

@@ -8,8 +8,8 @@ export interface Planted {
 }
 
 /**
- * Has one planted bug put into its module when that is loaded: a text of the compiled code is replaced on its way from
- * the file to the engine. Nothing on disk changes, and no switch exists that a release could carry.
+ * Injects a mutant into its module at load time, by replacing text in the compiled code. Nothing changes on disk, and
+ * the product needs no switch that could end up in a release.
  */
 export function plantMutant(name: string): Planted {
   const { also = [], ...edit } = mutantOf(name);
@@ -27,7 +27,7 @@ function plant(name: string, { file, find, replace }: Edit): Planted {
     port1.once('message', resolve);
   });
   const order: Edit = { file, find, replace };
-  // A module of its own for each edit: one that is registered twice would be the same, and know the last order only.
+  // A distinct URL for each edit: a hook module registered twice is one instance, and keeps only the last edit.
   const query = new URLSearchParams({ file, find });
   register(`./mutant-hook.js?${query}`, import.meta.url, { data: { order, port: port2 }, transferList: [port2] });
   return {
@@ -42,5 +42,5 @@ function plant(name: string, { file, find, replace }: Edit): Planted {
   };
 }
 
-/** The hook answered long before: the modules are loaded when this is asked. */
+/** Timeout for the hook's confirmation, which normally arrives long before `confirm` is called. */
 const CONFIRM_MS = 5000;

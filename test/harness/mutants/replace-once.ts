@@ -1,6 +1,6 @@
 /**
- * `source` with the one place where `find` stands replaced. Whitespace in `find` stands for any whitespace, since the
- * compiler lays code out in its own way. Throws when it stands nowhere, or more than once.
+ * Replaces the only occurrence of `find` in `source`; throws unless there is exactly one. Whitespace in `find` matches
+ * any whitespace, since the compiler reformats code.
  */
 export function replaceOnce(source: string, find: string, replace: string): string {
   const words = find

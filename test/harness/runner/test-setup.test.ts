@@ -10,7 +10,7 @@ import { WORKLOADS } from '../simulator/run/sim-options.js';
 import { SimRandom } from '../simulator/world/sim-random.js';
 import { SEED } from '../support/seed.js';
 
-/** Commands that explore, a search for free ports, and files that only name these things. */
+/** May use unseeded randomness: exploring commands, the search for free ports, and files that only mention it. */
 const MAY_DRAW = /\/(explore\/main|simulator\/run\/main|free-ports|(ambient-uses|test-setup)\.test)\.ts$/;
 
 function testFilesWith(pattern: RegExp): string[] {
@@ -27,7 +27,7 @@ test('tests take their random choices from the fixed seed', (t) => {
   );
 });
 
-test('a skip is logged, where CI sees it, and not hidden in the message of an assertion', (t) => {
+test('skipped tests log the skip for CI instead of hiding it in an assertion message', (t) => {
   t.deepEqual(testFilesWith(/t\.pass\(.skip|test(\.serial)?\.skip\(/), []);
 });
 
@@ -58,7 +58,7 @@ test('the build removes the compiled copy of a deleted test', (t) => {
   t.deepEqual(readdirSync(join(directory, 'dist/test/storage')).sort(), ['kept.test.d.ts', 'kept.test.js']);
 });
 
-test('an exploration comes to every mutant and every load', (t) => {
+test('an exploration reaches every mutant and every load', (t) => {
   const left = new Set([...MUTANTS.map(({ name }) => name), ...WORKLOADS, 'fuzz/main.js', 'runner/main.js']);
   const turns = turnsOf(new SimRandom(SEED));
   for (let count = 0; count < 2 * MUTANTS.length; count++)

@@ -1,4 +1,4 @@
 import { registerCompletionHandler } from 'ava';
 
-// A failed test may have left a client that dials or a timer that runs: neither may keep the process of its tests.
+// Exits even if a failed test has left a dialling client or a running timer behind.
 registerCompletionHandler(() => process.exit());

@@ -65,18 +65,18 @@ export interface FakeRequest {
   /** Latin-1, so that any bytes can be a Map's key. For a batch: its first key. */
   readonly key: string;
   readonly value: Uint8Array;
-  /** Of a set or setMany that expires; 0 otherwise. */
+  /** The time to live of a set or setMany; 0: none. */
   readonly ttlMs: number;
   /** A copy of all that follows the header. */
   readonly body: Uint8Array;
-  /** Of a batch. */
+  /** The entries of a batch request. */
   readonly entries: readonly { readonly key: string; readonly value: Uint8Array }[];
 }
 
-/** Says that the script has dealt with a request; undefined leaves it to the server. */
+/** A test's hook for requests. Returns `handled`, or undefined to let the server answer. */
 export type FakeScript = (request: FakeRequest) => 'handled' | undefined;
 
-/** What the servers of one fake cluster share: who owns what, and the data. */
+/** The state that the servers of one fake cluster share: topology and data. */
 export class FakeCluster {
   readonly servers: FakeServer[] = [];
   /** Values by Latin-1 key, and in which order keys were written. */
@@ -136,10 +136,10 @@ export class FakeServer {
   key: typeof FAKE_KEY = FAKE_KEY;
   /** Refuses every key. */
   refusesKeys = false;
-  /** Takes connections and never says anything. */
+  /** Accepts connections and never sends anything. */
   isMute = false;
   connectionsTaken = 0;
-  /** What it says that it can do. */
+  /** The feature bits that it announces. */
   features: number = FEATURES_KNOWN;
   readonly ports: FakePorts;
 
@@ -291,7 +291,7 @@ export class FakeSession implements ConnectionHandler {
     this.flush();
   }
 
-  /** A reply of any kind. */
+  /** Sends a reply with an arbitrary body. */
   sendBody(request: FakeRequest, body: Uint8Array): void {
     const { counter, epoch } = this.server.cluster;
     writeFrame(this.#out, request.opcode, Flag.reply, request.correlation, 0, counter, epoch, body);

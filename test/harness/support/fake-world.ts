@@ -48,7 +48,7 @@ export class FakeWorld {
     return client;
   }
 
-  /** What the promise brings, within a minute of the world. */
+  /** Runs the world until the promise settles, for at most a virtual minute, and returns its result. */
   settle<Result>(promise: Promise<Result>): Promise<Result> {
     return this.world.settle(promise, this.world.nowMs + 60_000);
   }
@@ -66,7 +66,7 @@ export class FakeWorld {
     return outcome.error;
   }
 
-  /** Lets `ms` milliseconds pass, and the promises that settle meanwhile go on. */
+  /** Advances virtual time by `ms`, running promise continuations along the way. */
   async pass(ms: number): Promise<void> {
     let isOver = false;
     this.world.at(this.world.nowMs + ms, () => {

@@ -7,14 +7,14 @@ interface Teardown {
   teardown(callback: () => unknown): void;
 }
 
-/** The endpoint for clients of gRPC, in front of a client that the test writes. */
+/** A gRPC endpoint backed by a stub database client. */
 export interface GrpcServer {
   readonly app: ManagerApp;
   readonly listener: GrpcListener;
   readonly port: number;
 }
 
-/** Starts one, with TLS when there is a `tls`; it ends with the test. */
+/** Starts a gRPC endpoint, with TLS if `tls` is given. It stops when the test ends. */
 export async function grpcServer(t: Teardown, client: object, tls?: Pair): Promise<GrpcServer> {
   const app = managerApp(client);
   const listener = new GrpcListener({ tls, calls: createCalls(app.data) });

@@ -17,7 +17,7 @@ import type { Scripts } from '../../../src/redis/commands/scripts.js';
 /** Longest value of the tests. */
 export const VALUE_BYTES_MAX: number = 1024 * 1024;
 export const TOKEN = 'a-token-that-the-tests-have-configured';
-/** Opens data alone. */
+/** A token that grants access to data only. */
 export const DATA_TOKEN = 'a-token-for-data-that-the-tests-have-configured';
 const noScript = (): never => {
   throw new Error('no test runs a script here');
@@ -34,39 +34,38 @@ const NO_SCRIPTS = {
 const ADMIN_SECRET = new Uint8Array(32).fill(7);
 const CLIENT_SECRET = new Uint8Array(32).fill(8);
 
-/** What a test configures. */
 export interface ManagerAppOptions {
   readonly corsOrigins?: readonly string[];
-  /** `TOKEN` when absent. */
+  /** Default: `TOKEN`. */
   readonly token?: string;
-  /** Whether the manager has a client key; it does when absent. */
+  /** Whether the manager has a client key. Default: true. */
   readonly hasClientKey?: boolean;
-  /** No script may run when absent. */
+  /** Default: no script may run. */
   readonly scripts?: Scripts;
 }
 
 export interface ManagerApp {
-  /** What its routes work with. */
+  /** The context that the routes receive. */
   readonly context: ManagerContext;
-  /** What data is served with, over HTTP and over gRPC. */
+  /** The context of the data API, over HTTP and gRPC. */
   readonly data: DataContext;
-  /** The manager begins to stop. */
+  /** Begins the manager's shutdown. */
   stop(): void;
   /** Sends a request to the app, without a network. */
   send(request: Request, environment?: object): Promise<Response>;
-  /** As a script does: with the token, and a body that is an object. */
+  /** Calls the management API with the token and a JSON body. */
   call(method: string, path: string, body?: object, headers?: Record<string, string>): Promise<Response>;
-  /** As a program does that uses data: with its token, a path from the root, and a body as it is. */
+  /** Calls the data API with the data token, a path from the root and a raw body. */
   ask(method: string, path: string, body?: string, headers?: Record<string, string>): Promise<Response>;
   readonly adminKey: string;
   readonly clientKey: string;
-  /** What was written to the log as `audit`. */
+  /** The fields of the `audit` log events. */
   readonly audit: readonly LogFields[];
   /** Monotonic milliseconds of the app. */
   nowMs: number;
 }
 
-/** The REST API of a manager in front of a client that the test writes, and of nodes 1 to 3. */
+/** Builds the REST API of a manager, backed by a stub database client and views of nodes 1 to 3. */
 export function managerApp(
   client: object,
   { corsOrigins = [], token = TOKEN, hasClientKey = true, scripts = NO_SCRIPTS }: ManagerAppOptions = {},

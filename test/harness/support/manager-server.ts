@@ -9,20 +9,20 @@ interface Teardown {
   teardown(callback: () => unknown): void;
 }
 
-/** A manager behind a real port, in front of a client that the test writes. */
+/** A manager that listens on a real port, backed by a stub database client. */
 export interface ManagerServer {
   readonly app: ManagerApp;
   readonly feed: LiveFeed;
   readonly port: number;
   /** As in "http://127.0.0.1:PORT". */
   readonly url: string;
-  /** A connection that says nothing by itself. */
+  /** Opens a raw socket, and sends nothing. */
   open(): Promise<Socket>;
-  /** A connection that has become a live feed, by hand: nothing reads it, and nothing answers a ping. */
+  /** Opens a raw socket and upgrades it to the live feed. Nothing reads it or answers pings. */
   openLive(after?: string): Promise<Socket>;
 }
 
-/** Starts one, with HTTPS when there is a `tls`; it ends with the test. */
+/** Starts a manager, with HTTPS if `tls` is given. It stops when the test ends. */
 export async function managerServer(
   t: Teardown,
   options: ManagerAppOptions & { readonly tls?: Pair } = {},
@@ -47,7 +47,7 @@ export async function managerServer(
       tls === undefined
         ? connectSocket({ host: '127.0.0.1', port, allowHalfOpen: true })
         : connectTls({ host: '127.0.0.1', port, ca: tls.cert });
-    // What a test waits for is how it ends, not why.
+    // Tests wait for the socket to close, and do not care about the error.
     socket.on('error', () => {});
     sockets.push(socket);
     await new Promise((resolve, reject) => {
@@ -71,11 +71,11 @@ export async function managerServer(
 export interface UpgradeRequestOptions {
   readonly path?: string;
   readonly token?: string;
-  /** Lines of a header. */
+  /** Additional header lines. */
   readonly more?: readonly string[];
 }
 
-/** The text with which a program asks for the live feed. */
+/** The HTTP upgrade request for the live feed. */
 export function upgradeRequest({ path = '/live', token = TOKEN, more = [] }: UpgradeRequestOptions = {}): string {
   const lines = [
     `GET ${path} HTTP/1.1`,
@@ -87,7 +87,7 @@ export function upgradeRequest({ path = '/live', token = TOKEN, more = [] }: Upg
   return `${lines.join('\r\n')}\r\n\r\n`;
 }
 
-/** Resolves with all that came once the other side has ended the connection. */
+/** Resolves with everything received, once the other side has closed the connection. */
 export async function untilEnded(socket: Socket): Promise<string> {
   let text = '';
   socket.on('data', (chunk: Buffer) => {

@@ -1,6 +1,6 @@
 import type { Counter, Histogram, Telemetry } from '../../../src/ports/telemetry.js';
 
-/** Telemetry that nobody reads. */
+/** Telemetry that discards everything. */
 export class NullTelemetry implements Telemetry {
   log(): void {}
 

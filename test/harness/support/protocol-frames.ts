@@ -11,7 +11,7 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** `frame` put into a larger array at an odd place, so that a decoder that forgets its start or end is caught. */
+/** Embeds `frame` in a larger array at an odd offset, to catch a decoder that ignores its bounds. */
 export function placed(
   frame: Uint8Array,
   filler: number = 0xee,
@@ -22,7 +22,7 @@ export function placed(
   return { bytes, view: viewOf(bytes), start, end: start + frame.length };
 }
 
-/** `frame` cut to `length` bytes with a length field that says so. */
+/** Truncates `frame` to `length` bytes, and adjusts its length field. */
 export function cut(frame: Uint8Array, length: number): Uint8Array {
   const bytes = frame.slice(0, length);
   if (length >= FRAME_HEADER_BYTES) viewOf(bytes).setUint32(0, length - 4, true);

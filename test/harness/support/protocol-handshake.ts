@@ -62,7 +62,7 @@ export function hello(client: ClientHandshake): Uint8Array {
   return out.bytes.slice(0, out.end);
 }
 
-/** What a side answers to one frame: its step, and the bytes that it sends. */
+/** One side's response to a handshake frame: its step, and the bytes that it sends. */
 export interface Answer<Step> {
   readonly step: Step;
   readonly sent: Uint8Array;
@@ -93,7 +93,7 @@ export interface Conversation extends Recording {
   readonly client: ClientHandshakeStep;
 }
 
-/** Lets both sides talk until one has ended; frames that were never sent are empty. */
+/** Runs a handshake until one side has ended. Frames that were never sent are empty. */
 export function converse(client: ClientHandshake, server: ServerHandshake): Conversation {
   const empty = new Uint8Array(0);
   const first = hello(client);

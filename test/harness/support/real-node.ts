@@ -34,7 +34,7 @@ export interface RealNodeOptions {
   readonly partitions?: number;
   /** By default any free one. */
   readonly port?: number;
-  /** The addresses of all founders; by default the node is a cluster of its own. */
+  /** The addresses of all initial members. Default: a single-node cluster. */
   readonly seeds?: readonly Address[];
   /** Needed to answer the polls of a manager. */
   readonly process?: OwnProcess;
@@ -120,7 +120,7 @@ export class RealNode {
     return new RealNode(node, ports, telemetry.lines);
   }
 
-  /** Where clients of Redis connect. */
+  /** The port of the Redis endpoint. */
   get redisPort(): number {
     const line = this.log.find(({ event }) => event === 'listening-redis');
     return Number(/\d+$/.exec(String(line?.fields.address))?.[0]);
@@ -132,7 +132,7 @@ export class RealNode {
     );
   }
 
-  /** A connection that has proved the key of a role, or was refused. */
+  /** Connects with the key of a role. Resolves once the handshake has succeeded or failed. */
   async connect(role: keyof typeof TEST_KEYS = 'client'): Promise<BareClient> {
     const client = new BareClient(this.ports, this.node.address, TEST_KEYS[role], Role[role]);
     await until(() => client.ready || client.closed);
@@ -148,7 +148,7 @@ export class RealNode {
   }
 }
 
-/** Resolves when the condition holds, looked at once per turn of the event loop. */
+/** Resolves when the condition holds, checked once per turn of the event loop. */
 export async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -5,7 +5,7 @@ import { FailureCounts } from '../../../src/replies/failure-counts.js';
 import { Replies, type ReplyTarget } from '../../../src/replies/replies.js';
 import { NullTelemetry } from './null-telemetry.js';
 
-/** A connection that keeps the replies it was given. */
+/** A fake connection that records its replies. */
 export class ReplySink implements ReplyTarget {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   inflight = 0;
@@ -24,7 +24,7 @@ export class ReplySink implements ReplyTarget {
   }
 }
 
-/** Replies on a clock and a turn that the test ends by `flush`. */
+/** A `Replies` for tests, which end the event-loop turn themselves by calling `flush`. */
 export function testReplies(): Replies {
   const lamport = new LamportClock({ start: 0, lease: (_mark, done) => done() });
   const turn = new Turn(

@@ -26,7 +26,7 @@ export function writeOf(value: Uint8Array | undefined, id?: OperationId, expecte
   return operation;
 }
 
-/** A node's proposer without the node. Its keys remember as few operations as they may. */
+/** A proposer without a node around it. Its keys remember the minimum number of operations. */
 export class LoneProposer {
   readonly #lamport: LamportClock = new LamportClock({ start: 0, lease: (_, done) => done() });
   readonly #proposer: Proposer;
@@ -44,9 +44,12 @@ export class LoneProposer {
     this.#proposer = new Proposer(options as unknown as ProposerOptions, new Memory(SERIAL_OPERATIONS_MIN));
   }
 
-  /** The proposal after a Prepare that found `base`, with floors that have `forgotten`. Sets the operation's result. */
+  /**
+   * The proposal after a Prepare that found `base`, and `forgotten` in the purge watermarks. Sets the operation's
+   * result.
+   */
   propose(base: SerialState, operation: SerialOperation, forgotten: number = 0): SerialState {
-    // Who applies an operation, or cancels one, has a clock above its id.
+    // A node that applies or cancels an operation has a clock above its id.
     const counter = Math.max(base.promised.counter, base.stamp.counter, operation.sequence) + 1;
     this.#lamport.current = counter;
     const round = {

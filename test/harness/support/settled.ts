@@ -1,6 +1,6 @@
 import type { WireTopology } from '@memdb/protocol';
 
-/** What a topology says beside its nodes and replicas while nothing changes. */
+/** The topology fields, besides nodes and replicas, of a cluster with no reconfiguration pending. */
 export const SETTLED: Pick<WireTopology, 'pending' | 'replicationFactor' | 'settings' | 'removed' | 'former'> = {
   pending: undefined,
   replicationFactor: 3,

@@ -8,10 +8,10 @@ import {
 } from '@memdb/protocol';
 import { NO_WATERMARK, type Watermark } from '../../../src/storage/index/watermarks.js';
 
-/** What a store should hold of one name: the state of a key or register, or the sum of an entry. */
+/** The expected content under one name: the state of a key or register, or the sum of a counter entry. */
 export interface Held {
   readonly lsn: number;
-  /** Of a plain version it is one that promised nothing; undefined: nothing is held. */
+  /** A plain version is a state without a promise; undefined: nothing is stored. */
   readonly state: SerialState | undefined;
 }
 
@@ -23,8 +23,8 @@ interface KeptWatermark {
 const NOTHING: Held = { lsn: 0, state: undefined };
 
 /**
- * The slow, obvious store: of each name all that it ever held, with the LSN that made it so. A crash cuts every such list
- * at the LSN where the log ends, and what is left of it is exactly what the store must hold.
+ * A reference model of the store: for each name, every state it has had, with its LSN. A crash truncates these lists at
+ * the end of the recovered log, and the store must match what is left.
  */
 export class StorageMixModel {
   readonly #partitions: number;
@@ -62,7 +62,7 @@ export class StorageMixModel {
     this.#names.get(name)?.history.push(held);
   }
 
-  /** A plain version arrives: says whether it is the newest. */
+  /** Whether an arriving plain version is the newest. */
   takes(name: string, version: SerialState): boolean {
     const { state } = this.held(name);
     const { counter, node } = version.stamp;
@@ -104,7 +104,7 @@ export class StorageMixModel {
     return this.names().filter((name) => this.partitionOf(name) === partition);
   }
 
-  /** A crash: what came after this LSN is gone. */
+  /** Simulates a crash: drops everything after this LSN. */
   cut(lastLsn: number): void {
     for (const entry of this.#names.values()) entry.history = entry.history.filter(({ lsn }) => lsn <= lastLsn);
     for (const [partition, watermarks] of this.#watermarks.entries()) {
@@ -113,7 +113,7 @@ export class StorageMixModel {
   }
 }
 
-/** Whether a floor lets go of a plain version, or of a serial state that remembers no operation. */
+/** Whether a purge watermark covers a plain version, or a serial state that remembers no operation. */
 export function isPurgedBy(watermark: Watermark, state: SerialState): boolean {
   const { stamp, promised, content, expiresAtMs } = state;
   const isBelow =

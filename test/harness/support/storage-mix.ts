@@ -26,7 +26,7 @@ const MIB: number = KIB * KIB;
 const SELF = 1;
 const NO_BYTES = new Uint8Array(0);
 
-/** The machine fails while a start writes. */
+/** Thrown to simulate a power cut during recovery. */
 class PowerCut extends Error {}
 
 interface Sent {
@@ -34,20 +34,20 @@ interface Sent {
   readonly state: SerialState;
 }
 
-/** A store under everything at once that can happen to it, and the exact model beside it. */
+/** Runs a random mix of all operations and faults on a store, and compares it with an exact model. */
 export class StorageMix {
   readonly random: SimRandom;
   readonly world: StorageWorld;
   readonly partitions: number;
   model: StorageMixModel;
-  /** How often each thing was done. */
+  /** How often each kind of step ran. */
   readonly done: Map<string, number> = new Map();
   readonly #settings: StorageSettings;
-  /** Bits flip in memory; the files are sound. */
+  /** Whether this run flips bits in memory. The files stay intact. */
   readonly #rots: boolean;
-  /** One has, since the last start. */
+  /** A bit has flipped since the last restart. */
   #isRotten = false;
-  /** What other nodes hold, and send again at any time. */
+  /** Versions that other nodes hold, and may resend at any time. */
   readonly #sent: Sent[] = [];
   readonly #states: Sent[] = [];
   readonly #sums: Map<string, { counter: number; sum: number; lsn: number }[]> = new Map();
@@ -58,7 +58,7 @@ export class StorageMix {
   #clock = 10;
   #nowMs = 1;
   #starts = 1;
-  /** Writes of a start until the power fails; infinity: it does not. */
+  /** Number of writes during recovery until the power fails; infinity: it does not fail. */
   #fuse: number = Number.POSITIVE_INFINITY;
   #peer: StorageWorld | undefined;
   readonly trace: string[] = [];
@@ -136,7 +136,7 @@ export class StorageMix {
     this.world.store.entries.begin(SELF, this.#starts++);
   }
 
-  /** Whether there is room; waits a little for it. */
+  /** Whether the store admits a record of this size. Waits briefly if it is busy. */
   #hasRoom(bytes: number, kind: number): boolean {
     const { world } = this;
     for (let tries = 0; tries < 5; tries++) {
@@ -229,7 +229,7 @@ export class StorageMix {
       this.#sent.push({ name, state });
       run.push({ name, state });
     }
-    // Each key once: the LSN of a version is that of the newest record then.
+    // Each key at most once, so that the LSN of a version is that of the key's newest record.
     const mine = [...new Map(run.map((sent) => [sent.name, sent])).values()].filter(
       ({ name }) => !this.#dropping.has(model.partitionOf(name)),
     );
@@ -276,7 +276,7 @@ export class StorageMix {
       return;
     for (const { name, state } of mine) {
       if (!model.takes(name, state)) continue;
-      // Each one's own LSN, if nothing newer came with the same run.
+      // This is the version's own LSN, unless the same run had a newer one.
       model.set(name, { lsn: this.#lsnOf(name), state });
     }
     this.#note(
@@ -338,7 +338,7 @@ export class StorageMix {
     this.#check(name, 'kept');
   }
 
-  /** Another acceptor's state comes, maybe again. */
+  /** Receives another acceptor's state, possibly a duplicate. */
   #takeState(): void {
     const { world, model, random } = this;
     if (this.#states.length === 0) return;
@@ -347,7 +347,7 @@ export class StorageMix {
     const isRegister = name.startsWith('r');
     const watermark = isRegister ? NO_WATERMARK : model.watermark(model.partitionOf(name));
     const own = model.held(name).state ?? FRESH_SERIAL_STATE;
-    // A transfer brings nothing that a purge has passed.
+    // A transfer brings no state below the purge watermark.
     const isJoining = random.chance(0.3) && state.accepted.counter >= (watermark.serial?.counter ?? 0);
     const key = bytesOf(name);
     const { store } = world;
@@ -361,7 +361,7 @@ export class StorageMix {
     this.#check(name, 'taken');
   }
 
-  /** An entry of a counter grows, here or elsewhere, or comes again. */
+  /** Adds to a counter entry, here or on a peer, or receives a duplicate of one. */
   #count(): void {
     const { world, model, random } = this;
     const { store } = world;
@@ -381,7 +381,7 @@ export class StorageMix {
     if (isOld) {
       name = random.pick([...this.#sums.keys()].filter((other) => other.startsWith(counter)));
       if (name === undefined) return;
-      // This node's own are durable before others hear of them.
+      // This node's own entries are durable before peers learn of them.
       sums = (this.#sums.get(name) ?? []).filter(
         ({ lsn }) => !name.startsWith(`${counter}/${SELF}/`) || lsn <= store.syncedLsn,
       );
@@ -468,7 +468,7 @@ export class StorageMix {
     if (random.chance(0.3)) this.#restart('power');
   }
 
-  /** All that another replica holds was taken: so is its floor. */
+  /** Adopts another replica's purge watermark, as after a complete transfer from it. */
   #adopt(): void {
     const { world, model, random } = this;
     const partition = random.below(this.partitions);
@@ -567,7 +567,7 @@ export class StorageMix {
     }
   }
 
-  /** Somebody changed the configuration while the node was down. */
+  /** Draws the settings for the next run, as if they were edited while the node was down. */
   #nextSettings(): StorageSettings {
     const { random } = this;
     if (random.chance(0.8)) return {};
@@ -614,7 +614,7 @@ export class StorageMix {
     this.#note('rot', `${place.key} byte ${byte} of ${place.bytes}, segment ${place.segment.id} at ${place.offset}`);
   }
 
-  /** A cursor passes every version that is held, in order. */
+  /** Checks that a log cursor visits every stored version, in order. */
   #checkCursor(when: string): void {
     const { world, model, random } = this;
     const afterLsn = random.below(world.store.lastLsn + 1);
@@ -660,7 +660,7 @@ export class StorageMix {
     const actual = this.#read(name);
     if (textOf(actual) === textOf(state)) return;
     if (state === undefined && isPurgedBy(model.watermark(partition), actual)) {
-      // A second copy of what was purged: as good as absent.
+      // A late duplicate of a purged version is equivalent to an absent key.
       this.done.set('late-copy', (this.done.get('late-copy') ?? 0) + 1);
       model.set(name, { lsn: this.#lsnOf(name), state: actual });
       return;

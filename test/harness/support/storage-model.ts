@@ -8,7 +8,7 @@ export interface Logged {
   readonly counter: number;
 }
 
-/** The slow, obvious store: a list of everything that was appended, whatever compaction did to the real log. */
+/** A reference model of the store: a list of all appended records, unaffected by compaction. */
 export class StorageModel {
   #log: Logged[] = [];
 
@@ -26,7 +26,7 @@ export class StorageModel {
     return newest;
   }
 
-  /** A crash: what came after this LSN is gone. */
+  /** Simulates a crash: drops everything after this LSN. */
   cut(lastLsn: number): void {
     this.#log = this.#log.filter(({ lsn }) => lsn <= lastLsn);
   }
@@ -41,8 +41,8 @@ export class StorageModel {
   }
 
   /**
-   * Throws when a cursor from `afterLsn` misses a version that is the newest of its key, shows one that never was, or
-   * goes back. What something newer replaced may be missing.
+   * Throws if a cursor from `afterLsn` misses the newest version of a key, returns one that was never written, or goes
+   * backwards. Superseded versions may be missing.
    */
   checkCursor(world: StorageWorld, afterLsn: number): void {
     const byLsn = new Map(this.#log.map((logged) => [logged.lsn, logged] as const));
@@ -66,7 +66,7 @@ export class StorageModel {
   }
 }
 
-/** Purges the tombstone of a key, as the audit does once every replica has it durably. */
+/** Purges the tombstone of a key, as a node does once every replica has it durably. */
 export function purge(world: StorageWorld, key: string): boolean {
   if (!world.find(key) || !world.store.found.durable) return false;
   const bytes = bytesOf(key);

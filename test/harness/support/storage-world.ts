@@ -20,7 +20,7 @@ import type { SimDiskImage } from '../simulator/world/sim-disk-image.js';
 import type { RecordingTelemetry } from '../simulator/world/sim-telemetry.js';
 import { type SimCrashOptions, SimWorld } from '../simulator/world/sim-world.js';
 
-/** The smallest segment: tests see many of them. */
+/** The smallest segment size, so that tests use many segments. */
 export const SMALL_SEGMENT_BYTES: number = 128 * 1024;
 const NAME = 'n1';
 /** Longer than any sync, preallocation or retry of the simulated disk. */
@@ -58,7 +58,7 @@ export class StorageWorld {
   durableLsn = 0;
   roomCalls = 0;
   fatal: Error | undefined;
-  /** Puts something between the store and its disk. */
+  /** Wraps the store's disk, to intercept its calls. */
   wrapDisk: ((disk: Disk) => Disk) | undefined;
   #telemetry: RecordingTelemetry | undefined;
   /** Hashes keys in another way, for collisions. */
@@ -122,7 +122,7 @@ export class StorageWorld {
     this.world.crash(NAME, options);
   }
 
-  /** Closes the store, ends the process. Returns what `close` said. */
+  /** Closes the store and ends the process. Returns the error of `close`, if any. */
   close(): Error | undefined {
     let outcome: Error | undefined | 'open' = 'open';
     this.store.close((error) => {
@@ -139,7 +139,7 @@ export class StorageWorld {
     this.world.run(this.world.nowMs + milliseconds);
   }
 
-  /** Lets time pass until there is room for a record. */
+  /** Lets time pass until the store admits a record of this size. */
   untilRoom(bytes: number = 64, kind: number = RecordKind.value): void {
     const ok = this.world.runUntil(() => this.store.admission(bytes, kind) === 'ok', this.world.nowMs + SETTLE_MS);
     if (!ok) throw new Error(`no room: ${this.store.admission(bytes, kind)}`);
@@ -160,14 +160,14 @@ export class StorageWorld {
     return this.#append(RecordKind.tombstone, key, new Uint8Array(0), counter, node, 0);
   }
 
-  /** Writes the next version of a key as a coordinator does: looked up, and with the lowest counter that may follow. */
+  /** Writes the next version of a key as a coordinator does: after a lookup, with the lowest valid counter. */
   next(key: string, value: string | undefined, expiresAtMs: number = 0): number {
     const keyBytes = bytesOf(key);
     const { length } = keyBytes;
     const valueBytes = bytesOf(value ?? '');
     const kind = value === undefined ? RecordKind.tombstone : RecordKind.value;
     this.untilRoom(recordBytes(length, valueBytes.length + expiryBytes(expiresAtMs)), kind);
-    // As in a request: not aligned, one behind the other.
+    // As in a request, key and value are adjacent and unaligned.
     const bytes = new Uint8Array([0, ...keyBytes, ...valueBytes]);
     const view = viewOf(bytes);
     const hash = this.hashOf(key);

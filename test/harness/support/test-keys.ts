@@ -18,7 +18,7 @@ export function testKeyRing(): KeyRing {
   return new KeyRing(keyRoles.map((role) => ({ ...TEST_KEYS[role], role })));
 }
 
-/** The UUID of a node that is a server of its own, another one for each number. */
+/** A distinct UUID for each number, for a node that is the only process of its server. */
 export function testUuid(server: number): string {
   return `00000000-0000-4000-8000-${String(server).padStart(12, '0')}`;
 }

@@ -8,15 +8,15 @@ import type { Pair } from './tls-pair.js';
 const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
 
 export interface CertificateOptions {
-  /** What it is for. Default: 127.0.0.1. */
+  /** The host that the certificate is valid for. Default: 127.0.0.1. */
   readonly subjectAltName?: string;
-  /** 0: it has expired by the time that it is read. Default: 2. */
+  /** Validity; 0: already expired when it is read. Default: 2. */
   readonly days?: number;
 }
 
-/** Signs certificates, as docs/operations.md has it done. */
+/** A certificate authority for tests, set up as docs/operations.md describes. */
 export class TlsAuthority {
-  /** Its own certificate, PEM: who trusts it trusts all that it signed. */
+  /** The CA certificate, in PEM. */
   readonly cert: string;
   readonly #key: string;
 

@@ -9,7 +9,7 @@ export interface Pair {
   readonly key: string;
 }
 
-/** A certificate for 127.0.0.1 that signs itself, with its key; undefined where there is no openssl to make one. */
+/** A self-signed certificate for 127.0.0.1, with its key; undefined if openssl is missing. */
 export async function makeTlsPair(name: string): Promise<Pair | undefined> {
   const directory = await mkdtemp(join(tmpdir(), 'memdb-tls-'));
   try {

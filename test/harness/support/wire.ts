@@ -1,6 +1,6 @@
 /**
- * Frames as tests write them, with every number named in its place, and readers of what only clients write. The product fills
- * in one header again and again instead.
+ * Frame writers for tests, with every header field as an argument, and decoders for frames that only clients write. The
+ * product reuses one header instead.
  */
 import {
   BATCH_ITEMS_MAX,
@@ -179,7 +179,10 @@ function readConsistency(reader: BodyReader): number {
   return consistency;
 }
 
-/** The number of items, which must fit into what is left at `leastBytes` each: nothing is made for a mere claim. */
+/**
+ * Reads an item count, which must fit into the remaining bytes at `leastBytes` each, so that a false count allocates
+ * nothing.
+ */
 function readCount(reader: BodyReader, leastBytes: number, fixedBytes: number = 0): number {
   const count = reader.u16('number of items');
   if (count > BATCH_ITEMS_MAX) reader.fail(`${count} items, at most ${BATCH_ITEMS_MAX} are accepted`);
@@ -223,7 +226,7 @@ export function writeValueReply(
   writeStamp(out.view, at + FRAME_HEADER_BYTES, stampCounterValue, stampNodeValue);
 }
 
-/** Writes the reply to a getMany or setMany; items stand in the order of the request. */
+/** Writes the reply to a getMany or setMany; items are in the order of the request. */
 export function writeBatchReply(
   out: OutgoingBuffer,
   opcode: typeof Opcode.getMany | typeof Opcode.setMany,

@@ -14,7 +14,7 @@ import { libraryClient } from './connections.js';
 const DIRECTORY = 'backup';
 const TIMEOUT_MS = 1000;
 const INDEX_BYTES: number = 64 * 1024;
-/** Error codes that faults and changes of ownership explain. */
+/** Error codes that faults and reconfigurations explain. */
 const ORDINARY: readonly string[] = ['nodes-missing', 'owners-changed'];
 
 /**

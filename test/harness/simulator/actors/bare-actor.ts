@@ -26,7 +26,7 @@ interface Target {
   readonly connection: BareClient;
 }
 
-/** A client that speaks the bare protocol to a node of its choice, and does what no client library would. */
+/** A client that speaks the wire protocol directly to a node of its choice, and sometimes misbehaves. */
 export class BareActor implements Actor {
   readonly #context: WorkloadContext;
   readonly #name: string;
@@ -66,7 +66,7 @@ export class BareActor implements Actor {
     for (let count = 0; count < burst; count++) this.#request({ name, connection });
   }
 
-  /** Requests that were never answered although the connection and both its ends live. */
+  /** Requests that were never answered although the connection and both processes are alive. */
   unanswered(): string[] {
     const { world, cluster } = this.#context;
     const lives = (asked: Asked): boolean =>

@@ -165,7 +165,7 @@ export class ClientActor implements Actor {
     const replies = this.#random.pick(['quorum', 'quorum', 'all', 1, 2, cluster.replicationFactor] as const);
     const begun = workload.beginRead(key, `${this.#name}: quorumGet of ${replies} replies`);
     const line = this.#db;
-    // Fewer replies than a majority promise only what `one` does. The number of copies may change meanwhile.
+    // Fewer replies than a majority guarantee only what `one` does. The replication factor may change meanwhile.
     const isMajority = (): boolean => {
       const copies = Math.max(cluster.replicationFactor, cluster.topology?.pending?.replicas ?? 0);
       return typeof replies === 'string' || replies >= Math.floor(copies / 2) + 1;

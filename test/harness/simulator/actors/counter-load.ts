@@ -153,7 +153,7 @@ export class CounterLoad {
 
   #addSerially(ledger: Ledger, byLibrary: boolean): void {
     const { name } = ledger;
-    // Such amounts have almost unique sums, so the register's value tells which adds it contains.
+    // Such amounts have almost unique sums, so the register's value shows which adds it contains.
     const size = ledger.mayOverflow
       ? 2n ** 62n
       : BigInt(1 + this.#random.below(2 ** 32)) * 2n ** 16n + BigInt(ledger.adds.length);

@@ -21,11 +21,11 @@ import type { SimWorld } from '../world/sim-world.js';
 const MEMBERS_MIN = 3;
 /** A proposal that is not decided within this time is followed by another one. */
 const AGAIN_MS = 400;
-/** Downtime of a node that is to be removed. The change may be over by then, or not. */
+/** Downtime of a node that is to be removed. The reconfiguration may or may not finish within it. */
 const DEAD_MS = 2500;
 /** Replication factors to draw from; the usual one has more weight. */
 const COPIES: readonly number[] = [2, 3, 3, 4, 5];
-/** Interval at which the mover checks the progress of a change. */
+/** Interval at which the mover checks the progress of a reconfiguration. */
 const LOOK_MS = 50;
 
 /** The node through which the mover proposes an epoch. */
@@ -37,7 +37,7 @@ interface Proposer {
 export interface MoverOptions {
   /** Replication factors to draw from; undefined: `COPIES`. */
   readonly copies?: readonly number[] | undefined;
-  /** Mean time between the end of one change and the beginning of the next. */
+  /** Mean time between the end of one reconfiguration and the beginning of the next. */
   readonly intervalMs: number;
   /** Number of servers. Their first processes have the lowest numbers, and stay. Undefined: each node is a server. */
   readonly servers?: number | undefined;
@@ -47,8 +47,8 @@ export interface MoverOptions {
 
 /**
  * Moves partitions under load, like an operator who sees all nodes at once. Nodes join, leave, are removed when dead,
- * and are replaced. Weights, locations and the replication factor change. Changes are paused, aborted, and sometimes
- * combined.
+ * and are replaced. Weights, locations and the replication factor change. Reconfigurations are paused, aborted, and
+ * sometimes combined.
  */
 export class Mover {
   /** A dead node was removed. Writes that only it had acknowledged, at consistency `one`, are lost. */
@@ -73,14 +73,14 @@ export class Mover {
 
   run(untilMs: number): void {
     this.#untilMs = untilMs;
-    // Slow transfers let more events happen during a change.
+    // Slow transfers let more events happen during a reconfiguration.
     const rate = this.#random.pick([undefined, undefined, '16KiB', '64KiB']);
     const proposer = rate === undefined ? undefined : this.#proposer();
     if (proposer !== undefined) this.#propose(proposer, withSetting(proposer.epochs.current, 'transfer.rate', rate));
     this.#world.at(this.#world.nowMs + LOOK_MS, this.#look);
   }
 
-  /** Whether no change is pending or proposed, no node is leaving, and no running node still waits to join. */
+  /** Whether no reconfiguration is pending or proposed, no node is leaving, and no running node waits to join. */
   get isAtRest(): boolean {
     const { topology } = this.#cluster;
     if (topology === undefined || topology.pending !== undefined || this.#away > 0 || this.#isDeciding) return false;
@@ -95,12 +95,12 @@ export class Mover {
     });
   }
 
-  /** Whether a change is paused. Its joining nodes do not serve until an operator resumes it. */
+  /** Whether a reconfiguration is paused. Its joining nodes do not serve until an operator resumes it. */
   get isPaused(): boolean {
     return this.#cluster.topology?.pending?.isPaused === true;
   }
 
-  /** Takes one step towards finishing the pending change, and begins no new one. */
+  /** Takes one step towards finishing the pending reconfiguration, and begins no new one. */
   finish(): void {
     const proposer = this.#proposer();
     if (proposer === undefined) return;
@@ -161,7 +161,7 @@ export class Mover {
     }
   }
 
-  /** Draws the requests for one change; none if it is not possible now. Adds the node to remove to `doomed`. */
+  /** Draws the requests for one reconfiguration, if any is possible now. Adds the node to remove to `doomed`. */
   #draw(topology: WireTopology, doomed: string[], going: number): ReconfigurationRequest[] {
     const random = this.#random;
     const members = topology.nodes.filter(({ standing }) => standing === 'member');
@@ -169,7 +169,7 @@ export class Mover {
     const spare = this.#spares(topology);
     const { servers } = this.#options;
     const mayGo = servers === undefined ? members.length - going > MEMBERS_MIN : node > servers;
-    // With a single server no other copy exists, so none of its processes may die.
+    // With a single server no other replica exists, so none of its processes may die.
     const mayDie = servers === undefined || (mayGo && servers > 1);
     const wishes: ReconfigurationRequest[][] = [
       [{ kind: 'weigh', node, weight: random.pick([0.5, 1, 2, 4]) }],
@@ -221,7 +221,7 @@ export class Mover {
     if (numbers.length > 0) this.#propose(proposer, retire(current, numbers));
   }
 
-  /** Every next replica is in this epoch and holds what it is to own. */
+  /** Whether every next replica is in this epoch and has received all its partitions. */
   #isComplete({ pending, epoch, nodes }: WireTopology): boolean {
     const replicas = new Set(pending?.owners);
     return nodes.every(({ number, uuid }) => {
@@ -246,7 +246,7 @@ export class Mover {
     });
   }
 
-  /** Kills a node that loses partitions in the change, before it has handed them over. */
+  /** Kills a node that loses partitions in the reconfiguration, before it has handed them over. */
   #killFormer({ nodes, owners, pending }: WireTopology): void {
     const count = (table: Uint16Array | undefined, node: number): number =>
       table?.reduce((sum, replica) => sum + (replica === node ? 1 : 0), 0) ?? 0;

@@ -9,7 +9,7 @@ import { RedisConnection } from './redis-connection.js';
 const PIPELINE_MAX = 6;
 /** A client sends no more while so many commands are unanswered. */
 const PENDING_MAX = 4;
-/** From shorter than a retry to longer than a node is cut off. */
+/** Lock lifetimes, from shorter than a retry to longer than a node stays cut off. */
 const LOCK_TTLS_MS = [40, 400, 2500, 6000];
 /** Time between WATCH and EXEC. */
 const THINK_MS = [0, 5, 60];
@@ -98,7 +98,7 @@ export class RedisActor implements Actor {
     const { redis } = this.#context.workload;
     const key = this.#sharedKey();
     if (random.chance(0.3)) {
-      // Changes the key and leaves it as it often was: absent.
+      // Sets and deletes the key, which often leaves it as it was: absent (the ABA case).
       this.#send(connection, [command(['GETSET', key, this.#value()]), command(['GETDEL', key])].map(on(key)));
       return;
     }
@@ -200,7 +200,7 @@ export class RedisActor implements Actor {
     send(this.#context, this.#name, connection, calls);
   }
 
-  /** A number that no other command stores or counts up to, in all likelihood. */
+  /** A number that other commands are very unlikely to store or reach by incrementing. */
   #value(): string {
     return `${1 + this.#random.below(1e9)}000`;
   }

@@ -5,7 +5,7 @@ import { TEST_KEYS } from '../../support/test-keys.js';
 import { SIM_REDIS_PORT } from '../world/sim-redis.js';
 import type { SimPorts } from '../world/sim-world.js';
 
-/** Gets a reply as the bytes that came, or undefined if the connection closed first. */
+/** Receives the raw reply, or undefined if the connection closed first. */
 export type OnReply = (reply: string | undefined) => void;
 
 /** An authenticated connection to the Redis endpoint of a simulated node. It never resends a command. */

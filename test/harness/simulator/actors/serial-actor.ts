@@ -24,12 +24,12 @@ import { type BareClient, type BareReply, LEVEL } from './bare-client.js';
 import { BareConnections, replyOrLoss } from './connections.js';
 
 const TIMEOUT_MS = 600;
-/** The most attempts (copies) of one operation. Each goes to a random node. */
+/** The most attempts of one operation. Each goes to a random node. */
 const COPIES_MAX = 4;
 /** Share of serial writes that use the operation `change`. */
 const CHANGE_SHARE = 0.3;
 const PLAIN_SET = 'plain set';
-/** From shorter than a retry to longer than a run. */
+/** Times to live, from shorter than a retry to longer than a run. */
 const TTLS_MS = [5, 50, 200, 1000, 150_000];
 const NO_REQUEST = {
   namespace: Namespace.key,
@@ -48,11 +48,11 @@ export class SerialActor implements Actor {
   readonly #context: WorkloadContext;
   readonly #name: string;
   readonly #random: SimRandom;
-  /** Separate generators for times to live, stray copies and `change`, so that they do not shift the other draws. */
+  /** Separate generators for times to live, stray attempts and `change`, so that they do not shift other draws. */
   readonly #ttls: SimRandom;
   readonly #strays: SimRandom;
   readonly #changes: SimRandom;
-  /** The serial writes so far. `isFirstLate`: the first copy counts as delayed, and may still arrive as a stray. */
+  /** The serial writes so far. `isFirstLate`: the first attempt is delayed, and may still arrive as a stray. */
   readonly #written: { readonly event: SerialEvent; readonly id: OperationId; isFirstLate: boolean }[] = [];
   readonly #connections: BareConnections;
   readonly #sessionLow: number;
@@ -180,8 +180,9 @@ export class SerialActor implements Actor {
   }
 
   /**
-   * Sends a delayed copy of an old write, and ignores the answer. An applied write must not be applied again; one of
-   * unknown outcome may be applied now. Failed comparisons are not resent, since the key does not remember them.
+   * Sends a stray (a delayed attempt of an old write), and ignores the answer. An applied write must not be applied
+   * again; one of unknown outcome may be applied now. Failed comparisons are not resent, since the key does not
+   * remember them.
    */
   #stray(key: string): void {
     const sent = this.#written.filter(({ event }) => event.key === key && !event.isVoid && !hasFailed(event));
@@ -191,18 +192,18 @@ export class SerialActor implements Actor {
     const { event, id } = stray;
     this.#note(event, () => `a stray copy arrives at ${connection.host}`);
     connection.observe(this.#counter);
-    // Only one copy is the first; all others are marked as repeated.
+    // Only one attempt is the first; all others are marked as repeated.
     const isFirst = stray.isFirstLate && this.#strays.chance(0.5);
     if (isFirst) stray.isFirstLate = false;
     const request = requestOf(event, id, !isFirst);
     connection.serial(opcodeOf(event.input), request, () => undefined, TIMEOUT_MS);
   }
 
-  /** Sends one copy of an operation, and more until one is answered. `maySent`: an earlier copy may be in flight. */
+  /** Sends one attempt, and retries until one is answered. `maySent`: an earlier attempt may be in flight. */
   #copy(connection: BareClient, event: SerialEvent, id: OperationId | undefined, copy: number, maySent: boolean): void {
     const { input } = event;
     const opcode = opcodeOf(input);
-    // Sometimes another copy goes out first, whose answer is ignored.
+    // Sometimes a duplicate goes out first, whose answer is ignored.
     const other = id !== undefined && this.#random.chance(0.1) ? this.#anyConnection() : undefined;
     const isDouble = other !== undefined && other !== connection;
     if (isDouble) {
@@ -214,7 +215,7 @@ export class SerialActor implements Actor {
     connection.observe(this.#counter);
     this.#note(event, () => `copy ${copy} at ${connection.host} of ${JSON.stringify(input)}`);
     const next = (outcome: string): void => {
-      // A copy that had no effect says nothing of other copies.
+      // An attempt that had no effect says nothing about the other attempts.
       const isOnlyCopy = !maySent && !isDouble;
       if (isOnlyCopy && (input.kind === 'get' || outcome === 'not-applied')) this.#fail(event, 'not-applied');
       else if (copy < COPIES_MAX) this.#again(event, id, copy + 1);
@@ -234,7 +235,10 @@ export class SerialActor implements Actor {
     connection.serial(opcode, request, done, TIMEOUT_MS);
   }
 
-  /** The range of the latest writes that were answered at their only copy. Any of them may become a stray, if there are such. */
+  /**
+   * The range of recent writes that were answered without a retry. Undefined if the load sends strays, since any of
+   * those writes may be resent.
+   */
   #answeredBefore({ sequence }: OperationId, isRepeated: boolean): AnsweredRange | undefined {
     const { areShortLived, serialStrayShare } = this.#context.options;
     if (this.#answeredUpTo !== this.#lastSequence) this.#answeredAbove = this.#lastSequence;

@@ -7,7 +7,7 @@ import { replyOrLoss } from './connections.js';
 
 const COPIES_MAX = 3;
 
-/** The outcome of a serial add, with the register's value if the answer told it. */
+/** The outcome of a serial add, with the register's value if the answer included it. */
 export interface SerialAddEnd {
   readonly outcome: 'acknowledged' | 'unknown' | 'not-applied';
   readonly value?: bigint;
@@ -22,7 +22,7 @@ export interface SerialAdderOptions {
   readonly connection: () => BareClient | undefined;
 }
 
-/** Makes serial adds through the library, or as copies with one id to random nodes, some of them at once. */
+/** Makes serial adds through the library, or as attempts with one id to random nodes, some of them concurrent. */
 export class SerialAdder {
   readonly #options: SerialAdderOptions;
   readonly #session: number;
@@ -54,7 +54,7 @@ export class SerialAdder {
     added.then((value) => done({ outcome: 'acknowledged', value }), onError);
   }
 
-  /** False when no node can be asked just now. */
+  /** Sends the add over bare connections, with retries. False if no connection is ready. */
   byCopies(name: string, amount: bigint, done: (end: SerialAddEnd) => void): boolean {
     const connection = this.#options.connection();
     if (connection === undefined) return false;
@@ -81,7 +81,7 @@ export class SerialAdder {
         else if (error?.outcome === 'not-applied' && (!sent.isRepeated || error.code === 'counter-overflow')) {
           done({ outcome: 'not-applied', error });
         }
-        // That this copy had no effect says nothing of the others.
+        // An attempt that had no effect says nothing about the other attempts.
         else this.#again({ ...add, isRepeated: true }, copy, done);
       }),
       timeoutMs,

@@ -163,7 +163,7 @@ export class WatchActor {
     this.#copy.set(key, { value, stamp, expiresAtMs: kind === 'put' ? (event.expiresAt?.getTime() ?? 0) : 0 });
     this.#listing?.named.add(key);
     if (this.#counters !== undefined) return;
-    // A deletion that was purged has the purge watermark of the replica that is asked.
+    // A purged deletion is stamped with the purge watermark of whichever replica answers.
     const mayFall = options.forgets || (value === undefined && before?.value === undefined);
     if (before !== undefined && orderOf(stamp, before.stamp) < 0 && !mayFall) {
       broken.add(`${this.#name} hears @${stampText(stamp)} after @${stampText(before.stamp)}`, key);

@@ -1,6 +1,6 @@
 import type { SimWorld } from '../world/sim-world.js';
 
-/** A promise that did not hold. `key` selects the lines of the trace that are shown with it. */
+/** A violated guarantee. `key` selects the lines of the trace that are shown with it. */
 export interface BrokenPromise {
   readonly text: string;
   readonly key: string | undefined;
@@ -8,7 +8,7 @@ export interface BrokenPromise {
   readonly atMs: number;
 }
 
-/** Collects broken promises. Only the first ones are kept, since a failed run may break thousands. */
+/** Collects violated guarantees. Only the first ones are kept, since a failed run may have thousands. */
 export class BrokenPromises {
   readonly all: BrokenPromise[] = [];
   readonly #world: SimWorld;

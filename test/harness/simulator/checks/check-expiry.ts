@@ -1,7 +1,7 @@
 import type { BrokenPromises } from './broken-promise.js';
 import { byKey, type History, valueText } from './history.js';
 
-/** Tolerance for the rounding of deadlines to milliseconds. */
+/** Tolerance for the rounding of expiry times to milliseconds. */
 export const ROUNDING_MS = 2;
 
 /** How much too early, and too late, wrong clocks may make a value expire. */
@@ -11,9 +11,9 @@ export interface ClockErrors {
 }
 
 /**
- * No read returns an expired value. The coordinator fixes the deadline while the write runs, so a read that began after
- * the latest possible deadline must not return it (docs/design/quorum.md#expiry-and-eviction). `checkRegular` detects
- * values that expire too early.
+ * No read returns an expired value. The coordinator fixes the expiry time while the write runs, so a read that began
+ * after the latest possible expiry must not return it (docs/design/quorum.md#expiry-and-eviction). `checkRegular`
+ * detects values that expire too early.
  */
 export function checkExpiry(history: History, { lateMs }: ClockErrors, broken: BrokenPromises): void {
   const expiring = byKey(history.writes.filter(({ ttlMs }) => ttlMs > 0));

@@ -6,7 +6,7 @@ import { type RegisterInput, registerModel } from './register-model.js';
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** Absence, values that may be written several times, and such that one operation writes at most. */
+/** Absent, or one of a few values, so that a history has both repeated and unique writes. */
 const value = fc.option(fc.constantFrom('a', 'b', 'c', 'd', 'e'), { nil: undefined });
 
 const request: fc.Arbitrary<RegisterInput> = fc.oneof(
@@ -30,9 +30,9 @@ interface Step {
   readonly begun: number;
   readonly lasts: number;
   readonly isUnknown: boolean;
-  /** Whether one of unknown outcome had its effect. */
+  /** For an operation of unknown outcome: whether it took effect. */
   readonly happens: boolean;
-  /** Answered instead of the truth. */
+  /** A wrong value to answer instead of the true one. */
   readonly lie: { readonly value: string | undefined } | undefined;
 }
 
@@ -48,7 +48,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 8 },
 );
 
-/** What clients see of operations that take effect in this order; most of such histories are linearizable. */
+/** The history that clients see if the operations take effect in this order. Most are linearizable. */
 function historyOf(taken: readonly Step[]): RegisterOperation[] {
   let state: string | undefined;
   return taken.map(({ input, begun, lasts, isUnknown, happens, lie }, index) => {
@@ -67,7 +67,7 @@ function historyOf(taken: readonly Step[]): RegisterOperation[] {
   });
 }
 
-test('what is settled before the search changes no verdict', (t) => {
+test('deducing unknown outcomes before the search never changes the verdict', (t) => {
   const verdicts = { linearizable: 0, 'not linearizable': 0, 'given up': 0 };
   let settledOnes = 0;
   fc.assert(
@@ -86,7 +86,7 @@ test('what is settled before the search changes no verdict', (t) => {
   t.true(verdicts.linearizable > 2000 && verdicts['not linearizable'] > 2000 && settledOnes > 10_000);
 });
 
-test('a write that nobody saw counts where others of unknown outcome lead from it to what was seen', (t) => {
+test('an unobserved write is kept if a chain of unknown outcomes leads from it to an observed value', (t) => {
   const unknown = (input: RegisterInput): RegisterOperation => ({
     input,
     output: undefined,
@@ -96,7 +96,7 @@ test('a write that nobody saw counts where others of unknown outcome lead from i
   const history: RegisterOperation[] = [
     unknown({ kind: 'set', value: 'a' }),
     unknown({ kind: 'cas', expected: 'a', next: 'b' }),
-    // Somebody else writes c as well, so that seeing it does not say who did.
+    // A second operation writes c too, so reading c does not identify the writer.
     unknown({ kind: 'cas', expected: 'b', next: 'c' }),
     unknown({ kind: 'cas', expected: 'never', next: 'c' }),
     { input: { kind: 'get' }, output: { kind: 'value', value: 'c' }, begun: 1, answered: 2 },
@@ -105,7 +105,7 @@ test('a write that nobody saw counts where others of unknown outcome lead from i
   t.is(checkRegister(history), 'linearizable');
 });
 
-test('a history with dozens of unknown outcomes is judged', (t) => {
+test('the register checker decides a history with dozens of unknown outcomes', (t) => {
   const history: RegisterOperation[] = [];
   for (let index = 0; index < 120; index++) {
     const begun = index * 10;
@@ -117,7 +117,7 @@ test('a history with dozens of unknown outcomes is judged', (t) => {
       begun,
       answered: isUnknown ? NEVER : begun + 15,
     });
-    // Every other one of them is seen.
+    // Every second write of unknown outcome is read.
     const seen = index % 6 === 3 || !isUnknown ? index : index - 1;
     if (seen < 0) continue;
     history.push({

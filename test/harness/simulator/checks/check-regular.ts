@@ -13,7 +13,7 @@ import {
 /**
  * Plain keys at quorum are regular registers (docs/design/quorum.md#reads): a quorum read must not return a write that
  * an acknowledged quorum write had entirely followed before the read began. An expiring value counts as a deletion from
- * its deadline on, or `soonMs` earlier if clocks were wrong. With `evicts`, any value may count as one. The check uses
+ * its expiry on, or `soonMs` earlier if clocks were wrong. With `evicts`, any value may count as one. The check uses
  * only real-time order, not stamps, so it also catches a cluster that reports wrong stamps. O(n log n).
  */
 export function checkRegular(

@@ -18,7 +18,7 @@ import { type History, orderOf, stampText, valueText, type WriteEvent } from './
 import type { OwedWatch } from './owed-watch.js';
 import { type HeldVersion, replicasOf } from './replica-versions.js';
 
-/** Whether all replicas of all keys hold the same by now. */
+/** Whether all replicas of each key hold the same version. */
 export function isConverged(cluster: SimCluster, keys: readonly string[]): boolean {
   return keys.every((key) => {
     const versions = replicasOf(cluster.world, cluster, key);
@@ -131,7 +131,7 @@ export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boole
       const { bytes, view } = cursor.segment;
       const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, replication.hashSeed);
       const partition = partitionOfHash(hash, replication.sets.partitions);
-      // Only current replicas count, since those of a pending change get the record later.
+      // Only current replicas count, since those of a pending reconfiguration get the record later.
       for (const member of replication.sets.preference(partition)) {
         if (member === node.number || cursor.lsn > (replication.streams[member]?.acknowledgedLsn ?? 0)) continue;
         if (cursor.lsn <= replication.owedFrom(member, partition)) continue;

@@ -9,7 +9,7 @@ import { type HashedKey, hashedKey } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import { type HeldVersion, nextReplicasOf, type ReplicaVersion, replicasOf, versionAt } from './replica-versions.js';
 
-/** A version that a client was told of, in an acknowledgement or a read. */
+/** A version that was returned to a client, in an acknowledgement or a read. */
 export interface Promised {
   readonly stamp: SeenStamp;
   /** The version is a deletion, may expire, or was read as absent. A replica without a value then counts as a holder. */
@@ -23,17 +23,20 @@ export interface CustodyOptions {
   readonly forgets: boolean;
 }
 
-/** A pending change of replicas, and how far the nodes have entered it. */
+/** A pending reconfiguration, and how far the nodes have entered it. */
 interface Change {
   /** The epoch that began it. */
   readonly begun: number;
-  /** By partition: the promised versions at the moment when the replicas outside the change stopped being a majority. */
+  /**
+   * By partition: the versions returned to clients by the time that the replicas still in an earlier epoch stopped
+   * being a majority.
+   */
   readonly before: Map<number, ReadonlyMap<string, Promised>>;
   /** By partition: the time of that moment. From then on every quorum needs both the old and the next replicas. */
   readonly rulesSinceMs: Map<number, number>;
 }
 
-/** The versions that a former replica held of a partition at the last look. */
+/** The versions that a former replica held of a partition at the last poll. */
 interface Leaving {
   readonly name: string;
   readonly partition: number;
@@ -41,21 +44,21 @@ interface Leaving {
 }
 
 const LOOK_MS = 5;
-/** Versions are compared only at every n-th look. */
+/** Versions are compared only at every n-th poll. */
 const LOOKS_FEW = 20;
 
 /**
- * Checks which nodes hold which versions while replicas change (docs/design/membership.md#epochs):
+ * Checks which nodes hold which versions during reconfigurations (docs/design/membership.md#epochs):
  *
- * - A version that was acknowledged or read at quorum is durable on a majority of the replicas in the newest epoch, from
- *   that moment on. Once quorums need the next replicas too, it is also on a majority of those.
- * - A next replica that reports a partition as filled holds all that was acknowledged before the change. It does not
- *   report so while a majority of the replicas is outside the change, since that majority still acknowledges without it.
+ * - A version that was acknowledged or read at quorum is durable on a majority of the replicas in the newest epoch,
+ *   from that moment on. Once quorums need the next replicas too, it is also on a majority of those.
+ * - A next replica that reports a partition as filled holds all that was acknowledged before the reconfiguration.
+ *   It does not report so while a majority of the replicas is in an earlier epoch, and acknowledges without it.
  * - A former replica that reports a partition as released holds none of it, and every replica holds what it held.
  * - A node that is to become a replica for the first time starts empty.
  *
- * The newest epoch is the newest decided one, even if no node has entered it: once an abort is decided, the next replicas
- * drop their data before they enter its epoch. The acknowledged versions are on the replicas that stay.
+ * The newest epoch is the newest decided one, even if no node has entered it: once an abort is decided, the next
+ * replicas drop their data before they enter its epoch. The acknowledged versions are on the replicas that stay.
  *
  * A node that is down, or has flipped bits, is given the benefit of the doubt.
  */
@@ -64,10 +67,10 @@ export class CustodyWatch {
   readonly #cluster: SimCluster;
   readonly #broken: BrokenPromises;
   readonly #options: CustodyOptions;
-  /** By key: the newest version promised at quorum. */
+  /** By key: the newest version that was acknowledged or read at quorum. */
   readonly #promised: Map<string, Promised> = new Map();
   #change: Change | undefined;
-  /** By node: the partitions that it reports as filled for the pending change. */
+  /** By node: the partitions that it reports as filled for the pending reconfiguration. */
   readonly #full: Map<string, Set<number>> = new Map();
   readonly #leaving: Map<string, Leaving> = new Map();
   readonly #epochs: EpochWatch;
@@ -175,7 +178,7 @@ export class CustodyWatch {
     }
   }
 
-  /** A node that enters a change must hold no keys of the partitions that are new to it. */
+  /** A node that enters a reconfiguration must hold no keys of the partitions that are new to it. */
   #checkEmpty(name: string, topology: WireTopology, number: number): void {
     const { store } = this.#cluster.node(name);
     for (const { partition, isReplica } of fillPlans(topology, number)) {
@@ -195,7 +198,7 @@ export class CustodyWatch {
     }
   }
 
-  /** Checks the partitions that next replicas have filled since the last look. */
+  /** Checks the partitions that next replicas have filled since the last poll. */
   #lookAtFull(): void {
     const change = this.#change;
     if (change === undefined || this.#epochs.wasAborted(change.begun)) return;

@@ -31,7 +31,7 @@ export class EpochWatch {
     return this.#newest;
   }
 
-  /** Whether the change that epoch `begun` started is known to have been aborted. */
+  /** Whether the reconfiguration that epoch `begun` started is known to have been aborted. */
   wasAborted(begun: number): boolean {
     let epoch = begun;
     while (this.#topologies.get(epoch)?.pending?.begun === begun) epoch++;
@@ -52,7 +52,7 @@ export class EpochWatch {
     this.#enter(name, node);
     const learn = epochs.learn.bind(epochs);
     epochs.learn = (encoded) => {
-      // Nodes hear of the newest epoch very often, and decoding it is expensive.
+      // Nodes receive the newest epoch very often, and decoding it is expensive.
       const newest = this.#values.get(this.highest);
       const isKnown = newest !== undefined && Buffer.compare(encoded, newest) === 0;
       if (!isKnown) this.#note(name, decodeTopology(encoded, viewOf(encoded), 0, encoded.length));

@@ -11,7 +11,7 @@ export interface HashedKey {
   readonly view: DataView;
 }
 
-/** The checks ask for the same few keys very often. */
+/** A cache, since the checks hash the same few keys very often. */
 const known: Map<string, HashedKey & { readonly hashSeed: number; readonly partitions: number }> = new Map();
 
 export function hashedKey(
@@ -28,7 +28,7 @@ export function hashedKey(
   return hashed;
 }
 
-/** A key whose replicas, by name and in the order of preference, are as `isWanted` asks. */
+/** Finds a key whose replicas, by name and in the order of preference, satisfy `isWanted`. */
 export function keyWithReplicas(
   cluster: SimCluster,
   isWanted: (replicas: readonly (string | undefined)[]) => boolean,

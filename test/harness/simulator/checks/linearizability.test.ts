@@ -24,7 +24,7 @@ function verdict(...history: RegisterOperation[]): string {
   return checkLinearizable(registerModel, history);
 }
 
-test('nothing, and what happens one after the other, is linearizable', (t) => {
+test('empty and sequential histories are linearizable', (t) => {
   t.is(verdict(), 'linearizable');
   t.is(
     verdict(get(1, 2, undefined), set(3, 4, 'a'), get(5, 6, 'a'), set(7, 8, undefined), get(9, 10, undefined)),
@@ -32,30 +32,30 @@ test('nothing, and what happens one after the other, is linearizable', (t) => {
   );
 });
 
-test('a read that runs with a write may see it or not', (t) => {
+test('a read concurrent with a write may see it or not', (t) => {
   t.is(verdict(set(1, 10, 'a'), get(2, 3, undefined), get(4, 5, 'a')), 'linearizable');
   t.is(verdict(set(1, 10, 'a'), get(2, 5, 'a'), get(3, 6, undefined)), 'linearizable');
 });
 
-test('a read that goes back is not linearizable', (t) => {
+test('a read that returns an older value than an earlier read is not linearizable', (t) => {
   t.is(verdict(set(1, 10, 'a'), get(2, 3, 'a'), get(4, 5, undefined)), 'not linearizable');
 });
 
-test('a read that misses a write that had ended is not linearizable', (t) => {
+test('a read that misses a completed write is not linearizable', (t) => {
   t.is(verdict(set(1, 2, 'a'), set(3, 4, 'b'), get(5, 6, 'a')), 'not linearizable');
 });
 
-test('a value that nobody wrote is not linearizable', (t) => {
+test('reading a value that was never written is not linearizable', (t) => {
   t.is(verdict(set(1, 2, 'a'), get(3, 4, 'b')), 'not linearizable');
 });
 
-test('a write of unknown outcome may take effect late, or never, but not be taken back', (t) => {
+test('a write of unknown outcome may take effect late or never, but cannot be undone', (t) => {
   t.is(verdict(set(1, NEVER, 'a'), set(2, 3, 'b'), get(4, 5, 'b'), get(6, 7, 'a')), 'linearizable');
   t.is(verdict(set(1, NEVER, 'a'), set(2, 3, 'b'), get(4, 5, 'b'), get(6, 7, 'b')), 'linearizable');
   t.is(verdict(set(1, NEVER, 'a'), set(2, 3, 'b'), get(4, 5, 'a'), get(6, 7, 'b')), 'not linearizable');
 });
 
-test('of two comparisons with the same value one fails', (t) => {
+test('only one of two compare-and-sets with the same expected value may succeed', (t) => {
   t.is(verdict(cas(1, 5, undefined, 'a', undefined), cas(2, 6, undefined, 'b', 'a'), get(7, 8, 'a')), 'linearizable');
   t.is(verdict(cas(1, 5, undefined, 'a', undefined), cas(2, 6, undefined, 'b', undefined)), 'not linearizable');
   t.is(verdict(cas(1, 2, undefined, 'a', undefined), cas(3, 4, 'a', 'b', 'a'), get(5, 6, 'a')), 'not linearizable');
@@ -66,7 +66,7 @@ test('two readers that see two writes in different orders are not linearizable',
   t.is(verdict(...history), 'not linearizable');
 });
 
-test('a value may expire from its time on, has to by its end, and does not come back', (t) => {
+test('a value must expire within its expiry window and never reappear', (t) => {
   const expiry = (begun: number, answered: number): RegisterOperation => {
     const output: RegisterOutput | undefined = answered === NEVER ? undefined : { kind: 'done' };
     return { input: { kind: 'expire', value: 'a' }, output, begun, answered };
@@ -103,7 +103,7 @@ function honestHistory(seed: number, length: number): RegisterOperation[] {
   });
 }
 
-test('long histories of concurrent operations are judged, and one wrong answer among them is found', (t) => {
+test('the checker accepts long concurrent histories and finds a single wrong answer in them', (t) => {
   for (let seed = 1; seed <= 20; seed++) {
     const history = honestHistory(seed, 200);
     t.is(verdict(...history), 'linearizable', `seed ${seed}`);

@@ -1,8 +1,7 @@
 /**
- * Whether a history of operations on one object is linearizable: there is an order of all operations, one that keeps
- * apart what did not overlap, in which a simple sequential model gives every answer that was given. The search of Wing
- * and Gong (1993) with the memory of Lowe (2017): a set of operations that was placed, together with the state it led
- * to, is looked at once only.
+ * Checks whether a history of operations on one object is linearizable: some total order respects real-time order, and
+ * a sequential model gives the recorded answers in it. Uses the search of Wing and Gong (1993) with the memoization of
+ * Lowe (2017): each pair of a set of placed operations and the resulting state is visited only once.
  *
  * ```ts
  * const verdict = checkLinearizable(registerModel, [

@@ -17,14 +17,14 @@ export interface Owing {
 interface Debt {
   /** The replica was never owed the records up to this LSN. */
   readonly lsn: number;
-  /** The number of the look at the node that last found this replica. */
+  /** The number of the last check of the node that found this replica. */
   readonly look: number;
 }
 
 /**
  * Remembers for each node, replica and partition the LSN above which the node must send the replica the writes it
- * coordinated. The node forgets that LSN once the replica has acknowledged more, but it stays true that the records below
- * were never sent. The replica got them when it filled the partition from a majority, or by replica comparison.
+ * coordinated (its debt). The node forgets that LSN once the replica has acknowledged more, but it stays true that the
+ * records below were never sent. The replica got them when it filled the partition from a majority, or by anti-entropy.
  *
  * While the replica stays one, this debt must not shrink, across epochs and restarts. Records that the log marks as
  * acknowledged are no debt: a node that forgot the LSN just before a new epoch reports it again if it restarts without

@@ -8,7 +8,7 @@ import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { orderOf, stampText } from './history.js';
 
-/** Buckets in the comparison table of a partition. */
+/** Buckets in the anti-entropy table of a partition. */
 const BUCKETS = 64;
 
 /**

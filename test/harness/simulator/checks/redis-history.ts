@@ -36,8 +36,8 @@ export function isRedisKey(key: string): boolean {
 }
 
 /**
- * What the clients of the Redis endpoint asked and were answered. The history of each key must be one that a single
- * Redis could give: linearizable, with the commands of each connection in their order, and no value expired early.
+ * Records the commands and replies of the Redis clients. The history of each key must be one that a single Redis could
+ * give: linearizable, with the commands of each connection in their order, and no value expired early.
  */
 export class RedisHistory {
   readonly #world: Pick<SimWorld, 'nowMs'>;
@@ -87,7 +87,7 @@ export class RedisHistory {
     return key;
   }
 
-  /** Whether no plain write of another connection may be under way. Two could have one stamped, and seen, twice. */
+  /** Whether no other connection may have a plain write in flight. With two, one could be stamped, and seen, twice. */
   mayWritePlainly(key: string, connection: object): boolean {
     return !(this.#events.get(key) ?? []).some((event) => {
       return event.connection !== connection && isUnknown(event) && isPlainWrite(event.input);

@@ -3,7 +3,7 @@ import { type ChainedAdd, problemOfChain as problemAmong } from './register-chai
 
 const FOREVER = Number.POSITIVE_INFINITY;
 
-/** Of a register that may have held any value. */
+/** Checks a chain of adds, allowing any intermediate value of the register. */
 function problemOfChain(adds: readonly ChainedAdd[], final: bigint): string | undefined {
   return problemAmong(adds, new Set(Array.from({ length: 20 }, (_, value) => BigInt(value))), final);
 }
@@ -15,7 +15,7 @@ function lost(amount: bigint, begun: number): ChainedAdd {
   return { amount, value: undefined, begun, answered: FOREVER, isSure: false };
 }
 
-test('adds whose values follow each other are a chain, unknown ones filling what is missing', (t) => {
+test('adds with consecutive results form a valid chain, with unknown outcomes filling the gaps', (t) => {
   t.is(problemOfChain([], 0n), undefined);
   t.is(problemOfChain([told(2n, 2n, 1, 2), told(3n, 5n, 3, 4)], 5n), undefined);
   t.is(problemOfChain([told(3n, 5n, 1, 4), told(2n, 2n, 2, 3)], 5n), undefined, 'they overlap');
@@ -23,7 +23,7 @@ test('adds whose values follow each other are a chain, unknown ones filling what
   t.is(problemOfChain([lost(4n, 1), lost(4n, 2), lost(2n, 2), told(3n, 9n, 3, 4)], 9n), undefined);
 });
 
-test('an add that counts twice, or not, or in another order, is none', (t) => {
+test('the chain check rejects an add that is counted twice, lost or reordered', (t) => {
   t.regex(problemOfChain([told(2n, 2n, 1, 2), told(3n, 2n, 3, 4)], 5n) ?? '', /although it was/);
   t.regex(problemOfChain([told(2n, 2n, 3, 4), told(3n, 5n, 1, 2)], 5n) ?? '', /had ended before/);
   t.regex(problemOfChain([told(2n, 2n, 1, 2)], 4n) ?? '', /is not the sum/, 'it counts twice');
@@ -32,7 +32,7 @@ test('an add that counts twice, or not, or in another order, is none', (t) => {
   t.regex(problemOfChain([told(2n, 2n, 1, 2), { ...lost(4n, 1), isSure: true }], 2n) ?? '', /is not the sum/);
 });
 
-test('what fills a gap leads from one value that was seen to the next', (t) => {
+test('the adds that fill a gap may pass only through proposed values', (t) => {
   const adds = [lost(4n, 1), lost(2n, 1), lost(3n, 1), told(3n, 9n, 3, 4)];
   t.is(problemAmong(adds, new Set([2n, 6n, 9n]), 9n), undefined);
   t.regex(
@@ -43,14 +43,14 @@ test('what fills a gap leads from one value that was seen to the next', (t) => {
   t.regex(problemAmong(adds, new Set([2n, 6n]), 9n) ?? '', /nobody was asked to accept/);
 });
 
-test('of adds in one gap, none that had ended comes after one that had not begun', (t) => {
+test('the adds that fill a gap must respect real-time order', (t) => {
   const first = { ...lost(4n, 1), answered: 2, isSure: true };
   const second = { ...lost(2n, 3), answered: 4, isSure: true };
   t.is(problemAmong([first, second], new Set([4n, 6n]), 6n), undefined);
   t.regex(problemAmong([first, second], new Set([2n, 6n]), 6n) ?? '', /is not the sum/);
 });
 
-test('a gap of a hundred adds is filled as fast as one', (t) => {
+test('the chain check handles a gap with a hundred candidate adds', (t) => {
   const adds = Array.from({ length: 100 }, (_, index) => lost(BigInt(index + 1) ** 9n % 0xffff_ffff_fffbn, index));
   const seen = new Set<bigint>();
   let value = 0n;

@@ -3,7 +3,7 @@ export interface ChainedAdd {
   readonly amount: bigint;
   readonly begun: number;
   readonly answered: number;
-  /** The register's value right after the add, from the answer; undefined if no answer told it. */
+  /** The register's value right after the add; undefined if no answer included it. */
   readonly value: bigint | undefined;
   /** The add surely took effect: it was acknowledged, or resolved as applied. */
   readonly isSure: boolean;

@@ -15,9 +15,9 @@ export interface HeldVersion {
   readonly stamp: SeenStamp;
   /** The replica has no record of the key, and `stamp` is its purge watermark. */
   readonly absent: boolean;
-  /** The value has a deadline, so one replica may have purged it while another still has it. */
+  /** The value expires, so one replica may have purged it while another still has it. */
   readonly expires: boolean;
-  /** Unix milliseconds; 0 without a deadline. */
+  /** Unix milliseconds; 0: the value does not expire. */
   readonly expiresAtMs: number;
   /** The node calls the record durable, and its simulated disk confirms that. */
   readonly durable: boolean;
@@ -27,7 +27,7 @@ export interface HeldVersion {
 
 export type ReplicaVersion = 'down' | HeldVersion;
 
-/** The current version of a key at each replica in `topology`. The next replicas of a pending change are left out. */
+/** The version of a key at each replica in `topology`, without the next replicas of a pending reconfiguration. */
 export function replicasOf(
   world: SimWorld,
   cluster: SimCluster,
@@ -39,7 +39,7 @@ export function replicasOf(
   return versionsOf(world, cluster, hashedKey(key, topology), topology);
 }
 
-/** Like `ownersOf`, for the replicas after the pending change. Empty if no change is pending. */
+/** Like `replicasOf`, for the replicas after the pending reconfiguration. Empty if none is pending. */
 export function nextReplicasOf(
   world: SimWorld,
   cluster: SimCluster,
@@ -94,8 +94,8 @@ export function textOf({ kind, bytes, valueStart, valueLength }: FoundRecord): (
 
 /**
  * Whether the simulated disk has the record, regardless of what the node believes; with durability `sync`, whether it
- * would survive any power cut. A segment that compaction has copied gets its file later, and the old file counts until
- * then. Nodes with flipped bits or without a disk are trusted.
+ * would survive any power cut. A compacted segment gets its file later, and the old file counts until then. Nodes with
+ * flipped bits or without a disk are trusted.
  */
 function isOnDisk(world: SimWorld, cluster: SimCluster, name: string, { segment, offset }: FoundRecord): boolean {
   const image = world.disk(name);

@@ -15,7 +15,7 @@ export interface SerialEvent {
   /** Time to live of the written value; 0: it does not expire. */
   readonly ttlMs: number;
   readonly begun: number;
-  /** Undefined while it is under way, and when its outcome stays unknown. */
+  /** Undefined while it is in flight, and if its outcome stays unknown. */
   output: RegisterOutput | undefined;
   answered: number;
   /** The operation surely had no effect, so its value must never be seen. */
@@ -44,7 +44,7 @@ export class SerialHistory {
     return this.#counts.get(key) ?? 0;
   }
 
-  /** Whether a plain write of the key may still be under way. A second one could have it stamped, and seen, twice. */
+  /** Whether a plain write of the key may be in flight. A second one could have it stamped, and seen, twice. */
   hasPlainWrite(key: string): boolean {
     const last = this.#plainWrites.get(key);
     return last !== undefined && last.output === undefined && !last.isVoid;
@@ -100,10 +100,10 @@ export function checkSerial(
 }
 
 /**
- * Models each expiry as an operation that removes its own value and no other. The coordinator fixes the deadline while
- * the write runs (docs/design/quorum.md#expiry-and-eviction). So the value expires no sooner than its time to live
- * after the write began, and no later than that after the answer. Linearizability then ensures that it does not come
- * back.
+ * Models each expiry as an operation that removes its own value and no other. The coordinator fixes the expiry time
+ * while the write runs (docs/design/quorum.md#expiry-and-eviction). So the value expires no sooner than its time to
+ * live after the write began, and no later than that after the answer. Linearizability then ensures that it does not
+ * come back.
  */
 function expiriesOf(
   events: readonly SerialEvent[],

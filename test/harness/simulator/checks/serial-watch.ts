@@ -44,11 +44,11 @@ const NO_STAMP: SeenStamp = { counter: 0, node: 0 };
 
 /**
  * Checks every answer of every acceptor (docs/design/serial-keys.md#rounds). An acceptor reports only synced state, and
- * still has that state after a restart, unless it was purged. A version that a client is told of is on a majority of the
- * replicas at that instant.
+ * still has that state after a restart, unless it was purged. A version that is returned to a client is on a majority
+ * of the replicas at that instant.
  */
 export class SerialWatch {
-  /** Openings that their proposers made, and those that all replicas accepted in time. */
+  /** Counts openings (first proposals without Prepare), and those that all replicas accepted in time. */
   readonly openings: { made: number; decided: number } = { made: 0, decided: 0 };
   readonly #world: SimWorld;
   readonly #cluster: SimCluster;
@@ -56,7 +56,7 @@ export class SerialWatch {
   readonly #journal: Journal | undefined;
   /** By node and key. */
   readonly #told: Map<string, Map<string, Told>> = new Map();
-  /** By node: the keys and ballots that it has prepared, in all its starts. */
+  /** By node: the keys and ballots that it has prepared, across restarts. */
   readonly #prepared: Map<string, Set<string>> = new Map();
   readonly #votes: VoteWatch;
   readonly #proposals: ProposalWatch;
@@ -96,7 +96,7 @@ export class SerialWatch {
     acceptor.accept = (namespace, hash, key, proposal, answer) => {
       const text = nameOf(namespace, key);
       const { accepted } = proposal;
-      // Another acceptor may have sent a copy first. This is then no new acceptance, whatever was promised since.
+      // Another acceptor may have relayed the state first. Then this is no new acceptance, whatever was promised.
       const wasAccepted = hasAccepted(store.serial.read(namespace, hash, viewOf(key), 0, key.length), accepted);
       // Copied, because the proposal's buffer may be reused before the answer comes.
       const proposed = { namespace, hash, key: Uint8Array.from(key), proposal: ownSerialState(proposal) };
@@ -209,14 +209,14 @@ export class SerialWatch {
     }
   }
 
-  /** A client was told that an operation had no effect, so its value must never be decided. */
+  /** Call when an operation is reported as not applied. Its value must never be decided. */
   onVoid(key: string, value: string | undefined): void {
     if (value !== undefined) this.#votes.onVoid(key, value);
   }
 
   /**
-   * A client is told of a version, so a majority of the replicas must hold it, or a later one, durably. For a key without
-   * a value (`isAbsent`) the stamp may be a purge watermark.
+   * Call when a version is returned to a client: a majority of the replicas must hold it, or a later one, durably. For
+   * a key without a value (`isAbsent`) the stamp may be a purge watermark.
    */
   onAnswered(key: string, stamp: SeenStamp, isAbsent: boolean): void {
     if (stamp.counter === 0) return;

@@ -20,7 +20,7 @@ import { stateAt } from '../../../../src/storage/index/serial-states.js';
 import type { RecordRun } from '../../../../src/storage/run-intake.js';
 import type { Store } from '../../../../src/storage/store.js';
 
-/** A proposal in a record. */
+/** A Paxos proposal that is sent as a log record on a replication stream. */
 export interface Streamed {
   readonly namespace: number;
   readonly hash: number;
@@ -29,9 +29,12 @@ export interface Streamed {
 }
 
 export interface StreamedListener {
-  /** A proposal is about to be judged here; a copy may have brought it before. Returns what to call if it is accepted. */
+  /**
+   * Called before a node evaluates a proposal, which may have been relayed to it already. Returns a callback for its
+   * acceptance.
+   */
   onProposal(streamed: Streamed, wasAccepted: boolean): () => void;
-  /** This node answers the operations of its own proposal. */
+  /** Called when this node answers the operations of its own proposal. */
   onDecided(streamed: Streamed): void;
 }
 

@@ -36,7 +36,7 @@ export interface Vote {
 
 /**
  * Counts the votes of all acceptors, and so knows which proposals are decided. One ballot of a key has one value. Each
- * written value is decided at most once, and never if its client was told that it was not applied.
+ * written value is decided at most once, and never if it was reported as not applied.
  */
 export class VoteWatch {
   readonly #broken: BrokenPromises;
@@ -88,7 +88,7 @@ export class VoteWatch {
     if (this.#void.has(text)) this.#broken.add(`${text} is decided, and was answered as not applied`, key);
   }
 
-  /** Whether a quorum of one epoch has the proposal on its devices; for an opening, all replicas. */
+  /** Whether a quorum of one epoch has synced the proposal; for an opening, all replicas. */
   isDecided(key: string, proposal: SerialState): boolean {
     const votes = (this.#votes.get(ballotOf(key, proposal)) ?? []).filter(({ store, lsn }) => lsn <= store.syncedLsn);
     return votes.some(({ epoch, set }) => {
@@ -98,7 +98,7 @@ export class VoteWatch {
     });
   }
 
-  /** A client was told that an operation had no effect, so its value must never be decided. */
+  /** Call when an operation is reported as not applied. Its value must never be decided. */
   onVoid(key: string, value: string): void {
     this.#void.add(value);
     if (this.#decided.has(value)) this.#broken.add(`${value} was decided and answered as not applied`, key);

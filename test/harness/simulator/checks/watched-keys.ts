@@ -24,12 +24,12 @@ interface Passed {
   readonly version: string;
 }
 
-/** A value with a deadline this near may count as expired or not. */
+/** A value this close to its expiry may count as expired or not. */
 const NEAR_MS = 5000;
 
 /**
  * Describes how a watcher's copy of a key differs from what the replicas hold; undefined if it does not. The watcher
- * needs no event for an expiry, since it knows the deadline.
+ * needs no event for an expiry, since it knows the expiry time.
  */
 export function differenceOf(cluster: SimCluster, key: string, heard: Heard | undefined): string | undefined {
   const nowMs = cluster.world.clock(cluster.names[0]).wallMs();

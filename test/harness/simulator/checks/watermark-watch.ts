@@ -14,14 +14,14 @@ interface Held {
 }
 
 const LOOK_MS = 20;
-/** At every n-th look all watermarks are checked again, since an old version may turn up later. */
+/** At every n-th poll all watermarks are checked again, since an old version may turn up later. */
 const LOOKS_FEW = 10;
 
 /**
- * Checks purge watermarks, `floor` in the code (docs/design/replication.md#purging-deletions). If another replica holds a
- * value at or below a node's watermark that was acknowledged or read at quorum, the node must hold that version or a
- * newer one. Checked whenever a watermark rises, which exposes a purge without evidence. Also checked periodically,
- * since a purged value may come back from a log or with a moving partition.
+ * Checks purge watermarks (docs/design/replication.md#purging-deletions). If another replica holds a value at or below
+ * a node's watermark that was acknowledged or read at quorum, the node must hold that version or a newer one. Checked
+ * whenever a watermark rises, which exposes a purge without evidence. Also checked periodically, since a purged value
+ * may come back from a log or with a moving partition.
  */
 export class WatermarkWatch {
   readonly #world: SimWorld;
@@ -29,7 +29,7 @@ export class WatermarkWatch {
   readonly #history: History;
   readonly #broken: BrokenPromises;
   readonly #keys: readonly string[];
-  /** The keys by partition, once the cluster is founded. */
+  /** The keys by partition, once the cluster is bootstrapped. */
   #partitions: HashedKey[][] = [];
   /** By node and partition: the watermark that was checked last. */
   readonly #seen: Map<string, SeenStamp> = new Map();
@@ -98,8 +98,8 @@ export class WatermarkWatch {
   }
 
   /**
-   * The other current, next and former replicas of the partition in this node's view, if they are in its epoch. Any other
-   * node holds only versions that it took for an aborted change.
+   * The other current, next and former replicas of the partition in this node's view, if they are in its epoch. Any
+   * other node holds only versions that it received for an aborted reconfiguration.
    */
   #othersOf(name: string, partition: number): string[] {
     const { topology, number, replication } = this.#cluster.node(name);
@@ -123,7 +123,7 @@ export class WatermarkWatch {
     return { name, stamp: { counter, node }, value };
   }
 
-  /** Whether a client was told of this value. */
+  /** Whether this value was acknowledged or returned to a client. */
   #isPromised(key: string, { stamp, value }: Held): boolean {
     const { writes, reads } = this.#history;
     return (
@@ -147,7 +147,7 @@ function placeOf(name: string, partition: number): string {
 function knows(store: Store, { hash, bytes, view }: HashedKey, stamp: SeenStamp): boolean {
   const isThere = unlessEnded(() => {
     const isFound = store.lookup(hash, view, 0, bytes.length);
-    // A node verifies a record before it tells its stamp, and so does this check: a bit of the stamp may have flipped.
+    // A node verifies a record before it reports its stamp, and so does this check: a bit may have flipped.
     if (isFound) store.found.verify();
     return isFound;
   });

@@ -45,7 +45,7 @@ export class BitRot {
     return this.#flips.every(({ segment }) => segment.retired) && this.#segment?.retired !== false;
   }
 
-  /** Whether this node has flipped bits in memory, which excuses any end. */
+  /** Whether this node has flipped bits in memory, which excuses any crash. */
   hasStruck(name: string): boolean {
     return name === this.#victim && this.#flips.length > 0;
   }

@@ -64,8 +64,9 @@ export const FAULTS: Readonly<Record<FaultKind, readonly SimFault[]>> = {
   'mixed-versions': ['older-member'],
 };
 /**
- * Kinds that are never drawn here. Flipped bits excuse too many failures, so a load must ask for them, as for detours
- * that outlast a replica comparison, and for a node that is cut off from all others. `OlderNodes` draws mixed versions before the nodes start.
+ * Kinds that are never drawn here. A load must ask for flipped bits, which excuse too many failures, for detours that
+ * outlast an anti-entropy cycle, and for a node that is cut off from all others. `OlderNodes` draws mixed versions
+ * before the nodes start.
  */
 const APART: readonly FaultKind[] = ['bit-rot', 'detour', 'cut-off', 'mixed-versions'];
 const DRAWN = (Object.keys(FAULTS) as FaultKind[]).filter((kind) => !APART.includes(kind));
@@ -80,7 +81,7 @@ const HEALTHY_DISK: Partial<SimDiskBehaviour> = {
   capacityBytes: Number.POSITIVE_INFINITY,
 };
 const LENGTHS_MS = [50, 300, 1000, 2500];
-/** Long enough for replica comparison (`ANTI_ENTROPY_CYCLE_MS`) to overtake delayed messages, too short to end a session. */
+/** Long enough for anti-entropy (`ANTI_ENTROPY_CYCLE_MS`) to overtake delayed messages, too short to end a session. */
 const DETOUR_MS_MIN = 1500;
 const DETOUR_MS_MAX = 4000;
 /** Mostly too short for links to be reset, so that what was held back arrives late. */
@@ -110,7 +111,7 @@ export interface FaultPlanOptions {
   readonly older: OlderNodes;
 }
 
-/** Faults at random moments, each healed by itself after a while. */
+/** Injects faults at random moments, and heals each after a while. */
 export class FaultPlan {
   readonly kinds: readonly FaultKind[];
   readonly #world: SimWorld;
@@ -162,7 +163,7 @@ export class FaultPlan {
   clockErrors(loadMs: number): ClockErrors {
     const driftMs = this.kinds.includes('clock-drift') ? 2 * DRIFT_MAX * loadMs : 0;
     if (!this.kinds.includes('clock-jump')) return { soonMs: driftMs, lateMs: driftMs };
-    // Nodes tolerate a small clock difference twice: when the deadline is fixed, and when it is judged.
+    // Nodes tolerate a small clock difference twice: when the expiry is set, and when it is checked.
     const soonMs = driftMs + 2 * CLOCKS_AGREE_MS;
     const isAlone = this.kinds.every((kind) => CLOCK_KINDS.includes(kind));
     return { soonMs, lateMs: isAlone ? soonMs : Number.POSITIVE_INFINITY };

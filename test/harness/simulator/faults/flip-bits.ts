@@ -5,7 +5,7 @@ import { StorageError } from '../../../../src/storage/log/storage-error.js';
 import type { Store } from '../../../../src/storage/store.js';
 import type { SimDiskImage } from '../world/sim-disk-image.js';
 
-/** Where a record lies in a log. */
+/** The position of a record in a log. */
 export interface Place {
   readonly segment: Segment;
   readonly offset: number;

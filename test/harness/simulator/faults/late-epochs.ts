@@ -10,8 +10,8 @@ const LATE_MS_MIN = 20;
 const LATE_MS_MAX = 800;
 
 /**
- * Makes nodes stay in the previous epoch for a while, as they do when their log has no room or they must drop
- * partitions first. Meanwhile their peers, already in the new epoch, talk to them.
+ * Makes nodes stay in the previous epoch for a while, as they do when their log is full or they must drop partitions
+ * first. Meanwhile their peers, already in the new epoch, talk to them.
  */
 export class LateEpochs {
   readonly #world: SimWorld;

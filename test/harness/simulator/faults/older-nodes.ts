@@ -28,7 +28,7 @@ const FIRST_RELEASE: number =
 export class OlderNodes {
   /** The feature bits of each older node. `SimCluster` reads them whenever it starts a node. */
   readonly features: Map<string, number> = new Map();
-  /** The older founders keep the cluster in its first format. A spare could not join once that has risen. */
+  /** Older initial members keep the cluster in its first format. An older spare could not join a later one. */
   readonly formats: Map<string, number> = new Map();
   /** Whether the run began with older nodes. */
   readonly isMixed: boolean;
@@ -55,7 +55,7 @@ export class OlderNodes {
       if (this.features.has(name)) this.formats.set(name, FORMAT_FIRST);
   }
 
-  /** Gives one older node the newest release from its next start on. Returns its name; undefined if none is left. */
+  /** Upgrades one older node from its next restart on. Returns its name; undefined if none is left. */
   upgradeOne(): string | undefined {
     const names = [...this.features.keys()];
     if (names.length === 0) return undefined;

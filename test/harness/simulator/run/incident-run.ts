@@ -3,7 +3,7 @@ import type { SimRandom } from '../world/sim-random.js';
 import type { RecordedLine } from '../world/sim-telemetry.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
-/** Broken promises that a report has at most. */
+/** The most broken promises in a report. */
 const BROKEN_MAX = 100;
 
 /** What a run needs of a `SimWorld` or a `GossipWorld`. */

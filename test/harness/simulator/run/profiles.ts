@@ -34,7 +34,7 @@ export interface Profile extends ClientMix {
   readonly memoryBytesMax: number;
   readonly entriesMax: number;
   readonly eviction: 'reject' | 'lru' | 'allkeys-lru';
-  /** Undefined: that of a real node. */
+  /** The timing of purges; undefined: as in a real node. */
   readonly purgePace?: PurgePace | undefined;
   /** Mean time between two epochs that change only a setting; 0: there are none. */
   readonly epochMs: number;
@@ -43,9 +43,9 @@ export interface Profile extends ClientMix {
   readonly counterMs: number;
   /** Nodes that wait to join. */
   readonly spares: number;
-  /** The spare nodes are further processes of the founders' servers. */
+  /** The spare nodes are further processes on the servers of the initial members. */
   readonly sparesAreProcesses?: boolean;
-  /** Mean time between two changes of ownership; 0: there are none. */
+  /** Mean time between two reconfigurations; 0: there are none. */
   readonly moveMs: number;
   /** Number of programs that follow the change feed, and the nodes' limits for it; undefined: none. */
   readonly watch?: { readonly programs: number; readonly limits: WatchLimits };
@@ -60,7 +60,7 @@ const mixed: ProfileMaker = (random) => {
   const valueBytesMax = random.pick([4096, 16_384, 65_536]);
   return {
     valueBytesMax,
-    // Small segments fill up, and a full disk has no room for the next one.
+    // Small segments fill up, and a full disk has no space for the next one.
     segmentBytes: random.pick([8, 16, 32]) * Math.max(16_384, valueBytesMax),
     nodes: random.chance(0.35) ? 5 : 3,
     replicationFactor: 3,
@@ -299,7 +299,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     syncMsMax: 40,
     faults: { always: ['power-loss', 'slow-disk'], others: random.chance(0.5) },
   }),
-  /** Coordinators die with writes that they have sent but not synced. Only replica comparison spreads those. */
+  /** Coordinators die with writes that they have sent but not synced. Only anti-entropy spreads those. */
   losses: (random) => ({
     ...mixed(random),
     keys: 400,
@@ -395,7 +395,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
       ...(moves ? BACKUP_OF_MOVED : {}),
     };
   },
-  /** Clients add to counters at all nodes. Disks are slow, so many adds are not durable when a fault strikes. */
+  /** Clients add to counters at all nodes. Disks are slow, so many adds are not durable when a fault occurs. */
   counters: (random) => {
     const forgets = random.chance(0.2);
     // Bits flip only in runs without crashes; one replica then loses entries.
@@ -440,7 +440,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     ...random.pick([serial, serial, serialDetours, serialEpochs, serialMoves])(random),
     serialTtlShare: random.pick([0.2, 0.5]),
   }),
-  /** So many writes per key that it forgets the first ones (`serialOperationsMax`) while copies are in flight. */
+  /** So many writes per key that it forgets the first ones (`serialOperationsMax`) while retries are in flight. */
   'serial-forgetting': (random) => ({
     ...random.pick([serial, serialDetours, serialMoves])(random),
     serialClients: 2 + random.below(3),
@@ -454,7 +454,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   'short-lived-moves': (random) => shortLived(serialMoves(random), random),
   'short-lived-redis': (random) =>
     shortLived(PROFILES[random.pick(['redis', 'redis-moves', 'redis-cuts'])](random), random),
-  /** The cluster begins in format 1, and goes on in the next once its last node is upgraded. */
+  /** The cluster begins in format 1, and switches to the next once its last node is upgraded. */
   'short-lived-upgrades': (random) => {
     const profile = shortLived(PROFILES[random.pick(['serial', 'serial', 'redis'])](random), random);
     return { ...profile, faultMs: 300, faults: { always: ['mixed-versions', 'restart'], others: random.chance(0.5) } };
@@ -482,15 +482,15 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     redisClients: 3 + random.below(4),
     epochMs: random.pick([0, 0, 800]),
   }),
-  /** The same while single nodes are cut off, or hear of things late. */
+  /** The same while single nodes are cut off, or their messages are delayed. */
   'redis-cuts': (random) => ({
     ...redis(random),
     loadMs: 15_000,
     faults: { always: random.pick([['cut-off'], ['cut-off', 'detour']]), others: random.chance(0.5) },
   }),
-  /** Several nodes at once propose new epochs. Ownership stays. */
+  /** Several nodes at once propose new epochs. No partition moves. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),
-  /** Partitions move: nodes join, leave, are removed or replaced; weights and copies change; changes are aborted. */
+  /** Nodes join, leave, are removed or replaced; weights and the replication factor change; some moves are aborted. */
   moves: (random) => ({
     ...mixed(random),
     nodes: 3,
@@ -505,7 +505,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     faultMs: random.pick([300, 800, 2000]),
     faults: { always: [], others: true },
   }),
-  /** Partitions move between the processes of one server, which has the only copy, or of three. */
+  /** Partitions move between the processes of one server, which has the only replica, or of three servers. */
   'process-moves': (random) => ({
     ...PROFILES[random.pick(['moves', 'serial-moves'])](random),
     nodes: random.pick([1, 3]),

@@ -4,7 +4,7 @@ import test from 'ava';
 
 const simulator = fileURLToPath(new URL('./main.js', import.meta.url));
 
-test('the simulator explains itself when asked, and what it does not know is an error', (t) => {
+test('the simulator prints its usage for --help and rejects an unknown option', (t) => {
   const run = (word: string) => spawnSync(process.execPath, [simulator, word], { encoding: 'utf8' });
   const help = run('--help');
   t.is(help.status, 0, help.stderr);

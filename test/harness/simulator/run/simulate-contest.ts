@@ -9,15 +9,15 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 const CONTEST_MS = 6000;
 /** Time for all nodes to reach one epoch, once proposals have stopped and all faults are healed. */
 const AGREE_MS = 30_000;
-/** Time for a change to be aborted while a majority of the members is up. */
+/** Time for a reconfiguration to be aborted while a majority of the members is up. */
 const ABORT_MS = 60_000;
 const EPOCHS_MIN = 3;
 
 /**
  * Tests only the consensus on epochs. All nodes keep proposing different values for the same epoch, on slow disks,
  * while they lose power and connections. Each epoch must have one value, and a restart must not take a node back to an
- * earlier epoch. In some runs more nodes ask to join than there are members, and die; that change must still be
- * aborted.
+ * earlier epoch. In some runs more nodes ask to join than there are members, and die; that reconfiguration must still
+ * be aborted.
  */
 export function simulateContest({ seed }: SimulateOptions): RunReport {
   const world = new SimWorld(seed);
@@ -69,7 +69,7 @@ class Contest {
       initialMembers,
       partitions: 4,
       onLine: (name, { event }) => {
-        // `cluster-ready` shows the epoch that a start has read from disk.
+        // `cluster-ready` shows the epoch that a restarted node has read from disk.
         if (event === 'epoch' || event === 'cluster-ready') this.#onEpoch(name);
       },
     });
@@ -102,7 +102,7 @@ class Contest {
     if (this.epochs.highest < EPOCHS_MIN) this.#broken.add(`only ${this.epochs.highest} epochs were decided`);
   }
 
-  /** More nodes than there are members begin to join, and die for good. The members alone must abort the change. */
+  /** More nodes than there are members begin to join, and die for good. The members alone must abort the join. */
   #abortWithoutJoiners(): void {
     const world = this.#world;
     const cluster = this.#cluster;

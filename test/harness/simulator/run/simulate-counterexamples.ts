@@ -94,7 +94,7 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     const stage = new SerialStage(seed);
     const [a, b, c] = stage.replicas;
     setAndDelete(stage, a);
-    // This replica has no room for the purge watermark.
+    // This replica has no space to log the purge watermark.
     stage.store(c).partitionVersions.purge = () => undefined;
     ok(stage.purgeFor(200), 'the deletion is purged');
     stage.stall(a, c);
@@ -134,7 +134,7 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     stage.until('the first replica has heard of the restart', () => stage.isConnected(a, c) && stage.isConnected(c, a));
     // A survey needs a lease for the restarted node's Lamport counter. Gossip would spread the news while nodes get one.
     for (const name of stage.replicas) Object.assign(stage.cluster.node(name).lamport ?? {}, { hasStamps: () => true });
-    // The second replica answers a survey before it hears of the restart, and the restarted one after that.
+    // The second replica answers a survey before it learns of the restart, and the restarted one after that.
     stage.world.cut(a, c, { oneWay: true });
     stage.purgeFor(MOMENT_MS);
     stage.world.heal(b, c);
@@ -153,7 +153,7 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     const { hash, bytes } = stage.key;
     stage.stall(a, c);
     const { counter } = stage.replyTo(stage.set(a, 'plain'));
-    // What a proposer leaves that dies after Prepare.
+    // The state left by a proposer that dies after Prepare.
     const ballot = { counter: counter + 1, node: stage.cluster.node(b).number, generation: 0 };
     for (const name of [a, b])
       stage.replication(name).serial.acceptor.prepare(Namespace.key, hash, bytes, ballot, () => {});
@@ -183,7 +183,7 @@ function setAndDelete(stage: SerialStage, name: string): number {
   return counter;
 }
 
-/** The first replica is left with an opening that nobody else takes, and with no round for it. */
+/** Leaves the first replica with an opening that no other replica accepts and no round completes. */
 function openAloneBeforePlainWrite(stage: SerialStage): void {
   const [a, b] = stage.replicas;
   stage.isolate(a);
@@ -192,7 +192,10 @@ function openAloneBeforePlainWrite(stage: SerialStage): void {
   stage.replyTo(lone);
 }
 
-/** Stages the counterexamples to the rules for openings and purges, each on a cluster of its own. */
+/**
+ * Stages the counterexamples to the rules for purges and openings (first proposals without Prepare), each on its own
+ * cluster.
+ */
 export function simulateCounterexamples(options: SimulateOptions): RunReport {
   return new Run(options.seed).report(options, 'counterexamples', Object.keys(COUNTEREXAMPLES).length);
 }

@@ -10,8 +10,9 @@ const TIMEOUT_MS = 2000;
 const IN_TIME_MS = TIMEOUT_MS - 100;
 
 /**
- * The lines between a client and the nodes are slow, each in its own way, so that attempts of one serial call overtake
- * each other. A call succeeds if an answer comes in time, takes effect once, and has no effect if it says so.
+ * The links between a client and the nodes have different delays, so that attempts of one serial call overtake each
+ * other. A call must succeed if an answer comes in time, take effect at most once, and have no effect if it is reported
+ * as not applied.
  */
 export function simulateHedges(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'hedges', INCIDENTS);
@@ -40,7 +41,7 @@ class Run extends ClientRun {
     const kind = this.random.pick(['add', 'race']);
     const slowestMs = this.#slowDown();
     this.begin(kind, `${key}, round trips of up to ${slowestMs.toFixed(0)} ms`);
-    // In a race the condition comes true while the attempts are under way.
+    // In a race the condition becomes true while the attempts are in flight.
     const condition = kind === 'race' ? ({ if: 'present' } as const) : {};
     const call = ending(this.#far.change(key, { ...condition, then: { add: 1 } }));
     if (kind === 'race') {

@@ -12,8 +12,9 @@ const TIMEOUT_MS = 40_000;
 const FOLLOWED_MS = 20_000;
 
 /**
- * All nodes of a cluster without disks restart, in any order, while a client adds to counters and watches. The client
- * follows, says so before any result from the new cluster, and repeats nothing there that the former one had got.
+ * All nodes of a diskless cluster restart, in any order, while a client adds to counters and watches. The client must
+ * move to the new cluster, announce the reset before any result from it, and retry nothing there that it had sent to
+ * the former one.
  */
 export function simulateResets(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'resets', INCIDENTS);
@@ -24,7 +25,7 @@ class Run extends ClientRun {
   readonly #db: Client;
   #resets = 0;
   #gaps = 0;
-  /** What the watch has told. */
+  /** The keys and values that the watch has reported. */
   readonly #view: Map<string, string> = new Map();
 
   constructor(seed: number) {
@@ -83,7 +84,7 @@ class Run extends ClientRun {
     if (!this.#view.has('marker/new')) this.fail('the watch missed a write to the new cluster');
   }
 
-  /** Another client gets to the new cluster first, and takes its clock beyond the ids of the calls in flight. */
+  /** Another client reaches the new cluster first, and advances its clock past the ids of the calls in flight. */
   async #overtake(count: number): Promise<void> {
     for (const name of this.#cluster.names) this.world.cut('program', name);
     const options = { token: 2 ** 24 * (count + 1), timeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS };
@@ -92,7 +93,7 @@ class Run extends ClientRun {
     this.world.heal();
   }
 
-  /** Adds 1 after 1. Each sum is the next of its cluster; an add in flight counts in neither or in the former one. */
+  /** Keeps adding 1. Sums must be consecutive per cluster, and an add in flight must not count in the new one. */
   async #add(name: string, isOver: () => boolean): Promise<void> {
     const counter = this.#db.counter(name);
     let sum = 0n;

@@ -15,9 +15,9 @@ const PAUSES_MS = [10, 300, 700, 1500, 4000];
 /**
  * While a client writes, servers change their number of processes, lose power meanwhile, leave, die and are replaced.
  *
- * Invariants: no server holds two copies of a partition; there are as many copies as the servers allow; the number of
- * processes does not change which servers hold a partition; the cluster can change without its largest server; no
- * acknowledged write is lost.
+ * Invariants: no server holds two replicas of a partition; there are as many replicas as the servers allow; the number
+ * of processes does not change which servers hold a partition; the cluster can be reconfigured without its largest
+ * server; no acknowledged write is lost.
  */
 export function simulateServers(options: SimulateOptions): RunReport {
   return new Run(options.seed).report(options, 'servers', INCIDENTS);
@@ -85,7 +85,7 @@ class Run extends IncidentRun<SimWorld> {
     this.stopIfBroken();
   }
 
-  /** Asks a random process of the servers `others` for a change. */
+  /** Sends a reconfiguration request to a random process of the servers `others`. */
   ask(request: WireRequest, others: readonly number[]): void {
     const name = this.random.pick(this.servers.namesOf(this.random.pick(others)));
     const isKept = (): boolean => this.cluster.node(name).reconfigurer?.ask(request, false) === undefined;
@@ -133,7 +133,7 @@ class Run extends IncidentRun<SimWorld> {
   }
 }
 
-/** Restarts a server with another number of processes, sometimes again before the change has finished. */
+/** Restarts a server with another number of processes, sometimes again before the reconfiguration ends. */
 function resize(run: Run): void {
   const { servers, random, cluster } = run;
   const before = cluster.topology;

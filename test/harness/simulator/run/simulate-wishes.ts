@@ -5,7 +5,7 @@ import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
 const INCIDENTS = 6;
-/** Time for all begun changes to finish and all started nodes to serve. */
+/** Time for all reconfigurations to finish and all started nodes to serve. */
 const SETTLED_MS = 90_000;
 /** A removal may still be decided this long after its node has come back. */
 const DECIDED_MS = 1500;
@@ -16,8 +16,9 @@ const APART_MS = 6000;
 type Incident = (run: Run) => void;
 
 /**
- * Operators change their mind. Nodes die; an operator asks for a change as the command line does, and then restarts the
- * nodes, aborts, or asks for the opposite. A node that is back must stay a member, and the last request must win.
+ * Operators change their mind. Nodes die; an operator requests a reconfiguration as the command line does, and then
+ * restarts the nodes, aborts, or requests the opposite. A node that is back must stay a member, and the last request
+ * must win.
  */
 export function simulateWishes(options: SimulateOptions): RunReport {
   return new Run(options.seed).report(options, 'wishes', INCIDENTS);
@@ -81,13 +82,13 @@ class Run extends IncidentRun<SimWorld> {
     this.world.run(this.world.nowMs + this.random.pick(times));
   }
 
-  /** Asks a node for a change, as an administrator does. Default: a random running node. */
+  /** Sends a reconfiguration request to a node, as an administrator does. Default: a random running node. */
   ask(request: WireRequest, name: string = this.random.pick(this.alive)): void {
     const refusal = this.cluster.node(name).reconfigurer?.ask(request, false);
     this.note(`${JSON.stringify(request)} is asked of ${name}: ${refusal ?? 'kept'}`);
   }
 
-  /** Asks all running nodes, as the command line does, because any of them may hold a waiting request. */
+  /** Sends a request to all running nodes, as the command line does, because any of them may have one queued. */
   askAll(request: WireRequest): void {
     for (const name of this.alive) this.ask(request, name);
   }
@@ -99,7 +100,7 @@ class Run extends IncidentRun<SimWorld> {
     }
   }
 
-  /** Members that no change is about to remove. */
+  /** Members that no reconfiguration is about to remove. */
   staying(): string[] {
     const { topology } = this.cluster;
     return this.cluster.members.filter((name) => {
@@ -108,7 +109,7 @@ class Run extends IncidentRun<SimWorld> {
     });
   }
 
-  /** Waits until all changes have finished. A node that was removed while it was dead joins as a new node. */
+  /** Waits until all reconfigurations have finished. A node that was removed while dead joins as a new node. */
   settle(kind: string): void {
     const { cluster, world } = this;
     const isSettled = (): boolean => {
@@ -175,7 +176,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
       if (!run.world.isRunning(name)) run.fail(`${name} was started again with others, and was removed`);
     }
   },
-  /** A change that waits for dead nodes is aborted or reversed. Then the nodes come back. */
+  /** A reconfiguration that waits for dead nodes is aborted or reversed. Then the nodes come back. */
   'not-any-more': (run) => {
     const { random, cluster, world } = run;
     const dead = run.kill();

@@ -1,16 +1,16 @@
 import test from 'ava';
 import { simulate } from './simulate.js';
 
-/** Seeds that once failed, or come close to what is hard, by kind of load; `any`: the seed draws the kind. */
+/** Regression seeds and near misses, by load; `any`: the seed draws the load. */
 const KEPT: Readonly<Record<string, readonly number[]>> = {
-  // In 46 a node asks to join at the very end; in 4161076 a look at a floor finds the damage that took a key below it.
-  // In 624370 a node that had stood still went by the clocks from before, until its next tick.
-  // In 1278819288 the look at a floor read a stamp in which a bit had flipped.
+  // In 46 a node asks to join at the very end; in 4161076 a watermark check finds the damage that lost a key.
+  // In 624370 a node that was paused used stale clock readings until its next tick.
+  // In 1278819288 the watermark check read a stamp in which a bit had flipped.
   // In 20603 a failed cas hid the plain write under an opening; in 20797 a proposer's own disk was full.
-  // In 30371 a node went on filling a partition that it had dropped for the next epoch.
+  // In 30371 a node kept filling a partition that it had dropped for the next epoch.
   any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 20603, 20797, 30371, 624370, 4161076, 1278819288],
   counters: [1563891590, 1563891305, 1563891331],
-  // What a node never sent a new replica; what came for a change that was aborted while the next epoch was being synced.
+  // Records never sent to a new replica; data for a reconfiguration aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],
   'process-moves': [1, 2],
   serial: [735970727, 1279034154, 1279034161, 1279034164, 445024020, 445024118, 421, 1],
@@ -27,7 +27,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   watch: [1, 2, 15],
   'watch-cuts': [1],
   'watch-moves': [1],
-  // A position had passed the newest record of a key for a later one, which was an older version.
+  // A watch position had skipped the newest version of a key for a later record with an older version.
   'watch-purge': [25],
 };
 

@@ -13,7 +13,7 @@ async function run(seed: number): Promise<RunReport> {
   }
 }
 
-test('two processes that run the same seed do the same, to the last event', async (t) => {
+test('two processes that simulate the same seed produce identical events', async (t) => {
   for (const seed of SEEDS) {
     const [one, two] = await Promise.all([run(seed), run(seed)]);
     t.is(one.hash, two.hash);

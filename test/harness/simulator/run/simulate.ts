@@ -60,7 +60,7 @@ const STEP_MS = 250;
 const WATCHED_MS = 90_000;
 /** How often in a run the cursors are compared with what the peers hold. */
 const CURSOR_CHECKS = 3;
-/** Time for a pending change of ownership to finish. */
+/** Time for a pending reconfiguration to finish. */
 const MOVED_MS = 60_000;
 /** Time for the scrub to verify all records. */
 const ROT_HEALED_MS = 60_000;
@@ -335,7 +335,7 @@ class Run {
 
   async execute(): Promise<void> {
     const world = this.#world;
-    // A Redis command passes more promises than `play` waits for by default.
+    // A Redis command goes through a longer promise chain than `play` waits for by default.
     if (this.load.context.options.redisClients > 0) world.chains++;
     const endMs = world.nowMs + this.#loadMs;
     this.load.run(endMs + CALM_MS);
@@ -358,7 +358,7 @@ class Run {
       await world.play(world.nowMs + CALM_MS);
     }
     await world.play(world.nowMs + SETTLE_MS);
-    // Events that were scheduled before the end may have struck since, such as a restart or a clock change.
+    // Events that were scheduled before the end may have occurred since, such as a restart or a clock change.
     this.faults.heal();
     this.#endMoves(() => this.#mover?.isPaused === true);
     this.#cluster.awaitReady();
@@ -397,7 +397,7 @@ class Run {
     for (const text of this.#cluster.fatalTexts()) this.#broken.add(text);
   }
 
-  /** Drives the pending change of ownership on while `goesOn` is true. */
+  /** Keeps advancing the pending reconfiguration while `goesOn` is true. */
   #endMoves(goesOn: () => boolean): void {
     const world = this.#world;
     for (let waitedMs = 0; waitedMs < MOVED_MS && goesOn(); waitedMs += STEP_MS) {
@@ -431,7 +431,7 @@ class Run {
       broken.add(`the streams are not idle ${CATCH_UP_MS / 1000} s after everything healed`);
     }
     this.#checkCursors();
-    // Streams and replica comparison must repair everything, without any read by a client.
+    // Streams and anti-entropy must repair everything, without any read by a client.
     if (!world.runUntil(() => this.#bitRot.isHealed, world.nowMs + ROT_HEALED_MS)) {
       broken.add(`a flipped bit is still there ${ROT_HEALED_MS / 1000} s after everything healed`);
     }
@@ -444,7 +444,7 @@ class Run {
     const final = readAll(cluster, this.#keys, new Set(expiring.map(({ key }) => key)), broken);
     readSerial(cluster, this.load.serial, broken);
     world.run(world.nowMs + 500);
-    // The final reads may have made a key serial or decided a value. Replica comparison spreads that.
+    // The final reads may have made a key serial or decided a value. Anti-entropy spreads that.
     const decided = [...this.load.serial.keys, ...this.load.redis.sharedKeys];
     this.#converge(() => serialIsConverged(cluster, decided));
     checkSerialStates(cluster, decided, broken);
@@ -465,7 +465,7 @@ class Run {
   }
 }
 
-/** Assigns the spare nodes to the founders' servers, round robin. */
+/** Assigns the spare nodes to the servers of the initial members, round robin. */
 function partOf(index: number, { nodes, spares }: Profile): ServerPart {
   const server = index % nodes;
   const processes = Math.ceil((nodes + spares - server) / nodes);

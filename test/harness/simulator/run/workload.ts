@@ -42,7 +42,7 @@ export interface ClientMix {
   readonly serialTtlShare: number;
   /** Serial keys in use at a time. */
   readonly serialKeys: number;
-  /** They are often deleted, and then purged within moments, so that a key may be plain again at any time. */
+  /** Serial keys are often deleted and purged within moments, so a key may be plain again at any time. */
   readonly areShortLived: boolean;
   /** Operations on one serial key before a new key replaces it. The checker's work grows fast with this number. */
   readonly serialKeyOperations: number;

@@ -187,7 +187,7 @@ export class GossipNode {
   readonly swim: Swim;
   /** Factor on the time that events take. Above 1 the node also has other work to do. */
   slowness = 1;
-  /** Later starts of this node that it has heard of. */
+  /** Later generations (restarts) of this node that it has learned of. */
   readonly supersededBy: Member[] = [];
   readonly #world: GossipWorld;
   readonly #random: SimRandom;

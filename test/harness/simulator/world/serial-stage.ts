@@ -85,7 +85,7 @@ export class SerialStage {
     this.world.run(this.world.nowMs + ms);
   }
 
-  /** Throws if the stage cannot be set as the test intends. */
+  /** Runs the world until `holds` is true. Throws on timeout. */
   until(what: string, holds: () => boolean): void {
     if (!this.world.runUntil(holds, this.world.nowMs + WAIT_MS)) throw new Error(`waited in vain until ${what}`);
   }
@@ -136,7 +136,7 @@ export class SerialStage {
     for (const other of this.cluster.names) if (other !== name) this.world.cut(name, other);
   }
 
-  /** Holds back the records of a stream while all other frames pass. Returns what lets them go. */
+  /** Holds back the records of a stream while all other frames pass. Returns a function that releases them. */
   stall(from: string, to: string): () => void {
     const stream = this.replication(from).streams[this.cluster.node(to).number];
     if (stream === undefined) throw new Error(`${from} has no stream to ${to}`);

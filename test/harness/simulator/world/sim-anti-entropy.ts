@@ -23,7 +23,7 @@ export function partitionOf(cluster: SimCluster, key: string): number {
   return hashedKey(key, storeOf(cluster, cluster.names[0]).placement).partition;
 }
 
-/** Keys `prefix-0`, `prefix-1` … that lie in one partition with `key`. */
+/** Keys `prefix-0`, `prefix-1` … in the same partition as `key`. */
 export function keysBeside(cluster: SimCluster, key: string, prefix: string, count: number): string[] {
   const keys: string[] = [];
   for (let index = 0; keys.length < count; index++) {
@@ -52,7 +52,7 @@ export function smuggle(
   cluster.node(name).lamport?.observe(counter);
 }
 
-/** Whether the comparison tables of all nodes are equal, ignoring tombstones that some node has purged. */
+/** Whether the anti-entropy tables of all nodes are equal, ignoring tombstones that some node has purged. */
 export function equalTables(cluster: SimCluster): boolean {
   const { partitions } = storeOf(cluster, cluster.names[0]).placement;
   for (let partition = 0; partition < partitions; partition++) {

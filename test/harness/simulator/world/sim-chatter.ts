@@ -6,7 +6,7 @@ const NODES = ['a', 'b', 'c'];
 const RUN_MS = 20_000;
 const MESSAGE_BYTES_MAX = 30_000;
 
-/** Three nodes that talk, write and fall over: enough to touch every part of the simulator. */
+/** Runs three toy nodes that exchange bytes, write files and crash, to exercise every part of the simulator. */
 export function chatter(seed: number): { hash: string; eventsRun: number; faults: Record<string, number> } {
   const world = new SimWorld(seed);
   world.network.behaviour.spikeChance = 0.01;
@@ -53,7 +53,7 @@ function startNode(world: SimWorld, name: string): void {
   writeLog(ports, 0);
 }
 
-/** Sends back what it gets, now and then pausing. */
+/** Echoes received bytes, with occasional pauses. */
 function echo(connection: Connection, ports: SimPorts): { onData: typeof onData; onClose(): void } {
   function onData(bytes: Uint8Array, _view: DataView, start: number, end: number): void {
     const copy = bytes.slice(start, end);
@@ -65,7 +65,7 @@ function echo(connection: Connection, ports: SimPorts): { onData: typeof onData;
   return { onData, onClose: () => {} };
 }
 
-/** Keeps a connection to a peer with something to say on it. */
+/** Stays connected to a peer, and keeps sending to it. */
 function talk(ports: SimPorts, peer: string): void {
   const say = (): void => {
     const message = new Uint8Array(1 + (ports.random.uint32() % MESSAGE_BYTES_MAX));
@@ -87,7 +87,7 @@ function talk(ports: SimPorts, peer: string): void {
   );
 }
 
-/** Makes a file, fills it with synced writes, and goes on with the next; removes old ones. */
+/** Creates a file, fills it with synced writes, and continues with the next; removes old ones. */
 function writeLog(ports: SimPorts, number: number): void {
   const { disk, random } = ports;
   const path = `log/${number}`;

@@ -62,7 +62,7 @@ export interface SimClusterOptions {
   readonly onLine?: (name: string, line: RecordedLine) => void;
 }
 
-/** The real node code, several times, in one simulated world. */
+/** A cluster of nodes that run the real code in one simulated world. */
 export class SimCluster {
   readonly world: SimWorld;
   readonly names: readonly string[];
@@ -75,7 +75,7 @@ export class SimCluster {
   readonly #options: SimClusterOptions;
   readonly #nodes: Map<string, Node> = new Map();
   readonly #ports: Map<string, SimPorts> = new Map();
-  /** Nodes that lost their disk. They no longer act as founders. */
+  /** Nodes that lost their disk. They no longer act as initial members. */
   readonly #wiped: Set<string> = new Set();
 
   constructor(world: SimWorld, options: SimClusterOptions) {
@@ -280,7 +280,7 @@ export class SimCluster {
     this.node(name).reload(this.#config(name, name, name));
   }
 
-  /** The nodes that `awaitReady` waits for: the founders, or the members once there is an epoch. */
+  /** The nodes that `awaitReady` waits for: the initial members, or the current ones once there is an epoch. */
   get #expected(): readonly string[] {
     const { members, names } = this;
     const initialMembers = names.slice(0, this.#options.initialMembers ?? names.length);

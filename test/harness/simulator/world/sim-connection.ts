@@ -12,7 +12,7 @@ const LINGER_MS = 2000;
 export class SimConnection implements Connection {
   readonly remote: Address;
   readonly host: SimHost;
-  /** Towards the peer; undefined while the dial is under way. */
+  /** Towards the peer; undefined while the dial is in progress. */
   out: SimPipe | undefined;
   /** From the peer. */
   inbound: SimPipe | undefined;
@@ -115,7 +115,7 @@ export class SimConnection implements Connection {
     this.#close(undefined);
   }
 
-  /** Broken from outside: a reset, a timeout, a dial that failed. */
+  /** Closes the connection with an error: a reset, a timeout or a failed dial. */
   fail(error: Error): void {
     if (!this.closed) this.#close(error);
   }
@@ -131,7 +131,7 @@ export class SimConnection implements Connection {
     if (this.#retainedBytes > 0 && !this.closed) this.#flushAfter(this.#network.random.between(0.02, 0.5));
   }
 
-  /** Hands the kernel as many retained bytes as it has room for. */
+  /** Hands the kernel as many retained bytes as fit into its send buffer. */
   flush(): void {
     const { out } = this;
     if (this.closed || out === undefined || this.#retainedBytes === 0) return;
@@ -181,7 +181,7 @@ export class SimConnection implements Connection {
   }
 }
 
-/** The kernel has room for retained bytes. */
+/** The event that the send buffer has space for retained bytes. */
 class SimFlush extends SimEvent {
   readonly #connection: SimConnection;
 

@@ -21,7 +21,7 @@ export interface SimDiskBehaviour {
   preallocateMsPerMib: number;
   /** Time for which a write blocks the process. */
   writeMsPerMib: number;
-  /** Room for the contents of all files together. */
+  /** Capacity for the contents of all files together. */
   capacityBytes: number;
 }
 

@@ -22,7 +22,7 @@ function sync(world: SimWorld, file: { sync(done: (error?: DiskError) => void): 
   return outcome?.[0];
 }
 
-test('what was synced survives every crash; what was not is lost in some', (t) => {
+test('synced data survives every simulated crash, and unsynced data is lost in some', (t) => {
   let lost = 0;
   for (let seed = 1; seed <= 30; seed++) {
     const world = new SimWorld(seed);
@@ -54,7 +54,7 @@ test('kill -9 loses nothing that was written', (t) => {
   t.true(again.exists('d'));
 });
 
-test('names that were not synced may be lost, and removed ones may come back; replaced and preallocated ones stay', (t) => {
+test('a power cut may undo unsynced file creations and removals, but not a replace or preallocation', (t) => {
   let created = 0;
   let removed = 0;
   for (let seed = 1; seed <= 40; seed++) {
@@ -74,7 +74,7 @@ test('names that were not synced may be lost, and removed ones may come back; re
   t.true(removed > 5 && removed < 40);
 });
 
-test('a file is lost with a directory that nobody synced', (t) => {
+test('a power cut may lose a file together with its unsynced directory', (t) => {
   let lost = 0;
   for (let seed = 1; seed <= 20; seed++) {
     const world = new SimWorld(seed);
@@ -96,7 +96,7 @@ test('a file is lost with a directory that nobody synced', (t) => {
   t.true(lost > 0);
 });
 
-test('the lock goes with the process', (t) => {
+test('the lock on a simulated disk is released when its process ends', (t) => {
   const world = new SimWorld(1);
   world.createPorts('a').disk.lock();
   t.throws(() => world.disk('a').wipe());
@@ -107,7 +107,7 @@ test('the lock goes with the process', (t) => {
   t.pass();
 });
 
-test('a disk that is full refuses to grow and says so', (t) => {
+test('a full simulated disk fails writes that need more space', (t) => {
   const world = new SimWorld(1);
   const { disk } = world.createPorts('a');
   world.disk('a').behaviour.capacityBytes = 10_000;
@@ -123,7 +123,7 @@ test('a disk that is full refuses to grow and says so', (t) => {
   t.is(make(world, disk, 'g', 8000), undefined);
 });
 
-test('a sync that fails says so, and syncing the file again is caught', (t) => {
+test('a failed simulated sync reports an I/O error, and retrying it throws', (t) => {
   const world = new SimWorld(1);
   const { disk } = world.createPorts('a');
   make(world, disk, 'f', 4096);
@@ -134,7 +134,7 @@ test('a sync that fails says so, and syncing the file again is caught', (t) => {
   t.is(world.faults.count('sync-failed'), 1);
 });
 
-test('a damaged bit is one bit, durable or not', (t) => {
+test('flipBit flips exactly one bit within the given range', (t) => {
   const world = new SimWorld(1);
   const { disk } = world.createPorts('a');
   make(world, disk, 'f', 4096);
@@ -146,7 +146,7 @@ test('a damaged bit is one bit, durable or not', (t) => {
   t.not(content[position], 0);
 });
 
-test('an old copy of a disk can be put back while its node is down', (t) => {
+test('a simulated disk can be restored from a backup while its node is down', (t) => {
   const world = new SimWorld(1);
   const { disk } = world.createPorts('a');
   disk.lock();

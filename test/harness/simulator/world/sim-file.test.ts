@@ -28,8 +28,8 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 );
 
 /**
- * The obvious oracle: for every byte, all values that it had and that no good sync has ruled out since. A sync rules
- * out what its byte held before the sync began, unless an earlier sync of that very write failed.
+ * A reference model: the values that each byte may have after a power cut. A successful sync rules out what a byte held
+ * before the sync began, unless an earlier sync of that same write failed.
  */
 class Oracle {
   readonly #possible: Set<number>[] = [];
@@ -41,7 +41,7 @@ class Oracle {
       this.#cache[at] = 0;
       this.#possible[at] = new Set([0]);
     }
-    // Whole sectors are written back, so the bytes around become dirty with what they hold.
+    // Whole sectors are written, so the neighbouring bytes become dirty with their current values.
     const first = Math.floor(position / SECTOR_BYTES) * SECTOR_BYTES;
     const last = Math.ceil((position + length) / SECTOR_BYTES) * SECTOR_BYTES;
     for (let at = position; at < position + length; at++) {
@@ -106,7 +106,7 @@ test('after a power cut every byte holds something it held since its last good s
   );
 });
 
-test('with everything lost, a file is what its last good sync left', (t) => {
+test('a power cut that loses all unsynced sectors leaves a file as of its last successful sync', (t) => {
   fc.assert(
     fc.property(steps, fc.nat(), (script, seed) => {
       const file = new SimFile(new Uint8Array(FILE_BYTES * 2));
@@ -122,7 +122,7 @@ test('with everything lost, a file is what its last good sync left', (t) => {
       }
       const random = new SimRandom(seed);
       const faults = new SimFaultCounters();
-      // A torn sector keeps a part of what is new: ask for a cut without one.
+      // Disables torn sectors, which would keep part of the new data.
       random.chance = (probability) => probability === 1;
       file.losePower(random, 1, faults);
       t.deepEqual(file.content(), durable);

@@ -15,13 +15,13 @@ export interface SimNetworkBehaviour {
   spikeMs: number;
   /** Chance that a delivery is cut at a random byte. */
   splitChance: number;
-  /** Chance that the sender's kernel takes only part of a write although it has room. */
+  /** Chance that the sender's kernel takes only part of a write although it has buffer space. */
   retainChance: number;
-  /** Bytes that may be under way in one direction of a connection; 0: drawn for each. */
+  /** Bytes that may be in flight in one direction of a connection; 0: drawn for each. */
   windowBytes: number;
   /** Chance that a delivery resets its connection instead. */
   resetChance: number;
-  /** A dial that hears nothing fails after this time. */
+  /** An unanswered dial fails after this time. */
   dialTimeoutMs: number;
   /** A connection whose bytes are held for a time between these fails at the sender. */
   stallTimeoutMsMin: number;

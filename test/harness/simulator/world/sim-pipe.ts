@@ -13,7 +13,7 @@ const BUFFER_BYTES_MIN = 4096;
 export class SimPipe extends SimEvent {
   readonly source: SimConnection;
   readonly target: SimConnection;
-  /** Bytes that may be under way; beyond them the sender's writes are retained. */
+  /** Bytes that may be in flight; beyond them the sender's writes are retained. */
   readonly windowBytes: number;
   readonly #network: SimNetwork;
   readonly #link: SimLink;
@@ -73,7 +73,7 @@ export class SimPipe extends SimEvent {
     this.#arm(arrivalMs);
   }
 
-  /** The sender is done: the end follows what is under way. */
+  /** Ends the stream after the bytes in flight. */
   sendEnd(): void {
     if (this.#ending !== 'none') return;
     this.#ending = 'end';
@@ -100,7 +100,7 @@ export class SimPipe extends SimEvent {
     this.source.roomMade();
   }
 
-  /** The sender has heard nothing for too long. */
+  /** The sender times out, having received no acknowledgement for too long. */
   #giveUp(): void {
     this.#drop();
     this.source.fail(new Error('ETIMEDOUT: the connection timed out'));

@@ -46,9 +46,9 @@ export class SimReconfiguration {
     return { kind: 'remove', node: this.#cluster.node(name).number };
   }
 
-  /** Proposes the change at the node `at`, and waits until the nodes `names` have entered its epoch. */
+  /** Proposes a reconfiguration at the node `at`, and waits until the nodes `names` have entered its epoch. */
   begin(at: string, requests: readonly ReconfigurationRequest[], names: readonly string[]): void {
-    // Otherwise the nodes would finish the change by themselves.
+    // Otherwise the nodes would finish the reconfiguration by themselves.
     for (const name of this.#cluster.members) this.#cluster.node(name).reconfigurer?.stop();
     const epochs = this.epochs(at);
     const transfers = this.transfers(at);
@@ -84,7 +84,7 @@ export class SimReconfiguration {
     this.#await(names, epochs.current.epoch + 1);
   }
 
-  /** Whether these nodes hold all that the pending change gives them. */
+  /** Whether these nodes hold all the data that the pending reconfiguration assigns to them. */
   areComplete(names: readonly string[]): boolean {
     const { epoch } = this.epochs(names[0]).current;
     return names.every((name) => this.epochs(name).current.epoch === epoch && this.transfers(name).isComplete);

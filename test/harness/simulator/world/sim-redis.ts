@@ -14,7 +14,7 @@ const SCRIPT_MS = [0.05, 0.05, 1, 10];
 /** About what a short script needs. */
 const FEW_STEPS = 3000;
 
-/** One machine serves the threads of all nodes and worlds, since a script leaves nothing behind in it. */
+/** One Lua VM serves the threads of all nodes and worlds, since a script leaves no state in it. */
 let machine: ScriptMachine | undefined;
 
 /** The Redis endpoint of a simulated node. */

@@ -17,7 +17,7 @@ export class SimServers {
   readonly #parts: Set<string> = new Set();
   #lastSibling = 0;
 
-  /** The first processes of the servers found the cluster. */
+  /** The first processes of the servers bootstrap the cluster. */
   constructor(world: SimWorld, processes: readonly number[], options: Partial<SimClusterOptions> = {}) {
     this.#world = world;
     this.processes = [...processes];

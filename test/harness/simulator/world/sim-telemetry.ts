@@ -11,7 +11,7 @@ export interface RecordedLine {
   readonly fields: LogFields;
 }
 
-/** Telemetry that tests can look into. */
+/** Telemetry that records log lines and metrics for tests to inspect. */
 export class RecordingTelemetry implements Telemetry {
   readonly lines: RecordedLine[] = [];
   /** Called for every line, for instance to print it. */

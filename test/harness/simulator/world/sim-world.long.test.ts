@@ -4,7 +4,7 @@ import type { Connection } from '../../../../src/ports/transport.js';
 import { chatter } from './sim-chatter.js';
 import { SimWorld } from './sim-world.js';
 
-test('one seed gives one trace, another seed another', (t) => {
+test('the same seed gives the same trace, and another seed a different one', (t) => {
   const first = chatter(7);
   const again = chatter(7);
   t.true(first.eventsRun > 5000);
@@ -20,7 +20,7 @@ test('two processes that run one seed print the same trace hash', (t) => {
   t.is(String(other.stdout).trim(), chatter(7).hash, String(other.stderr));
 });
 
-test('every fault that the chatter asks for bites', (t) => {
+test('every fault that the chatter scenario enables takes effect', (t) => {
   const total: Record<string, number> = {};
   for (let seed = 1; seed <= 5; seed++) {
     for (const [fault, count] of Object.entries(chatter(seed).faults)) total[fault] = (total[fault] ?? 0) + count;
@@ -41,7 +41,7 @@ test('every fault that the chatter asks for bites', (t) => {
   for (const fault of expected) t.true((total[fault] ?? 0) > 0, fault);
 });
 
-test('nothing of a crashed process happens any more', (t) => {
+test('a crashed simulated process runs no further events', (t) => {
   const world = new SimWorld(1);
   const ports = world.createPorts('a');
   const happened: string[] = [];
@@ -60,7 +60,7 @@ test('nothing of a crashed process happens any more', (t) => {
   t.throws(() => world.crash('a'));
 });
 
-test('a crash breaks connections; the peer is told and the address refuses until the node is back', (t) => {
+test('a crash closes connections at the peer, and dials are refused until the node is back', (t) => {
   const world = new SimWorld(2);
   const { events, dial } = serverAndClient(world);
   dial();
@@ -74,7 +74,7 @@ test('a crash breaks connections; the peer is told and the address refuses until
   t.true(world.faults.count('dial-refused') > 0);
 });
 
-test('a machine that vanished answers nothing: a dial times out', (t) => {
+test('a dial to a vanished machine times out', (t) => {
   const world = new SimWorld(3);
   const { events, dial } = serverAndClient(world);
   dial();
@@ -89,7 +89,7 @@ test('a machine that vanished answers nothing: a dial times out', (t) => {
   t.true(world.faults.count('dial-timed-out') > 0);
 });
 
-test('bytes sent into a cut wait and arrive when it heals', (t) => {
+test('bytes sent over a cut link arrive when it heals', (t) => {
   const world = new SimWorld(4);
   const { events, dial, received } = serverAndClient(world);
   const connection = dial();
@@ -103,7 +103,7 @@ test('bytes sent into a cut wait and arrive when it heals', (t) => {
   t.false(events.includes('close'));
 });
 
-test('a cut that lasts fails the connection of whoever waits for an answer', (t) => {
+test('a long cut fails the connection of a sender that waits for an answer', (t) => {
   const world = new SimWorld(5);
   const { events, dial } = serverAndClient(world);
   const connection = dial();
@@ -125,7 +125,7 @@ test('a one-way cut lets the other direction through', (t) => {
   t.is(received(), 0);
 });
 
-test('a paused process does nothing until it goes on, and then everything it missed, in order', (t) => {
+test('a paused process runs nothing until it resumes, then all missed events in order', (t) => {
   const world = new SimWorld(7);
   const ports = world.createPorts('a');
   const fired: number[] = [];
@@ -139,7 +139,7 @@ test('a paused process does nothing until it goes on, and then everything it mis
   t.deepEqual(fired, [10, 20, 30]);
 });
 
-test('a clock that runs fast fires its timers early in the time of the world', (t) => {
+test('a fast clock fires its timers early in world time', (t) => {
   const world = new SimWorld(8);
   const ports = world.createPorts('a');
   world.setClockRate('a', 2);
@@ -156,7 +156,7 @@ test('a clock that runs fast fires its timers early in the time of the world', (
   t.is(ports.clock.wallMs(), wallMs - 86_400_000);
 });
 
-test('writing into a buffer that a connection still keeps is caught', (t) => {
+test('the simulator detects a write into a buffer that a connection still retains', (t) => {
   const world = new SimWorld(9);
   const { events, dial } = serverAndClient(world);
   const connection = dial();
@@ -167,7 +167,7 @@ test('writing into a buffer that a connection still keeps is caught', (t) => {
   t.throws(() => world.run(world.nowMs + 60_000), { message: /wrote into a buffer/ });
 });
 
-test('an exception of a node comes out of run', (t) => {
+test('an exception in a simulated node propagates out of run', (t) => {
   const world = new SimWorld(10);
   world.createPorts('a').timers.start(5, () => {
     throw new Error('an invariant broke');
@@ -175,7 +175,7 @@ test('an exception of a node comes out of run', (t) => {
   t.throws(() => world.run(10), { message: 'an invariant broke' });
 });
 
-test('code that awaits is followed to its end before the next event', async (t) => {
+test('promise continuations run to completion before the next simulated event', async (t) => {
   const world = new SimWorld(11);
   const { timers } = world.createPorts('a');
   const sleep = (delayMs: number) => new Promise<void>((resolve) => timers.start(delayMs, resolve));
