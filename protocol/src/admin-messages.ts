@@ -18,7 +18,7 @@ export function encodeKill({ node, isGraceful }: WireKill): Uint8Array {
   return new BodyWriter().u8(how).zeros(3).uuid(node).finish();
 }
 
-/** Throws ProtocolError, so that a malformed request never stops a node. */
+/** Reads a kill. Throws ProtocolError, so that a malformed request never stops a node. */
 export function decodeKill(bytes: Uint8Array, view: DataView, start: number, end: number): WireKill {
   const reader = new BodyReader('kill', bytes, view, start, end);
   const how = reader.u8('how');

@@ -5,7 +5,8 @@ import { AUDIT_LIST_MAX, AUDIT_PARTITIONS_MAX } from './limits.js';
 import { STAMP_BYTES, stampCounter, stampNode } from './stamp.js';
 
 /**
- * Bodies of the anti-entropy frames, with which replicas compare their data (PROTOCOL.md, "Audit"). Not hot.
+ * Bodies of the anti-entropy frames (PROTOCOL.md, "Audit"). In released names, "audit" means anti-entropy and "floor"
+ * means purge watermark. Not hot.
  *
  * floor        0 u64 counter · 8 u16 node · 10 u16 1 serial · 12 u64 cutoff in Unix ms               (20 bytes)
  *              · if serial: 20 u64 counter · 28 u64 forgotten
@@ -30,17 +31,19 @@ export interface WireFloor {
 }
 
 export interface SerialWatermark {
-  /** Deleted and expired states whose ballot and stamp have lower counters are void. */
+  /** Deleted and expired serial states count as purged if their ballot and stamp are below this counter. */
   readonly counter: number;
-  /** The top sequence of the operations that such states remembered. */
+  /** The highest sequence among the operation ids that the purged states remembered. */
   readonly forgotten: number;
 }
 
+/** A partition with its purge watermark. */
 export interface PartitionFloor {
   readonly partition: number;
   readonly floor: WireFloor;
 }
 
+/** The digest of a whole partition, which anti-entropy compares first. */
 export interface AuditRoot extends PartitionFloor {
   /** Two digest words, combined from all buckets of the table. */
   readonly first: number;
@@ -154,7 +157,7 @@ export function decodeAuditFetch(
   return { partition: body.u32('partition'), versions: readVersions(body, view) };
 }
 
-/** Writes a partition and its floor, with which most audit and transfer bodies begin. */
+/** Writes a purge watermark. Most anti-entropy and transfer bodies begin with a partition and its watermark. */
 export function writeWireWatermark(body: BodyWriter, { counter, node, cutoffMs, serial }: WireFloor): BodyWriter {
   body
     .u64(counter)

@@ -19,7 +19,7 @@ const ERROR = 2;
 
 type ReadValue<Value> = (bytes: Uint8Array, start: number, end: number) => Value;
 
-/** Reads the getMany or setMany reply `[frame, end)`. Values are copies by default. Throws ProtocolError. */
+/** Reads the getMany or setMany reply `[frame, end)`. Values are copied by default. Throws ProtocolError. */
 export function decodeBatchReply<Value = Uint8Array>(
   bytes: Uint8Array,
   view: DataView,

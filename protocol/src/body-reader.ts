@@ -31,7 +31,7 @@ export class BodyReader {
     this.end = end;
   }
 
-  /** Moves over `count` bytes and returns where they begin. */
+  /** Skips `count` bytes and returns their offset. */
   skip(count: number, field: string): number {
     const at = this.at;
     if (count > this.end - at) this.fail(`${field} of ${count} bytes where ${this.end - at} are left`);
@@ -47,7 +47,7 @@ export class BodyReader {
   u32(field: string): number {
     return this.#view.getUint32(this.skip(4, field), true);
   }
-  /** Below 2^53. */
+  /** Fails for a value of 2^53 or more. */
   u64(field: string): number {
     const value = readCounter(this.#view, this.skip(8, field));
     if (value > Number.MAX_SAFE_INTEGER) this.fail(`${field} of 2^53 or more`);

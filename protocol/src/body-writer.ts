@@ -31,7 +31,7 @@ export class BodyWriter {
     this.#view.setUint32(at, value, true);
     return this;
   }
-  /** Below 2^53. */
+  /** `value` must be below 2^53. */
   u64(value: number): this {
     const at = this.#reserve(8);
     writeCounter(this.#view, at, value);
@@ -84,7 +84,7 @@ export class BodyWriter {
     return this;
   }
 
-  /** The body, in memory of its own. Pass a long last field as `tail`, so that it is copied only once. */
+  /** Returns the body in a new buffer. Pass a long last field as `tail`, so that it is copied only once. */
   finish(tail?: Uint8Array): Uint8Array {
     const body = new Uint8Array(this.#end + (tail?.length ?? 0));
     body.set(this.#bytes.subarray(0, this.#end));

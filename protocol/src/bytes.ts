@@ -50,7 +50,7 @@ export function briefBytes(length: number): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-/** A copy of `bytes[start, end)` in `briefBytes`. */
+/** A short-lived copy of `bytes[start, end)`, in pooled memory (see `briefBytes`). */
 export function briefCopy(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const copy = briefBytes(end - start);
   copy.set(bytes.subarray(start, end));
@@ -67,13 +67,13 @@ export function textBytes(text: string): Uint8Array {
   return Buffer.from(text, 'latin1');
 }
 
-/** A copy of `bytes[start, end)` in memory of its own. */
+/** A copy of `bytes[start, end)` in a new, unshared buffer. */
 export function ownCopy(bytes: Uint8Array, start: number, end: number): Uint8Array {
   // Not `bytes.slice`, which shares memory if `bytes` is a Buffer.
   return Uint8Array.prototype.slice.call(bytes, start, end);
 }
 
-/** A view of exactly the memory of `bytes`. */
+/** A DataView over exactly the memory of `bytes`. */
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -13,7 +13,7 @@ export interface WireNodeRecord {
   readonly weight: number;
 }
 
-/** A request to change the cluster, from an operator or from a node about itself (PROTOCOL.md, "Changes"). */
+/** A reconfiguration request, from an operator or from a node about itself (PROTOCOL.md, "Changes"). */
 export type WireRequest =
   | { readonly kind: 'join'; readonly record: WireNodeRecord }
   | { readonly kind: 'leave' | 'remove'; readonly node: number }

@@ -1,10 +1,10 @@
 import { sameBytes, viewOf } from './bytes.js';
 import { keyHash } from './key-hash.js';
 
-/** How many bytes of the id of a cluster without disks come from its name. The others are random. */
+/** Leading bytes of a diskless cluster's id that are derived from its name. The rest are random. */
 const NAME_BYTES = 8;
 
-/** Makes the random `id` that of a cluster without disks (PROTOCOL.md, "Clusters without disks"). */
+/** Overwrites the first bytes of a random cluster id with a hash of `name` (PROTOCOL.md, "Clusters without disks"). */
 export function writeClusterName(id: Uint8Array, name: string): void {
   const bytes = Buffer.from(name);
   for (let at = 0; at < NAME_BYTES; at += 4) {
@@ -12,7 +12,7 @@ export function writeClusterName(id: Uint8Array, name: string): void {
   }
 }
 
-/** Whether two clusters were founded without disks under one name. */
+/** Whether two cluster ids belong to diskless clusters that were bootstrapped with the same name. */
 export function areNamesakes(a: Uint8Array, b: Uint8Array): boolean {
   return sameBytes(a.subarray(0, NAME_BYTES), b.subarray(0, NAME_BYTES));
 }

@@ -23,7 +23,7 @@ export class CounterEntryList {
   clear(): void {
     this.count = 0;
   }
-  /** Forgets all but the first `count` entries. */
+  /** Drops all but the first `count` entries. */
   truncate(count: number): void {
     this.count = count;
   }

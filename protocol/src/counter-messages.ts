@@ -19,10 +19,10 @@ export const COUNTER_LIST_HEADER_BYTES = 4;
 /** Where a name begins in a counterAdd, a counterGet and a counterEntries. */
 const NAME_OFFSET = 4;
 
-/** Options of a counterAdd: the amount is subtracted. */
+/** Option bit of a counterAdd: the amount is subtracted. */
 const COUNTER_SUBTRACTS = 1;
 
-/** The largest amount that an add may carry: 2^63, whose negation is still a value. */
+/** The largest amount that an add may carry: 2^63, whose negation still fits an i64. */
 const AMOUNT_MAX: bigint = 2n ** 63n;
 
 /**

@@ -1,6 +1,6 @@
-/** Lengths of time as people write them, in settings, flags, URLs and files. */
+/** Durations as people write them, in settings, flags, URLs and files. */
 
-/** By lower-case name. Months and years are missing because their length varies. */
+/** Keyed by lower-case unit name. Months and years are left out because their length varies. */
 const MS_PER_UNIT: ReadonlyMap<string, number> = new Map([
   ...unit(1, 'ms', 'msec', 'millisecond'),
   ...unit(1e3, 's', 'sec', 'second'),
@@ -12,7 +12,7 @@ const MS_PER_UNIT: ReadonlyMap<string, number> = new Map([
 
 const PART = /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/giy;
 
-/** A unit under each of its names, with their plurals. */
+/** Map entries for each name of a unit, plurals included. */
 function unit(factor: number, ...names: readonly string[]): [string, number][] {
   return names
     .flatMap((name) => (name.length > 1 && name !== 'ms' ? [name, `${name}s`] : [name]))
@@ -32,7 +32,7 @@ export function parseDurationMs(text: string): number | undefined {
   for (const [part, number, name] of trimmed.matchAll(PART)) {
     const factor = name === 'M' ? undefined : MS_PER_UNIT.get(name.toLowerCase());
     if (factor === undefined || factor >= previous) return undefined;
-    // The product of "1.1s" is rounded, but "0.5ms" is refused.
+    // "1.1s" is rounded to whole milliseconds, but "0.5ms" is refused.
     total += factor === 1 ? Number(number) : Math.round(Number(number) * factor);
     length += part.length;
     previous = factor;

@@ -3,7 +3,7 @@ import { BodyWriter } from './body-writer.js';
 import type { Ballot } from './stamp.js';
 
 /**
- * Bodies of the frames by which nodes decide an epoch (PROTOCOL.md, "Epochs"):
+ * Bodies of the Paxos messages that decide the next epoch (PROTOCOL.md, "Epochs"):
  *
  * epochPrepare  0 u32 epoch to decide · 4 ballot
  *   reply       0 u8 1 refused · 1 u8 1 a value follows · 2 zero · 4 ballot promised · 20 with a value: the ballot it

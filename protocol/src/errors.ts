@@ -44,7 +44,7 @@ export class MemDbError extends Error {
   }
 }
 
-/** Codes that a malformed frame is refused with. */
+/** Error codes for a malformed frame. */
 export type ProtocolErrorCode = 'bad-request' | 'frame-too-large' | 'unsupported-version';
 
 /**

@@ -1,6 +1,6 @@
 /**
- * JSON as it was written. `JSON.parse` rounds 12345678901234567890 and turns 1e400 into Infinity, so what is to be
- * stored is cut out of the text instead. All functions here need text that `JSON.parse` has accepted.
+ * Lossless access to JSON. `JSON.parse` rounds 12345678901234567890 and turns 1e400 into Infinity, so values to be
+ * stored are sliced from the source text instead. All functions here need text that `JSON.parse` has accepted.
  */
 
 /** A member of an object, or an item of an array. */
@@ -11,7 +11,7 @@ export interface JsonPart {
   readonly source: string;
 }
 
-/** The parts of an object or array in their order, also those with the same name. Other values have none. */
+/** The members of an object, duplicate names included, or the items of an array, in order. Empty for other values. */
 export function jsonParts(json: string): JsonPart[] {
   const parts: JsonPart[] = [];
   let depth = 0;
@@ -56,7 +56,7 @@ export function inexactNumber(json: string): string | undefined {
   return undefined;
 }
 
-/** One spelling for each number without a sign: its significant digits, and the place of the point. */
+/** The canonical form of an unsigned number: its significant digits and its decimal exponent. */
 function decimalOf(number: string): string {
   const [mantissa, exponent = '0'] = number.toLowerCase().split('e');
   const [whole, fraction = ''] = mantissa.split('.');
@@ -68,7 +68,7 @@ function decimalOf(number: string): string {
   return `${digits.slice(first, end)}e${whole.length - first + Number(exponent)}`;
 }
 
-/** Not a regular expression, which would run out of stack on a long string with many escapes. */
+/** Finds the end of a string. A regular expression would overflow the stack on a long string with many escapes. */
 function closingQuote(json: string, opening: number): number {
   for (let at = json.indexOf('"', opening + 1); at !== -1; at = json.indexOf('"', at + 1)) {
     let before = at - 1;

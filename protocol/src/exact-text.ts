@@ -1,8 +1,8 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 
-/** Conversions between text and bytes that give undefined where the usual ones would alter their input. */
+/** Lossless conversions between text and bytes. They return undefined where the usual ones would alter the input. */
 
-/** Bytes as text, with a byte order mark if they have one. Undefined if they are not UTF-8. */
+/** Decodes UTF-8 and keeps a byte order mark. Undefined if the bytes are not valid UTF-8. */
 export function textOfUtf8(bytes: Uint8Array): string | undefined {
   return isUtf8(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString() : undefined;
 }

@@ -1,16 +1,16 @@
 import { TTL_MS_MAX } from './limits.js';
 
-/** When a value expires: how people write that time, and how a write carries it. */
+/** Expiry times: parsing them from text, and choosing between a time to live and an absolute time. */
 
-/** The latest deadline in Unix milliseconds: the end of ECMAScript's calendar, in the year 275760. */
+/** The latest expiry in Unix milliseconds: the maximum of an ECMAScript Date, in the year 275760. */
 export const EXPIRES_AT_MS_MAX = 8.64e15;
 
 /** When a value expires, as options of the client's `set` and `cas`. */
 export type Lifetime = { readonly ttlMs: number } | { readonly expiresAt: Date };
 
 /**
- * The lifetime of a value that is to live for `ttlMs`. A time to live is measured by the nodes' clocks, but is at most
- * `TTL_MS_MAX`, so a longer one becomes a deadline. As in Redis commands, a life beyond the calendar ends with it.
+ * The expiry option for a time to live, which the nodes' clocks measure. One above `TTL_MS_MAX` becomes an absolute
+ * expiry, capped at `EXPIRES_AT_MS_MAX` as in Redis commands.
  */
 export function lifetimeFor(ttlMs: number, nowMs: number): Lifetime {
   if (ttlMs <= TTL_MS_MAX) return { ttlMs };
@@ -18,8 +18,8 @@ export function lifetimeFor(ttlMs: number, nowMs: number): Lifetime {
 }
 
 /**
- * The lifetime of a value that expires at `deadlineMs`. If that was counted from this process's clock, and not given as
- * a point in time (`isAbsolute`), it is the time that is left, so that an error of the clock cancels out.
+ * The expiry option for a value that expires at a Unix time. Unless that was given as an absolute time (`isAbsolute`),
+ * it was computed from this process's clock, so the remaining time to live is returned and clock skew cancels out.
  */
 export function lifetimeUntil(deadlineMs: number, isAbsolute: boolean, nowMs: number): Lifetime {
   const ttlMs = Math.max(1, Math.ceil(deadlineMs - nowMs));
@@ -35,7 +35,7 @@ const ZONE = String.raw`(?: ?(?<zone>(?:z|utc|gmt)(?:\[.*\])?|(?:utc|gmt)?${OFFS
 const NAMED = '(?<month>[a-z]{3,9})';
 
 const FORMS: readonly RegExp[] = [
-  // ISO 8601 and RFC 3339, and what databases make of them
+  // ISO 8601 and RFC 3339, and the variants that databases print
   String.raw`(?<year>\d{4}|\+\d{6})(?<mark>[-/])(?<month>\d\d?)\k<mark>(?<day>\d\d?)(?:[t ]${CLOCK}${ZONE})?`,
   String.raw`(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)t(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)?${ZONE}`,
   // HTTP and mail
@@ -51,8 +51,8 @@ const TIME_LENGTH_MAX = 128;
 const EXAMPLE = '2027-01-31T12:00:00Z';
 
 /**
- * Reads a point in time as Unix milliseconds, or returns what is wrong with the text, as the rest of a sentence about
- * it. The time needs a zone, or it would mean another moment on each machine. A Unix time has 10 digits as seconds and
+ * Parses a timestamp into Unix milliseconds, or returns the end of an error message ("is not in the calendar"). The
+ * time needs a zone, or it would mean a different moment on each machine. A Unix time has 10 digits as seconds and
  * 13 as milliseconds. A fraction of a millisecond is rounded up, so that no value expires early.
  */
 export function parseExpiresAtMs(text: string): number | string {
@@ -76,7 +76,7 @@ function dayOf({ year, month = '', day }: Parts): number {
   return date.getUTCMonth() === index && date.getUTCDate() === Number(day) ? date.getTime() : Number.NaN;
 }
 
-/** NaN for a time that no clock shows. 24:00 is the end of the day. */
+/** Milliseconds since midnight; NaN for an invalid time. 24:00 is the end of the day. */
 function timeOfDay({ hour, minute, second = '0', fraction, half }: Parts): number {
   if (half !== undefined && !(Number(hour) >= 1 && Number(hour) <= 12)) return Number.NaN;
   const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (half === 'p' ? 12 : 0);
@@ -89,7 +89,7 @@ function offsetOf({ sign, hours = '0', minutes = '0' }: Parts): number {
   return (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60e3;
 }
 
-/** The digits behind the point of a number of seconds. */
+/** Converts the fractional digits of a second to milliseconds, rounding up. */
 function millisecondsOf(fraction = ''): number {
   return Number(fraction.slice(0, 3).padEnd(3, '0')) + (/[1-9]/.test(fraction.slice(3)) ? 1 : 0);
 }

@@ -2,7 +2,7 @@ import { ProtocolError } from './errors.js';
 import { FRAME_HEADER_BYTES, FRAME_LENGTH_OVERHEAD, PROTOCOL_VERSION } from './frame.js';
 import { spareBuffers } from './spare-buffers.js';
 
-/** Counters stay below 2^53, so the upper word of one stays below 2^21. */
+/** Lamport counters stay below 2^53, so their high word stays below 2^21. */
 const COUNTER_HIGH_LIMIT = 2 ** 21;
 /** The reader keeps its buffer for partial frames up to this size, and releases a larger one after its frame. */
 const PARTIAL_KEEP_BYTES_MAX = 4096;
@@ -52,7 +52,7 @@ export class FrameReader {
   #partial: Uint8Array = nothing;
   #partialView: DataView = nothingView;
   #partialBytes = 0;
-  /** Bytes that are still to come of a frame that is skipped. */
+  /** Remaining bytes of the oversized frame that is being skipped. */
   #skipBytes = 0;
   #cutBytes = 0;
 
@@ -180,7 +180,7 @@ export class FrameReader {
     this.#cutBytes += count;
   }
 
-  /** Continues the kept frame; returns the offset in the chunk from which to read on, which may be before `at`. */
+  /** Continues the kept frame; returns the offset in the chunk at which to continue, which may be before `at`. */
   #resume(bytes: Uint8Array, at: number, end: number): number {
     const held = this.#partialBytes;
     const length = held >= 4 ? this.#partialView.getUint32(0, true) + 4 : 0;

@@ -8,7 +8,7 @@
  *     8 u32 correlation  matches a reply to its request
  *    12 u32 deadlineMs   request: milliseconds that remain, 0 for none; reply: 0
  *    16 u64 counter      the sender's Lamport counter, below 2^53, as low and high u32
- *    24 u32 epoch        topology epoch of the sender, 0 where it knows none
+ *    24 u32 epoch        topology epoch of the sender, 0 if it knows none
  *    28     body
  *
  * Accessors take a view and the offset of the frame and are hot: `bench -- node` watches them.

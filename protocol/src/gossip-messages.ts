@@ -17,7 +17,7 @@ export interface WireMember {
   readonly claim: {
     readonly incarnation: number;
     readonly state: (typeof STATES)[number];
-    /** UUID of the accuser; empty if the member made the claim itself. */
+    /** UUID of the node that reported this state; empty if the member reported it itself. */
     readonly by: string;
     /** Unix milliseconds. */
     readonly sinceMs: number;
@@ -44,7 +44,7 @@ export interface WireMember {
 const MEMBER_FIXED_BYTES = 80;
 const HEALTH_MAX = 8;
 
-/** Bytes of a member in a list. */
+/** Encoded size of one member. */
 export function memberBytes(member: WireMember): number {
   return textsOf(member).reduce((sum, text) => sum + 2 + Buffer.byteLength(text), MEMBER_FIXED_BYTES);
 }

@@ -41,13 +41,13 @@ export interface ClientHandshakeOptions extends HandshakeOptions {
 
 export interface ClientHandshakeResult {
   readonly version: number;
-  /** Bits that both sides have. */
+  /** The feature bits that both sides support. */
   readonly features: number;
   /** Number of the node; 0 while it has none. */
   readonly nodeNumber: number;
   /** UUID of the node. */
   readonly identity: string;
-  /** 16 zeros while the cluster is not founded. */
+  /** 16 zeros until the cluster is bootstrapped. */
   readonly clusterId: Uint8Array;
   readonly generation: number;
   /** 16 hexadecimal digits. */

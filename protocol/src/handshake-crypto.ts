@@ -54,7 +54,7 @@ export function sharedSecret(own: KeyPair, otherPublicKey: Uint8Array): Uint8Arr
   return anyBit === 0 ? undefined : shared;
 }
 
-/** SHA-512 over everything both sides said: roles, versions, features, cluster, identities, public keys, nonces. */
+/** SHA-512 over everything both sides sent: roles, versions, features, cluster, identities, public keys, nonces. */
 export function transcriptHash(helloBody: Uint8Array, welcomeBodyWithoutProof: Uint8Array): Uint8Array {
   return nacl.hash(Buffer.concat([transcriptLabel, helloBody, welcomeBodyWithoutProof]));
 }

@@ -23,23 +23,23 @@ export const WELCOME_BYTES_WITHOUT_PROOF = 116;
 export interface HandshakeOptions {
   /** 16 bytes: the node's UUID, or random bytes for a client. */
   readonly identity: Uint8Array;
-  /** Undefined or 16 zeros while the cluster is not known or not founded; that matches any cluster. */
+  /** Undefined or 16 zeros while the cluster is unknown or not bootstrapped; that matches any cluster. */
   readonly clusterId?: Uint8Array | undefined;
   /** Nodes only: the restart count of the data directory. */
   readonly generation?: number | undefined;
-  /** Nodes only: 8 random bytes that identify this start. */
+  /** Nodes only: 8 random bytes that identify this run of the process. */
   readonly bootNonce?: Uint8Array | undefined;
-  /** Default: all that this version knows. */
+  /** Feature bits to offer. Default: all that this version knows. */
   readonly features?: number | undefined;
   /** Fills `bytes` with cryptographically strong randomness. */
   readonly random: (bytes: Uint8Array) => void;
   /** Default: tweetnacl. */
   readonly keyAgreement?: KeyAgreement | undefined;
-  /** Default: exactly this version. */
+  /** Protocol versions to accept. Default: only `PROTOCOL_VERSION`. */
   readonly versions?: { readonly min: number; readonly max: number } | undefined;
 }
 
-/** The fields in which each side presents itself. They are the same in a hello and a welcome. */
+/** The fields that describe the sender, common to a hello and a welcome. */
 interface Presentation {
   readonly features: number;
   /** 16 zeros: any cluster. */

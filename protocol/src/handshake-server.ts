@@ -37,15 +37,15 @@ export interface ServerHandshakeOptions extends HandshakeOptions {
   readonly isOfOtherRole?: (role: Role, keyId: string) => boolean;
   /** 0 or undefined while the node has no number. */
   readonly nodeNumber?: number | undefined;
-  /** A message that refuses an authenticated node and tells it what to do; undefined to admit it. */
+  /** Returns an error message, with advice, to refuse an authenticated node; undefined to admit it. */
   readonly refuses?: ((peer: ServerHandshakeResult) => string | undefined) | undefined;
-  /** A message that refuses a client; undefined to admit it. Not called for nodes and administrators. */
+  /** Returns an error message to refuse a client; undefined to admit it. Not called for nodes and administrators. */
   readonly refusesClients?: (() => string | undefined) | undefined;
 }
 
 export interface ServerHandshakeResult {
   readonly version: number;
-  /** Bits that both sides have. */
+  /** The feature bits that both sides support. */
   readonly features: number;
   readonly role: Role;
   readonly keyId: string;
@@ -76,7 +76,7 @@ type ServerState =
       readonly kind: 'awaiting-proof';
       readonly proof: Uint8Array;
       readonly result: ServerHandshakeResult;
-      /** Set if the key is unknown, so that every proof must fail; the reason, for the log. */
+      /** The reason to log if the key is unknown. If it is set, every proof fails. */
       readonly doubt: string | undefined;
     }
   | { readonly kind: 'ended' };
@@ -214,7 +214,7 @@ export class ServerHandshake {
     return this.#refuseClient(hello.role, Opcode.hello, out);
   }
 
-  /** A client that could follow this cluster gets the welcome, which proves the cluster's id, and then hangs up. */
+  /** Whether a client expects an earlier run of this diskless cluster. It gets the welcome, as proof of the new id. */
   #mayFollow(hello: Hello, clusterId: Uint8Array): boolean {
     const isDiskless = (hello.features & (this.#options.features ?? FEATURES_KNOWN) & Feature.diskless) !== 0;
     return hello.role !== Role.node && isDiskless && areNamesakes(clusterId, hello.clusterId);

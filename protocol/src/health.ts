@@ -11,26 +11,26 @@ export interface LimitReport {
   readonly state: 'ok' | 'near' | 'reached';
   /** The node evicts keys to stay within this limit, so being full is its normal state. */
   readonly evicts: boolean;
-  /** The limit and the remedy, in words; empty in state `ok`. */
+  /** Describes the limit and the remedy; empty in state `ok`. */
   readonly message: string;
 }
 
 /** The cluster formats of a node: `formats` in the answer to `status`. */
 export interface NodeFormats {
-  /** The highest that its version knows. */
+  /** The highest format that the node's version supports. */
   readonly known: number;
-  /** The highest that it lets the cluster have; lower than `known` if `cluster.format` says so. */
+  /** The highest format that the node allows; below `known` if the setting `cluster.format` caps it. */
   readonly offered: number;
 }
 
 /** `purgeBlock` in the answer to `status`: the node has deleted or expired keys that it cannot purge. */
 export interface PurgeBlock {
-  /** While its memory grows: the limit that it will reach first, in words, and when at the present rate. */
+  /** Set while the node's memory grows: the limit that it will reach first, and when at the current rate. */
   readonly limit?: string | undefined;
   readonly fullInSeconds?: number | undefined;
 }
 
-/** What a node that answers says about itself. */
+/** The health that a reachable node reports about itself. */
 export interface NodeHealth {
   /** False while it starts or joins. */
   readonly serves: boolean;
@@ -45,7 +45,7 @@ export interface NodeHealth {
 }
 
 export interface ClusterHealth {
-  /** `critical`: some keys cannot be written at quorum. `degraded`: copies are missing, or a node refuses requests. */
+  /** `critical`: some keys cannot be written at quorum. `degraded`: replicas are missing or a node refuses requests. */
   readonly level: 'ok' | 'degraded' | 'critical';
   /** Partitions with a replica that does not serve, or that another replica cannot reach. */
   readonly underReplicated: number;
@@ -53,17 +53,18 @@ export interface ClusterHealth {
   readonly unavailable: number;
   /** Partitions that have a quorum, but a majority of whose replicas refuse writes at a limit. */
   readonly unwritable: number;
+  /** How many replicas each key has lost because nodes left the cluster. */
   readonly copiesLost: number;
-  /** Sentences about limits that are reached, and about nodes that answer but cannot reach each other. */
+  /** Messages about limits that are reached, and about nodes that answer but cannot reach each other. */
   readonly problems: readonly string[];
-  /** Sentences about limits that are near, blocked purges and an unfinished upgrade. They do not change the level. */
+  /** Messages about limits that are near, blocked purges and an unfinished upgrade. They do not change the level. */
   readonly warnings: readonly string[];
 }
 
-/** Further nodes are counted, not named. */
+/** A message lists this many nodes and only counts the rest. */
 const NAMED_MAX = 5;
 
-/** The health of a cluster, for the command line and the manager alike. `nodes` has those that answer, by number. */
+/** The health of a cluster, for the command line and the manager. `nodes` has the nodes that answered, by number. */
 export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): ClusterHealth {
   const serves = (node: number): boolean => nodes.get(node)?.serves === true;
   const reaches = (from: number, to: number): boolean => nodes.has(to) && !nodes.get(from)?.missing.includes(to);
@@ -74,7 +75,7 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
   let unwritable = 0;
   for (let partition = 0; partition < topology.partitions; partition++) {
     const owners = ownersOf(topology, partition);
-    // During a change, a quorum needs a majority of the future replicas too. They answer before they serve.
+    // During a reconfiguration, a quorum also needs a majority of the new replicas, which answer before they serve.
     const next = ownersOf(topology.pending ?? topology, partition);
     const hasQuorum = (from: number): boolean =>
       isMajority(owners, (to) => serves(to) && reaches(from, to)) && isMajority(next, (to) => reaches(from, to));
@@ -92,7 +93,7 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
 }
 
-/** The limit in the worst state, and among those the fullest. Room for data comes before that for connections. */
+/** The limit in the worst state, and among those the fullest. Limits on data rank above the limit on connections. */
 export function tightestLimit<Limit extends LimitReport>(limits: readonly Limit[]): Limit | undefined {
   const urgency = ({ state, unit, used, max }: LimitReport): number =>
     ['ok', 'near', 'reached'].indexOf(state) * 3 +
@@ -109,7 +110,7 @@ function isMajority(owners: readonly number[], counts: (node: number) => boolean
   return owners.filter(counts).length > owners.length / 2;
 }
 
-/** One sentence for each limit in that state, with the figures of the fullest node. */
+/** One message for each limit in that state, with the figures of the fullest node. */
 function limitTexts(nodes: ReadonlyMap<number, NodeHealth>, state: LimitReport['state']): string[] {
   const found = [...nodes].flatMap(([node, { limits }]) =>
     limits.filter((limit) => limit.state === state).map((limit) => ({ node, limit })),
@@ -120,7 +121,7 @@ function limitTexts(nodes: ReadonlyMap<number, NodeHealth>, state: LimitReport['
   });
 }
 
-/** One sentence for each node that answers, although nodes that serve cannot reach it. */
+/** One message for each running node that some serving nodes cannot reach. */
 function cutTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
   return topology.nodes.flatMap(({ number, address }) => {
     const others = [...nodes].filter(([, { serves, missing }]) => serves && missing.includes(number));
@@ -130,7 +131,7 @@ function cutTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>
   });
 }
 
-/** A sentence on the nodes that cannot purge, with the outlook of the one whose memory is full first. */
+/** A warning about the nodes that cannot purge, with a forecast for the one that runs out of memory first. */
 function purgeTexts(nodes: ReadonlyMap<number, NodeHealth>): string[] {
   const blocks = [...nodes].flatMap(([node, { purgeBlock }]) => (purgeBlock ? [{ node, ...purgeBlock }] : []));
   if (blocks.length === 0) return [];
@@ -155,7 +156,7 @@ function spanText(seconds: number): string {
   return `${Math.floor(seconds / length)} ${unit}`;
 }
 
-/** A sentence that names the nodes which hold the format back, if some node knows a higher one than the cluster has. */
+/** A warning that names the nodes which block a format upgrade, if some node supports a higher format. */
 function upgradeTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
   const format = formatOf(topology);
   if (![...nodes.values()].some(({ formats }) => (formats?.known ?? 1) > format)) return [];

@@ -32,13 +32,13 @@ export type ChangeExpiry =
       readonly kind: 'at';
       /** Unix milliseconds; 0 to use the time to live of the request. */
       readonly ms: number;
-      /** Keep the value's deadline if it has one. */
+      /** Keep the value's expiry if it has one. */
       readonly unlessSet: boolean;
-      /** `ms` was given as a point in time, and not counted from a clock. For gateways; it is not sent. */
+      /** `ms` was given as an absolute time, not computed from a local clock. For gateways; it is not sent. */
       readonly isAbsolute?: boolean;
     };
 
-/** One change of one key, which a round applies as a whole (PROTOCOL.md, "change"). */
+/** A conditional update of one key, applied atomically by one Paxos round (PROTOCOL.md, "change"). */
 export interface KeyChange {
   readonly condition: ChangeCondition;
   readonly effect: ChangeEffect;
@@ -58,7 +58,7 @@ const AMOUNTS_BYTES = 24;
 
 /**
  * u8 condition · u8 effect (+16: saturates) · u8 expiry (+16: unlessSet) · u8 tells · the condition's u32 length and
- * value, or its stamp · the expiry's u64 deadline · the effect's i64 amount, least and most, or its value.
+ * value, or its stamp · the expiry's u64 time · the effect's i64 amount, least and most, or its value.
  */
 export function encodeKeyChange({ condition, effect, expiry, tells }: KeyChange): Uint8Array {
   const body = new BodyWriter()
@@ -128,13 +128,13 @@ export interface ChangeReply {
   readonly applied: boolean;
   /** Stamp of the key's current version. */
   readonly stamp: WireStamp;
-  /** Deadline (Unix ms) of the value in this reply, or else of the key's current value; 0 if it never expires. */
+  /** Expiry (Unix ms) of the value in this reply, or else of the key's current value; 0 if it never expires. */
   readonly expiresAtMs: number;
   /** Undefined if the change asked for no value, or the key had none. */
   readonly value: Uint8Array | undefined;
 }
 
-/** stamp · u8 1 applied · u8 1 a value follows · u16 zero · u64 deadline · the value. */
+/** stamp · u8 1 applied · u8 1 a value follows · u16 zero · u64 expiry · the value. */
 export function encodeChangeReply({ applied, stamp, expiresAtMs, value }: ChangeReply): Uint8Array {
   const hasValue = value !== undefined;
   return new BodyWriter().stamp(stamp).flag(applied).flag(hasValue).zeros(2).u64(expiresAtMs).finish(value);

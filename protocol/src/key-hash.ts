@@ -33,7 +33,7 @@ export function keyHash(bytes: Uint8Array, view: DataView, start: number, length
   return h >>> 0;
 }
 
-/** Counters are a namespace of their own: "cntr". */
+/** ASCII "cntr". Mixed into the seed, it gives counters their own namespace. */
 const COUNTER_SEED = 0x636e7472;
 
 /** Hash of a counter's name. Its seed differs from that of keys, so a key and a counter of one name are unrelated. */

@@ -15,8 +15,8 @@ import { expiryOption } from './request-expiry.js';
  * Requests about one key share a layout (PROTOCOL.md, "Requests about one key"); offsets are from the frame's start:
  *
  *    28 u8  consistency (quorumGet: replies)
- *    29 u8  options: 1 (set) a ttlMs follows the key, 128 (set) a deadline does; 64 (get, quorumGet) the reply
- *           includes the value's deadline
+ *    29 u8  options: 1 (set) a ttlMs follows the key, 128 (set) an expiry does; 64 (get, quorumGet) the reply
+ *           includes the value's expiry
  *    30 u16 key bytes
  *    32     key, then for set a u64 with option 1 or 128, and the value
  *
@@ -118,11 +118,11 @@ export function checkKeyRequest(view: DataView, frame: number, end: number): voi
   throw new ProtocolError('bad-request', frame + 30, `key of ${keyBytes} bytes in a request of ${bytes}`);
 }
 
-/** The consistency of the checked request at `frame`; for a quorumGet the number of replies. */
+/** The consistency of the validated request at `frame`; for a quorumGet the number of replies. */
 export function keyRequestConsistency(view: DataView, frame: number): number {
   return view.getUint8(frame + 28);
 }
-/** `RequestOption` bits of the checked request at `frame`. */
+/** `RequestOption` bits of the validated request at `frame`. */
 export function keyRequestOptions(view: DataView, frame: number): number {
   return view.getUint8(frame + 29);
 }
@@ -132,13 +132,13 @@ export function keyRequestKeyStart(frame: number): number {
 export function keyRequestKeyLength(view: DataView, frame: number): number {
   return view.getUint16(frame + 30, true);
 }
-/** Where the value of the checked set at `frame` begins; it ends with the frame. */
+/** Offset of the value in the validated set request at `frame`. The value extends to the end of the frame. */
 export function setRequestValueStart(view: DataView, frame: number): number {
   const keyEnd = frame + KEY_OFFSET + view.getUint16(frame + 30, true);
   const options = view.getUint8(frame + 29);
   return options === RequestOption.ttl || options === RequestOption.expiresAt ? keyEnd + TTL_BYTES : keyEnd;
 }
-/** The time to live (ms) of the checked set at `frame`; 0 for none. Its range is not checked. */
+/** The time to live (ms) of the validated set request at `frame`; 0 for none. Its range is not checked. */
 export function setRequestTtlMs(view: DataView, frame: number): number {
   if (view.getUint8(frame + 29) !== RequestOption.ttl) return 0;
   return readCounter(view, frame + KEY_OFFSET + view.getUint16(frame + 30, true));

@@ -1,16 +1,16 @@
 import { FRAME_HEADER_BYTES } from './frame.js';
 
-/** Every bound of the wire format, with its arithmetic. PROTOCOL.md, "Limits". */
+/** All limits of the wire format, and how they are derived. PROTOCOL.md, "Limits". */
 
 /** The longest key that can be written, whatever the configuration says. */
 export const KEY_BYTES_HARD_MAX = 16_384;
 /** The range of the 16-bit length field. Older nodes stored such keys; they can still be listed, read and deleted. */
 export const STORED_KEY_BYTES_MAX = 65_535;
 
-/** The longest value. A value is sent in one frame and appended in one turn, which takes about 60 ms for 64 MiB. */
+/** The longest value. A value is sent in one frame and appended in one event loop turn: about 60 ms for 64 MiB. */
 export const VALUE_BYTES_HARD_MAX: number = 64 * 1024 * 1024;
 
-/** Keys or entries in one batch: at 1 µs each a batch holds the event loop for about 4 ms. */
+/** Keys or entries in one batch: at 1 µs each a batch blocks the event loop for about 4 ms. */
 export const BATCH_ITEMS_MAX = 4096;
 
 /** Replicas of a partition, and so answers to one quorumGet: a replication factor above 7 has no use. */
@@ -46,7 +46,7 @@ export const PARTITIONS_MAX = 65_536;
 export const GOSSIP_MEMBERS_MAX: number = 2 * NODES_MAX + 1;
 /** Names of a zone or failure domain, UTF-8. */
 export const NAME_BYTES_MAX = 255;
-/** Settings of the whole cluster, and bytes of the name or value of one. */
+/** The number of cluster-wide settings, and the length of a setting's name or value. */
 export const SETTINGS_MAX = 64;
 export const SETTING_BYTES_MAX = 64;
 /** number 2 + uuid 16 + weight 2 + standing 1 + zero 1 + four lengths of 2. */
@@ -56,8 +56,8 @@ export const TOPOLOGY_FIXED_BYTES = 32;
 /**
  * Fixed 32 + 1024 nodes × (30 + 4 × 255) + current and next replicas 2 × 65,536 × 7 × 2 + fixed 20 +
  * 1024 changes × (8 + 2 × 255) + 64 settings × (4 + 2 × 64) + 65,535 removed nodes × 18 + former replicas of two
- * changes 2 × 65,536 × 7 × 6: about 10 MB. A cluster of 1000 nodes and 4096 partitions takes 200 KB, one of three
- * nodes 3 KB.
+ * reconfigurations 2 × 65,536 × 7 × 6: about 10 MB. A cluster of 1000 nodes and 4096 partitions takes 200 KB, one of
+ * three nodes 3 KB.
  */
 export const TOPOLOGY_BYTES_MAX: number =
   TOPOLOGY_FIXED_BYTES +
@@ -69,7 +69,7 @@ export const TOPOLOGY_BYTES_MAX: number =
   65_535 * 18 +
   2 * PARTITIONS_MAX * REPLICAS_MAX * 6;
 
-/** Partitions in one auditRoots: 4 + 256 × 32 bytes = 8 KiB, a cluster of the default size in one frame. */
+/** Partitions in one auditRoots (anti-entropy): 4 + 256 × 32 bytes = 8 KiB, so a default cluster fits one frame. */
 export const AUDIT_PARTITIONS_MAX = 256;
 /**
  * Versions in one auditList or auditFetch: 16,384 × 16 bytes = 256 KiB. A bucket is a 64th of a partition, so 256

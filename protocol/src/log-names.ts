@@ -4,11 +4,11 @@ import { writeCounter } from './frame.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { Namespace } from './serial-messages.js';
 
-/** A node with watchers asks a member which keys appear in its log (PROTOCOL.md, "Names in a log"). */
+/** A node that serves watches requests the keys that appear in a member's log (PROTOCOL.md, "Names in a log"). */
 export interface LogNamesRequest {
   /** A `Namespace`. */
   readonly namespace: number;
-  /** Only records above this LSN are looked at. */
+  /** Only records above this LSN are scanned. */
   readonly afterLsn: number;
   readonly prefixes: readonly Uint8Array[];
   /** Long poll: the member sends an empty reply as soon as it has names to fetch. */
@@ -25,12 +25,12 @@ export interface LogNamesHead {
 }
 
 export interface LogNames extends LogNamesHead {
-  /** In the order of their records; each byte of a key is one character. */
+  /** The keys as Latin-1 strings, in log order. */
   readonly names: readonly string[];
   readonly lsns: readonly number[];
 }
 
-/** Prefixes in one request: as many as there are first bytes. */
+/** Prefixes in one request: one for each possible first byte. */
 export const LOG_PREFIXES_MAX = 256;
 
 export const LOG_NAMES_HEAD_BYTES = 24;

@@ -80,9 +80,9 @@ export const Flag = {
   error: 2,
   /** With `reply`: there is no value (never written, or deleted). */
   absent: 4,
-  /** Another node forwarded the request. Only serial requests are forwarded again, after a change of replicas. */
+  /** Another node forwarded the request. Only serial requests are forwarded again, after a reconfiguration. */
   forwarded: 8,
-  /** With `reply`, if option `deadline` asked for it: the body ends with the value's deadline, a u64. */
+  /** With `reply`, if option `deadline` asked for it: the body ends with the value's expiry, a u64. */
   expires: 16,
 } as const;
 
@@ -104,11 +104,11 @@ export const RequestOption = {
   deletes: 16,
   /** resolve: the operation was a serial add, and the key field holds the counter's name. */
   counter: 32,
-  /** get and quorumGet, with feature `deadline`: the reply says when the value expires. */
+  /** get and quorumGet, with feature `deadline`: the reply includes the value's expiry. */
   deadline: 64,
   /** Serial writes, with feature `answered`: the id is followed by a range of the sender's answered operations. */
   answered: 64,
-  /** With feature `expiresAt`: a deadline in Unix milliseconds follows, in the place of a time to live. */
+  /** With feature `expiresAt`: an expiry in Unix milliseconds follows instead of a time to live. */
   expiresAt: 128,
 } as const;
 
@@ -117,7 +117,7 @@ export const RequestOption = {
  * have. A feature's messages are sent only if its bit was agreed on. Bits are never reused.
  */
 export const Feature = {
-  /** Option `deadline` of get and quorumGet. */
+  /** Option `deadline` of get and quorumGet, which returns the value's expiry. */
   deadline: 512,
   /** Operation `change`. */
   change: 1024,
@@ -125,11 +125,11 @@ export const Feature = {
   counterScan: 2048,
   /** Operations `watch` and `logNames`. */
   watch: 4096,
-  /** Nodes that share a server hold one copy and have one vote. */
+  /** Nodes that share a server hold one replica and have one vote between them. */
   servers: 8192,
-  /** A client can follow a cluster that is founded anew. A node agrees to this only if it has no disk. */
+  /** A client can switch to a cluster that was bootstrapped again. Only a diskless node agrees to this. */
   diskless: 16384,
-  /** A transferPage may ask for promises alone. */
+  /** A transferPage may request only the Paxos promises of serial keys. */
   promises: 32768,
   /** Option `expiresAt` of writes. */
   expiresAt: 65536,
@@ -151,7 +151,7 @@ export const FEATURES_KNOWN: number =
   Feature.expiresAt |
   Feature.answered;
 
-/** Between nodes, the feature bits from this one on stand for the cluster formats 2 to 9. */
+/** Between nodes, this feature bit and the higher ones encode the cluster formats 2 to 9. */
 const FORMAT_BIT = 24;
 
 /** The feature bits of a node that offers all cluster formats up to this one. */

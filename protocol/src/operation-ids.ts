@@ -19,7 +19,7 @@ export interface OperationId {
   readonly sessionHigh: number;
 }
 
-/** The id of a plain write that continues as a serial round: the stamp of its latest attempt. */
+/** The id of a plain write that falls back to a Paxos round: the stamp of its latest attempt. */
 export function operationIdOfStamp({ counter, node }: WireStamp): OperationId {
   return { sequence: counter, sessionLow: node, sessionHigh: 0 };
 }
@@ -29,7 +29,7 @@ export function clientOperationId(sequence: number, sessionLow: number, sessionH
   return { sequence, sessionLow: sessionLow >>> 0, sessionHigh: (sessionHigh | CLIENT_SESSION) >>> 0 };
 }
 
-/** Whether a client may have made this id. */
+/** Whether this is a valid id of a client's operation. */
 export function isClientOperationId(id: OperationId): boolean {
   return id.sessionHigh >= CLIENT_SESSION && id.sequence > 0 && id.sequence <= Number.MAX_SAFE_INTEGER;
 }
@@ -133,7 +133,7 @@ export function writeAppliedOperation(view: DataView, at: number, { id, stamp, v
   view.setUint32(at + NODE_AT, stamp.node | (verdict << 16), true);
 }
 
-/** The highest sequence among the oldest `count` operations whose first attempt may still arrive; 0 if none may. */
+/** The highest sequence among the oldest `count` operations whose first attempt may still arrive, or 0. */
 export function highestAwaited(operations: AppliedOperations, count: number): number {
   const view = viewOf(operations);
   let highest = 0;

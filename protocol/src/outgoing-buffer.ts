@@ -4,7 +4,7 @@ import { spareBuffers } from './spare-buffers.js';
 
 /** Enough for a handshake, so that ten thousand idle connections hold 10 MB. */
 export const OUTGOING_START_BYTES = 1024;
-/** Enough for one turn's replies to a full pipeline, 64 × 1 KiB. Buffers up to this size never shrink. */
+/** Enough for the replies to a full pipeline, 64 × 1 KiB. Buffers up to this size never shrink. */
 const OUTGOING_STEADY_BYTES = 65_536;
 /** A buffer above this size is handed to `spareBuffers` right after its flush. */
 const OUTGOING_KEEP_BYTES_MAX = 1_048_576;
@@ -146,10 +146,10 @@ function lend(bytes: Uint8Array, end: number, connection: ByteSink): boolean {
   return !isKept;
 }
 
-/** Keys and values are bytes; a string stands for its UTF-8. */
+/** Keys and values are bytes; a string is sent as UTF-8. */
 export type WireBytes = Uint8Array | string;
 
-/** Appends `source` as it travels and returns how many bytes that took. Hot. */
+/** Appends `source` (a string as UTF-8) and returns how many bytes that took. Hot. */
 export function appendWireBytes(out: OutgoingBuffer, source: WireBytes): number {
   if (typeof source === 'string') return out.appendText(source);
   out.append(source);

@@ -7,12 +7,12 @@ import { readCounter, writeCounter } from './frame.js';
  *             16 u64 LSN of the last record · 24 log records, verbatim
  * streamAck   0 u32 stream id · 4 u32 number of refusals · 8 u64 acknowledged LSN · 16 refusals of 20 bytes:
  *             u64 LSN, then the stamp that supersedes it, whose last u16 is 1 where the key is serial
- * readVersion 0 u8 1 if the asker holds a tombstone · 1 u8 0 · 2 u16 key bytes · 4 stamp the asker holds · 16 key
+ * readVersion 0 u8 1 if the requester holds a tombstone · 1 u8 0 · 2 u16 key bytes · 4 the requester's stamp · 16 key
  *   reply     0 u8 kind (same, value, tombstone, never written) · 1 u8 options · 2 u16 0 · 4 stamp
- *             16 with option 1 u64 deadline, value
- * repair      0 u8 record kind · 1 u8 options · 2 u16 key bytes · 4 stamp · 16 key, with option 1 u64 deadline, value
+ *             16 with option 1 u64 expiry, value
+ * repair      0 u8 record kind · 1 u8 options · 2 u16 key bytes · 4 stamp · 16 key, with option 1 u64 expiry, value
  *   reply     empty
- * memoryPressure 0 u16 node number · 2 u16 0 · 4 u32 keys beyond the sender's bounds; no reply
+ * memoryPressure 0 u16 node number · 2 u16 0 · 4 u32 keys over the sender's limits; no reply
  */
 export const STREAM_RUN_HEADER_BYTES = 24;
 export const STREAM_ACK_HEADER_BYTES = 16;
@@ -22,23 +22,23 @@ export const VERSION_HEADER_BYTES = 16;
 /** In a refusal of a streamAck: the key is serial at the replica, which therefore accepts no plain version. */
 export const REFUSED_SERIAL = 1;
 
-/** Options of a streamRun: the sender is catching the receiver up, so it may hold some of the records already. */
+/** Option of a streamRun: this is a catch-up, so the receiver may already hold some of the records. */
 export const RUN_CATCH_UP = 1;
 
-/** In a readVersion: the asking node holds a tombstone. */
+/** In a readVersion: the requester holds a tombstone. */
 export const HELD_TOMBSTONE = 1;
-/** In cluster format 2: it has accepted a firm serial state, and the stamp is that of the ballot. */
+/** In a readVersion (format 2): the requester accepted a firm (non-opening) serial state; the stamp is its ballot. */
 export const HELD_SERIAL = 2;
 
-/** Option of a readVersion reply or a repair: a deadline (u64 Unix milliseconds) precedes the value. */
+/** Option of a readVersion reply or a repair: an expiry (u64 Unix milliseconds) precedes the value. */
 export const VERSION_EXPIRES = 1;
 
-/** What a readVersion reply says of the replica's version. */
+/** The kind of the replica's version in a readVersion reply. `same`: it equals the requester's. */
 export const VersionKind = { same: 0, value: 1, tombstone: 2, never: 3 } as const;
 
 export interface StreamRunHeader {
   readonly streamId: number;
-  /** Where the records lie in the log of the sender. */
+  /** The position of the records in the sender's log. */
   readonly segmentGeneration: number;
   readonly segmentOffset: number;
   readonly options: number;

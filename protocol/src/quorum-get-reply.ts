@@ -16,11 +16,11 @@ export type QuorumGetResponse =
 
 /** `stamp` and `value` are the winner's: the newest version among the answers. */
 export interface QuorumGetReply {
-  /** Every replica that was asked for holds the winner. */
+  /** Every replica that answered holds the newest version. */
   readonly agreed: boolean;
   readonly stamp: WireStamp;
   readonly value: Uint8Array | undefined;
-  /** The winner's deadline in Unix milliseconds; 0 if it never expires or the request did not ask. */
+  /** The winner's expiry in Unix milliseconds; 0 if it never expires or the request did not ask. */
   readonly expiresAtMs: number;
   readonly responses: readonly QuorumGetResponse[];
 }
@@ -126,7 +126,7 @@ function appendStamp(out: OutgoingBuffer, stamp: WireStamp): void {
   writeStamp(out.view, at, stamp.counter, stamp.node);
 }
 
-/** Appends a value with its length in front, as u32. */
+/** Appends a value with a u32 length prefix. */
 function appendLengthAndBytes(out: OutgoingBuffer, bytes: Uint8Array): void {
   const at = out.reserve(4);
   out.view.setUint32(at, bytes.length, true);

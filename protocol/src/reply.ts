@@ -5,10 +5,10 @@ import { Flag, Opcode } from './opcodes.js';
 import { type OutgoingBuffer, writeFrame } from './outgoing-buffer.js';
 import { STAMP_BYTES, stampCounter, stampNode } from './stamp.js';
 
-/** Offset of a value from the start of the get reply that carries it: behind the header and the stamp. */
+/** Offset of a value from the start of the get reply that carries it: after the header and the stamp. */
 export const REPLY_VALUE_OFFSET: number = FRAME_HEADER_BYTES + STAMP_BYTES;
 
-/** A deadline at the end of a reply (`Flag.expires`): u64 Unix milliseconds. */
+/** Size of the value's expiry at the end of a reply (`Flag.expires`): u64 Unix milliseconds. */
 export const DEADLINE_BYTES = 8;
 
 export function writeErrorReply(
@@ -41,15 +41,15 @@ export function checkStampReply(view: DataView, frame: number, end: number, exac
     throw new ProtocolError('bad-request', frame + FRAME_HEADER_BYTES, 'reply with a malformed stamp');
   }
 }
-/** The stamp's counter in the checked reply at `frame`. */
+/** The stamp's counter in the validated reply at `frame`. */
 export function replyStampCounter(view: DataView, frame: number): number {
   return stampCounter(view, frame + FRAME_HEADER_BYTES);
 }
-/** The stamp's node number in the checked reply at `frame`. */
+/** The stamp's node number in the validated reply at `frame`. */
 export function replyStampNode(view: DataView, frame: number): number {
   return stampNode(view, frame + FRAME_HEADER_BYTES);
 }
-/** Where the value of the checked get reply at `frame` begins; it ends with the frame. */
+/** Offset of the value in the validated get reply at `frame`. The value extends to the end of the frame. */
 export function replyValueStart(frame: number): number {
   return frame + REPLY_VALUE_OFFSET;
 }

@@ -3,11 +3,11 @@ import { KEY_REQUEST_FIXED_BYTES } from './limits.js';
 import { Opcode, RequestOption } from './opcodes.js';
 
 /**
- * A write says when its value expires in one u64: a time to live (option `ttl`), or a deadline in Unix milliseconds
+ * A write carries its expiry in one u64: a time to live (option `ttl`), or an absolute time in Unix milliseconds
  * (option `expiresAt`).
  */
 
-/** The option for a write that has at most one of the two; 0 stands for neither. Hot. */
+/** The `RequestOption` bit for a write with `ttlMs` or `expiresAtMs`; 0 if it has neither. Hot. */
 export function expiryOption(ttlMs: number, expiresAtMs: number): number {
   return expiresAtMs !== 0 ? RequestOption.expiresAt : ttlMs !== 0 ? RequestOption.ttl : 0;
 }
@@ -20,7 +20,7 @@ export function carriesExpiry(opcode: number, view: DataView, body: number): boo
 }
 
 /**
- * Rewrites a request that `carriesExpiry` for a node without feature `expiresAt`: it gets the time that is left at
+ * Rewrites a request that `carriesExpiry` for a node without feature `expiresAt`: it gets the time to live left at
  * `nowMs` (Unix milliseconds). That node refuses more than `TTL_MS_MAX`.
  */
 export function replaceExpiryByTtl(opcode: number, view: DataView, body: number, nowMs: number): void {

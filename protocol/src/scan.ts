@@ -19,20 +19,20 @@ export interface ScanPlace {
   readonly after: Uint8Array;
 }
 
-/** A page as a client gets it. */
+/** One page of a scan, as returned to a client. */
 export interface ScanReply {
   /** Where the next page begins; undefined when the scan is at its end. */
   readonly next: ScanPlace | undefined;
   readonly keys: Uint8Array[];
 }
 
-/** How far a replica's page reaches. */
+/** How much of the partition a replica's page covers. */
 export const ScanReach = {
   /** Everything below `position`. */
   position: 0,
   /** Everything up to its last entry. */
   lastEntry: 1,
-  /** The partition to its end. */
+  /** The rest of the partition. */
   end: 2,
 } as const;
 
@@ -42,12 +42,12 @@ export interface ScanEntry {
   readonly absent: boolean;
   /** The key is serial. This entry beats all plain versions, and `stamp` is that of the accepted ballot. */
   readonly serial: boolean;
-  /** The entry is an opening. It ranks just above the plain version `stamp`, on which it was made. */
+  /** The entry is an opening (proposed without Prepare). It ranks just above its base, the plain version `stamp`. */
   readonly isOpening?: true;
   readonly stamp: WireStamp;
 }
 
-/** A page as one replica gives it to the node that drives the scan. */
+/** One replica's page, as returned to the scan's coordinator. */
 export interface ReplicaPage {
   readonly reach: number;
   readonly position: number;
@@ -72,7 +72,7 @@ export function scanPosition(hash: number): number {
   return Math.imul(hash, SCAN_MIX) >>> 0;
 }
 
-/** The body of a scan request. With `Flag.forwarded`, from a node, it asks for the page of that replica alone. */
+/** The body of a scan request. With `Flag.forwarded`, from a node, it requests only the receiver's own page. */
 export function encodeScanRequest(place: ScanPlace, prefix: Uint8Array): Uint8Array {
   const { partition, position, after } = place;
   return new BodyWriter().u32(partition).u32(position).u16(prefix.length).u16(after.length).bytes(prefix).finish(after);

@@ -6,7 +6,7 @@ import { OPERATION_ID_BYTES, type OperationId, readSoundOperationId, writeOperat
 import type { WireStamp } from './stamp.js';
 
 /**
- * counterAdd at consistency `serial` (PROTOCOL.md, "Counters"): an add to the register of a counter.
+ * counterAdd at consistency `serial` (PROTOCOL.md, "Counters"): an add to the counter's Paxos register.
  *
  * request  u8 4 · u8 options · u16 name bytes · name · u64 amount · operation id (option 2)
  * reply    stamp · i64 value of the register

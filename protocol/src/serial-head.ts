@@ -8,13 +8,13 @@ import { BALLOT_BYTES, STAMP_BYTES, writeStamp } from './stamp.js';
  *
  *    0 u8 flags · 1 u8 content and more flags · 2 u16 operations · 4 u32 restart count of the accepted ballot
  *    8 promised ballot, flag 2 · stamp of the content, flag 4 · u64 forgotten, flag 8 · u64 forgotten retries, flag 128
- *      base, flag 64: u64 counter, u16 node, u16 content · u64 deadline, flag 16
+ *      base, flag 64: u64 counter, u16 node, u16 content · u64 expiry, flag 16
  *      operations of 28 bytes: id 16, stamp of the result 10, u8 verdict, u8 zero · value
  */
 export const SERIAL_FIXED_BYTES = 8;
 /** The most operations that a state remembers: 1023 × 28 = 28 KiB, plus 8 KiB of results for a counter. */
 export const SERIAL_OPERATIONS_MAX = 1023;
-/** A state keeps at least this many operations of clients when it drops old ones. */
+/** A state keeps at least this many client operations when it drops old ones. */
 export const SERIAL_OPERATIONS_MIN = 8;
 
 /** What the key holds: the accepted content or, before any accept, the plain version that the promise found. */
@@ -30,18 +30,18 @@ const FORGOTTEN_TO_BALLOT = 32;
 const BASE = 64;
 const RETRIES = 128;
 const CONTENT = 0xf00;
-/** The state is of cluster format 2. Only such a state has the flags `BASE`, `RETRIES` and `PROMISES_NEXT`. */
+/** The state uses cluster format 2. Only such a state has the flags `BASE`, `RETRIES` and `PROMISES_NEXT`. */
 const COMPACT = 0x1000;
 const PROMISES_NEXT = 0x2000;
 const UNKNOWN = 0xc000;
 
 const COUNTER_BYTES = 8;
 
-/** `SerialHead.baseContent` of a state that is no opening. */
+/** `SerialHead.baseContent` of a state that is not an opening (a first proposal without Prepare). */
 export const NO_BASE = -1;
 
 /**
- * The fields of a serial state in front of its operations; `SerialState` explains them. The object is reused, so that
+ * The header of a serial state, up to its operations; `SerialState` explains the fields. The object is reused, so that
  * reading and writing a state allocates nothing. Hot.
  */
 export class SerialHead {
@@ -126,7 +126,7 @@ export class SerialHead {
     return this.promisedNode === this.acceptedNode && this.promisedGeneration === this.acceptedGeneration;
   }
 
-  /** Whether this is a proposal of format 2 as its proposer made it, with the promise of the next ballot. */
+  /** Whether this is an unmodified format 2 proposal, which also promises the proposer's next ballot. */
   get promisesNext(): boolean {
     return (
       this.isCompact && this.acceptedCounter !== 0 && this.promisesProposer && this.promisedCounter === this.nextCounter
@@ -138,7 +138,7 @@ export class SerialHead {
     return headBytes(this.#flags);
   }
 
-  /** Writes the fields without the counter and node of the accepted ballot, and returns the offset behind them. */
+  /** Writes the fields without the counter and node of the accepted ballot, and returns the offset after them. */
   write(view: DataView, start: number): number {
     const flags = this.#flags;
     view.setUint32(start, flags | (this.content << 8) | (this.operations << 16), true);
@@ -196,7 +196,7 @@ function headBytes(flags: number): number {
   );
 }
 
-/** The fields behind the fixed bytes, in their order. Each begins with a counter. */
+/** The optional fields after the fixed bytes, in order. Each begins with a counter. */
 const FIELDS: readonly number[] = [PROMISE, STAMP, FORGOTTEN, RETRIES, BASE, EXPIRES];
 
 /** Whether `[start, end)` is a state that this version understands; `counter` is that of its accepted ballot. Hot. */
@@ -209,7 +209,7 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   const valueAt = start + serialValueOffset(view, start);
   const isValue = serialContent(view, start) === SerialContent.value;
   if (valueAt > end || (!isValue && (valueAt !== end || (flags & EXPIRES) !== 0))) return false;
-  // Counters stay below 2^53, wherever they stand.
+  // The counter in every field must be below 2^53.
   let at = start + SERIAL_FIXED_BYTES;
   for (let index = 0; index < FIELDS.length; index++) {
     const field = flags & FIELDS[index];
@@ -247,7 +247,7 @@ export function serialContent(view: DataView, start: number): number {
 export function serialOperations(view: DataView, start: number): number {
   return view.getUint16(start + 2, true);
 }
-/** Unix milliseconds from which on the value counts as absent; 0: it never expires. */
+/** Unix milliseconds at which the value expires; 0 if it never does. */
 export function serialExpiresAtMs(view: DataView, start: number): number {
   const flags = view.getUint8(start);
   const end = start + headBytes(flags);

@@ -21,13 +21,13 @@ export interface SerialName {
 }
 
 /**
- * Frames by which nodes decide about one key (PROTOCOL.md, "Rounds on a key").
+ * Bodies of the Paxos messages for one key (PROTOCOL.md, "Rounds on a key").
  *
  * serialRead     u16 key bytes · u8 namespace · 1 zero · key
  * serialPrepare  u16 key bytes · u8 namespace · 1 zero · ballot · key
  * serialAccept   u16 key bytes · u8 namespace · 1 zero · key · accepted ballot as a stamp · serial state
  * answers        u8 1 refused · u8 1 floor · 2 zero · if refused the promised ballot, else for read and prepare the
- *                floor, stamp and state
+ *                floor (purge watermark), stamp and state
  */
 export interface SerialPrepare extends SerialName {
   readonly ballot: Ballot;
@@ -131,7 +131,7 @@ export function encodeSerialAnswer(answer: SerialAnswer): Uint8Array {
   }
 }
 
-/** `hasState`: it answers a serialRead or a serialPrepare. */
+/** Reads an acceptor's answer. `hasState` is true for the answer to a serialRead or a serialPrepare. */
 export function decodeSerialAnswer(
   bytes: Uint8Array,
   view: DataView,

@@ -11,20 +11,20 @@ import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 
 /**
  * Bodies of serial operations (PROTOCOL.md, "Serial operations"). They begin like other requests about one key. After
- * the key: u64 ttlMs (option 1) or deadline (option 128) · operation id (option 2) · two u64 (option 64) · for cas,
+ * the key: u64 ttlMs (option 1) or expiry (option 128) · operation id (option 2) · two u64 (option 64) · for cas,
  * u32 length and the expected value (option 8) · the value, if any.
  */
 export interface SerialRequest {
   /** A `Namespace`. Only resolve may name a counter. */
   readonly namespace: number;
   readonly key: Uint8Array;
-  /** 0: it does not expire. */
+  /** 0 if the value does not expire. */
   readonly ttlMs: number;
   /** Instead of `ttlMs`: when the value expires, in Unix milliseconds. */
   readonly expiresAtMs?: number;
   /** Undefined for reads, and to let the coordinator choose one. */
   readonly id: OperationId | undefined;
-  /** For a write with an id: the sequences of its session that were answered at their only attempt. */
+  /** For a write with an id: earlier sequences of its session that were answered without a retry. */
   readonly answered?: AnsweredRange | undefined;
   /** An earlier attempt of this request may have arrived. */
   readonly isRepeated: boolean;
@@ -32,7 +32,7 @@ export interface SerialRequest {
   readonly expected: Uint8Array | undefined;
   /** For set and cas: undefined to delete the key. */
   readonly value: Uint8Array | undefined;
-  /** For get: the reply says when the value expires. */
+  /** For get: the reply includes the value's expiry. */
   readonly tellsDeadline?: boolean;
 }
 

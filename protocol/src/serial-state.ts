@@ -13,7 +13,10 @@ import {
 } from './serial-head.js';
 import { type Ballot, NO_BALLOT, type WireStamp } from './stamp.js';
 
-/** The plain version on which an opening was made. For an absent key it is the purge watermark, with content `never`. */
+/**
+ * The plain version that an opening (a key's first proposal, without Prepare) is based on. For an absent key it is the
+ * purge watermark, with content `never`.
+ */
 export interface SerialBase {
   readonly content: number;
   readonly stamp: WireStamp;
@@ -31,13 +34,13 @@ export interface SerialState {
   readonly stamp: WireStamp;
   /** Unix milliseconds; 0: it never expires. */
   readonly expiresAtMs: number;
-  /** 0 if no operation was dropped. Else at least 1: the top sequence of dropped ones whose first attempt may come. */
+  /** The highest sequence of dropped operations whose first attempt may still arrive, at least 1; 0 if none dropped. */
   readonly forgotten: number;
-  /** The top sequence of dropped operations whose retry may come. A state of format 1 leaves that to its list. */
+  /** The highest sequence of dropped operations whose retry may still arrive. Format 1 derives it from `operations`. */
   readonly forgottenRetries?: number | undefined;
   /** Set if the state is an opening: it was proposed without Prepare, and is decided once all replicas have it. */
   readonly base?: SerialBase | undefined;
-  /** The operations applied last. */
+  /** The most recent operations, remembered to deduplicate retries. */
   readonly operations: AppliedOperations;
   readonly value: Uint8Array;
 }
@@ -83,7 +86,7 @@ export function fillSerialHead(head: SerialHead, state: SerialState): SerialHead
   return head;
 }
 
-/** The state with the fields of `head`. */
+/** Builds a state from the fields of `head`. */
 export function serialStateOf(head: SerialHead, operations: AppliedOperations, value: Uint8Array): SerialState {
   const { acceptedCounter: counter, isVote, content, expiresAtMs, forgotten, forgottenRetries } = head;
   const accepted =
@@ -109,7 +112,7 @@ export function encodeSerialState(state: SerialState): Uint8Array {
   return bytes;
 }
 
-/** Like `encodeSerialState`, but into `bytes` at `start`, which must have room. `view` covers the same memory. */
+/** Like `encodeSerialState`, but into `bytes` at `start`, which must be large enough. `view` covers the same memory. */
 export function writeSerialState(bytes: Uint8Array, view: DataView, start: number, state: SerialState): void {
   const at = fillSerialHead(HEAD, state).write(view, start);
   bytes.set(state.operations, at);
@@ -131,7 +134,7 @@ export function decodeSerialState(
   return ownSerialState(viewSerialState(bytes, view, start, end, counter, node));
 }
 
-/** The state with its operations and value copied. */
+/** Returns the state with copies of its operations and value. */
 export function ownSerialState(state: SerialState): SerialState {
   return { ...state, operations: copyOf(state.operations), value: copyOf(state.value) };
 }
@@ -166,7 +169,7 @@ export function serialStamp(view: DataView, start: number, counter: number, node
   return { counter: HEAD.stampCounter, node: HEAD.stampNode };
 }
 
-/** The ballot that the acceptor promised, likewise. */
+/** The promised ballot of the state at `start`, whose accepted ballot has this counter and node. */
 export function serialPromised(view: DataView, start: number, counter: number, node: number): Ballot {
   HEAD.read(view, start, counter, node);
   return { counter: HEAD.promisedCounter, node: HEAD.promisedNode, generation: HEAD.promisedGeneration };

@@ -39,7 +39,7 @@ export function processOf(uuid: string): number {
   return uuid[14] === '8' ? Number.parseInt(uuid.slice(9, 11), 16) : 1;
 }
 
-/** How many processes the server had when it made this node. */
+/** How many processes the server had when it created this node. */
 export function processesOf(uuid: string): number {
   return uuid[14] === '8' ? Number.parseInt(uuid.slice(11, 13), 16) : 1;
 }
@@ -55,7 +55,7 @@ export function serversOf<Node extends { readonly uuid: string }>(nodes: readonl
   return [...servers.values()].map((server) => server.sort((a, b) => processOf(a.uuid) - processOf(b.uuid)));
 }
 
-/** The nodes of the server that a node belongs to, that node among them, in the order of their processes. */
+/** All nodes on the same server as `uuid`, including that node, sorted by process. */
 export function siblingsOf<Node extends { readonly uuid: string }>(nodes: readonly Node[], uuid: string): Node[] {
   return serversOf(nodes.filter((node) => serverOf(node.uuid) === serverOf(uuid)))[0] ?? [];
 }

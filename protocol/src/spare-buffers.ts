@@ -19,7 +19,7 @@ export class SpareBuffers {
     if (least < SPARE_BYTES_MIN) return new Uint8Array(least);
     const limit = Math.min(most, least * OVERSIZE_MAX);
     let best: Uint8Array | undefined;
-    // Of two that are as large, the later one wins: it may still be in the processor's cache.
+    // Among buffers of equal size the newest wins, because it may still be in the CPU cache.
     for (const spare of this.#kept) if (spare.length >= (best?.length ?? least) && spare.length <= limit) best = spare;
     if (best === undefined) return new Uint8Array(least);
     this.#kept.splice(this.#kept.indexOf(best), 1);
@@ -35,7 +35,7 @@ export class SpareBuffers {
     while (this.#keptBytes > KEPT_BYTES_MAX) this.#keptBytes -= (this.#kept.shift() as Uint8Array).length;
   }
 
-  /** Frees all buffers that are kept. */
+  /** Empties the pool. */
   clear(): void {
     this.#kept.length = 0;
     this.#keptBytes = 0;

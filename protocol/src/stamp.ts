@@ -33,8 +33,8 @@ export interface WireStamp {
 
 /**
  * A ballot on the wire (PROTOCOL.md, "Ballots"): u64 counter below 2^53, u16 node number, u16 zero, u32 restart count
- * of the node's data directory. Order: the counter, then the node number, then the restart count. Counter 0 stands for
- * no ballot at all.
+ * of the node's data directory. Order: the counter, then the node number, then the restart count. Counter 0 means
+ * no ballot.
  */
 export const BALLOT_BYTES = 16;
 
@@ -45,7 +45,7 @@ export interface Ballot {
   readonly generation: number;
 }
 
-/** Below every ballot. */
+/** Sorts below every real ballot. */
 export const NO_BALLOT: Ballot = { counter: 0, node: 0, generation: 0 };
 
 /** Negative when a is the lower ballot, 0 when they are the same, positive when a is the higher one. */
@@ -59,7 +59,7 @@ export function writeBallot(view: DataView, offset: number, ballot: Ballot): voi
   view.setUint32(offset + 12, ballot.generation, true);
 }
 
-/** Checks nothing. For a received frame use `BodyReader.ballot`, which checks the bounds and the counter. */
+/** Does not validate. For a received frame use `BodyReader.ballot`, which checks the bounds and the counter. */
 export function readBallot(view: DataView, offset: number): Ballot {
   return {
     counter: readCounter(view, offset),

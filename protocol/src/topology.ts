@@ -1,11 +1,11 @@
 import type { WireRequest } from './change-request.js';
 /**
- * A node's role in its cluster. A `member` votes on epochs. A `joining` node is being admitted by the pending change.
+ * A node's role in its cluster. A `member` votes on epochs. A pending reconfiguration is adding a `joining` node.
  * A `departing` node has left: it owns nothing, has no vote, and hands over the data that it still holds.
  */
 export type NodeStanding = 'member' | 'joining' | 'departing';
 
-/** A node as the topology names it. */
+/** A node's entry in the topology. */
 export interface WireNode {
   /** From 1; never reused in a cluster. */
   readonly number: number;
@@ -22,7 +22,7 @@ export interface WireNode {
   readonly host: string;
 }
 
-/** One part of a pending change. A replacement is a `remove` and a `join`. */
+/** One part of a pending reconfiguration. A replacement is a `remove` and a `join`. */
 export type WireChange =
   | { readonly kind: 'join'; readonly node: number }
   /** The node hands over its data and then exits. */
@@ -33,14 +33,14 @@ export type WireChange =
   | { readonly kind: 'move'; readonly node: number; readonly zone: string; readonly host: string }
   | { readonly kind: 'replicate'; readonly replicationFactor: number };
 
-/** A change of replicas that is under way. Every request needs a quorum of the old replicas and one of the new. */
+/** A reconfiguration in progress. Every request needs a quorum of the old replicas and one of the new. */
 export interface WirePending {
-  /** The epoch in which the change began. Pausing and resuming create further epochs of the same change. */
+  /** The epoch in which the reconfiguration began. Pausing and resuming it create further epochs. */
   readonly begun: number;
   /** Nothing is transferred until it is resumed. */
   readonly isPaused: boolean;
   readonly changes: readonly WireChange[];
-  /** `replicas` and `owners` replace those of the topology when the change is committed. */
+  /** `replicas` and `owners` replace those of the topology when the reconfiguration commits. */
   readonly replicas: number;
   readonly owners: Uint16Array;
 }
@@ -50,11 +50,13 @@ export interface WireSetting {
   readonly value: string;
 }
 
+/** A node that was permanently removed. */
 export interface WireRemoved {
   readonly number: number;
   readonly uuid: string;
 }
 
+/** A former replica of a partition. */
 export interface WireFormerOwner {
   readonly partition: number;
   readonly node: number;
@@ -72,15 +74,15 @@ export interface WireTopology {
   /** Replicas that each partition has: the replication factor, or the number of nodes while there are fewer. */
   readonly replicas: number;
   readonly nodes: readonly WireNode[];
-  /** Node numbers: partition p's preference list is `owners[p × replicas]` and the `replicas - 1` that follow. */
+  /** Replica node numbers: partition p's preference list is `owners[p × replicas]` and the next `replicas - 1`. */
   readonly owners: Uint16Array;
-  /** The change that is under way; undefined in a committed epoch. */
+  /** The reconfiguration in progress; undefined in a committed epoch. */
   readonly pending: WirePending | undefined;
   /** Replicas that each partition is to have once there are enough nodes. */
   readonly replicationFactor: number;
-  /** The highest node number that was ever given. */
+  /** The highest node number ever assigned. */
   readonly highestNumber: number;
-  /** Settings of the whole cluster, by name, in the order of their names. */
+  /** Cluster-wide settings, sorted by name. */
   readonly settings: readonly WireSetting[];
   /** Nodes that were removed for good. Neither their numbers nor their data directories can return. */
   readonly removed: readonly WireRemoved[];
@@ -144,8 +146,8 @@ function hundredths(weight: number): number {
 const COPIES_BEFORE = 'copies.before';
 
 /**
- * How many wanted replicas of each key the cluster has lost because nodes left. It is 0 if the cluster never had
- * more, as when it was founded with fewer nodes than its replication factor.
+ * How many replicas each key has lost because nodes left. It is 0 if the cluster never had more, as when it was
+ * bootstrapped with fewer nodes than its replication factor.
  */
 export function copiesLost({ settings, replicationFactor, replicas }: WireTopology): number {
   const before = Number(settings.find(({ name }) => name === COPIES_BEFORE)?.value ?? 0);

@@ -10,8 +10,8 @@ import { BodyWriter } from './body-writer.js';
 import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
 
 /**
- * Bodies of the frames with which a partition moves to a new replica (PROTOCOL.md, "Transfers"). The new replica asks, so
- * it sets the pace. Not hot.
+ * Bodies of the frames that move a partition to a new replica (PROTOCOL.md, "Transfers"). The new replica pulls, so it
+ * sets the pace. "floor" is the purge watermark. Not hot.
  *
  * transferList      0 u32 partition · 4 floor · 24 u32 position · 28 buckets as 64 bits, two u32
  *   reply           0 u32 partition · 4 floor · 24 u8 1 at the end · 25 3 zero · 28 u32 next position · 32 u32 count,
@@ -26,13 +26,13 @@ import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
  */
 const LISTED_BYTES = 20;
 
-/** Asks for the versions that a node holds in some buckets, from a position on. */
+/** Requests the versions that a node holds in the given buckets, starting at `position`. */
 export interface TransferListRequest {
   readonly partition: number;
-  /** The asking node's purge watermark. */
+  /** The requester's purge watermark. */
   readonly floor: WireFloor;
   readonly position: number;
-  /** Bit b of 64 asks for bucket b. */
+  /** A 64-bit mask: bit b selects bucket b. */
   readonly bucketsLow: number;
   readonly bucketsHigh: number;
 }
@@ -56,7 +56,7 @@ export interface TransferPlace {
 }
 
 export interface TransferPageRequest extends TransferPlace {
-  /** Asks for the promises of serial keys instead of all records. Needs `Feature.promises`. */
+  /** Requests the Paxos promises of serial keys instead of all records. Needs `Feature.promises`. */
   readonly isPromises?: boolean;
 }
 
@@ -67,12 +67,12 @@ export interface TransferPage extends PartitionFloor {
   readonly recordsStart: number;
 }
 
-/** A node's progress with the pending change. */
+/** A node's progress with the pending reconfiguration. */
 export interface TransferProgress {
-  /** Partitions of which it becomes a replica, or stays one while others change. */
+  /** Partitions of which the node becomes a replica, or stays one while other replicas change. */
   readonly partitions: number;
   readonly filled: number;
-  /** Bytes of records received for this change. */
+  /** Bytes of records received for this reconfiguration. */
   readonly bytesTaken: number;
   /** The node has handed over everything that it held as a former replica. */
   readonly isDrained: boolean;

@@ -3,7 +3,7 @@ import { SECRET_BYTES } from './handshake-crypto.js';
 import { isKeyId } from './handshake-messages.js';
 import { Consistency } from './opcodes.js';
 
-/** Port of a seed that names none. */
+/** Used for a seed address without a port. */
 export const DEFAULT_PORT = 10_000;
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 const FORM = 'memdb://KEYID:SECRET@host:port,host:port/?timeout=2000&consistency=quorum&tls=true';
@@ -54,7 +54,7 @@ export function parseUrl(url: string): ConnectionUrl {
   return { keyId, secret, seeds, ...parseParameters(afterSlash ?? direct ?? '') };
 }
 
-/** Throws MemDbError `bad-request` that does not repeat the text. */
+/** Percent-decodes. Throws MemDbError `bad-request`, whose message does not contain the text. */
 function decode(text: string, what: string): string {
   try {
     return decodeURIComponent(text);
@@ -64,7 +64,7 @@ function decode(text: string, what: string): string {
   }
 }
 
-/** Parses 32 bytes in base64, base64url or hex. Throws MemDbError `bad-request`, which never repeats the text. */
+/** Parses 32 bytes in base64, base64url or hex. Throws MemDbError `bad-request`, which never contains the text. */
 export function parseSecret(text: string): Uint8Array {
   const given = unwrapText(text);
   if (/^[0-9A-Fa-f]{64}$/.test(given)) return new Uint8Array(Buffer.from(given, 'hex'));
@@ -148,7 +148,7 @@ function parseParameters(query: string): Parameters {
   return parameters;
 }
 
-/** Percent-encoded, so that a path may hold any character. */
+/** Decodes the `ca` path, which is percent-encoded so that it may hold any character. */
 function decodePath(text: string): string {
   try {
     const path = decodeURIComponent(text);
@@ -163,7 +163,7 @@ function isConsistencyName(text: string): text is keyof typeof Consistency {
   return Object.hasOwn(Consistency, text);
 }
 
-/** The URL that `parseUrl` reads back to the same. It contains the secret. */
+/** The inverse of `parseUrl`. The result contains the secret. */
 export function formatUrl(url: ConnectionUrl): string {
   const parameters: string[] = [];
   if (url.timeoutMs !== undefined) parameters.push(`timeout=${url.timeoutMs}`);

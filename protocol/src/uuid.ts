@@ -1,6 +1,6 @@
 export const UUID_BYTES = 16;
 
-/** The usual writing of 16 bytes, `xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx`, in lower case. */
+/** Formats 16 bytes as `xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx`, in lower case. */
 export function formatUuid(bytes: Uint8Array, offset: number = 0): string {
   let text = '';
   for (let index = 0; index < UUID_BYTES; index++) {

@@ -5,14 +5,14 @@ import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { Namespace } from './serial-messages.js';
 import { type WireStamp, writeStamp } from './stamp.js';
 
-/** A client asks what has changed (PROTOCOL.md, "Watch"). */
+/** A client's long poll for changed keys (PROTOCOL.md, "Watch"). */
 export interface WatchRequest {
   /** A `Namespace`: keys, or counters. */
   readonly namespace: number;
   readonly prefix: Uint8Array;
   /** The token of the last reply; empty in the first request. It is opaque to clients. */
   readonly token: Uint8Array;
-  /** Only without a token: start now, without listing the existing keys. */
+  /** Applies only without a token: start now, without listing the existing keys. */
   readonly isFromNow: boolean;
   /** How long the node may hold the request while there are no changes. */
   readonly waitMs: number;
@@ -35,7 +35,7 @@ export interface WatchReplyHead {
   readonly isGap: boolean;
   /** The listing that began with the last gap is not complete yet. */
   readonly isListing: boolean;
-  /** The time by which the node judges deadlines, Unix milliseconds. */
+  /** The node's current time, which it uses for expiry, in Unix milliseconds. */
   readonly nowMs: number;
   readonly token: Uint8Array;
 }
@@ -49,7 +49,7 @@ export const WATCH_DUE_MAX = 1024;
 export const WATCH_DUE_BYTES: number = 16 * 1024;
 
 const REPLY_FIXED_BYTES = 12;
-/** has a value 1 + zero 1 + key bytes 2 + value bytes 4 + stamp 12 + deadline 8. */
+/** has a value 1 + zero 1 + key bytes 2 + value bytes 4 + stamp 12 + expiry 8. */
 const VERSION_FIXED_BYTES = 28;
 
 export function encodeWatchRequest({ namespace, prefix, token, isFromNow, waitMs, due }: WatchRequest): Uint8Array {

@@ -12,24 +12,24 @@ import {
 
 /** One event of a watch, with the token that resumes the watch after it. */
 export type WatchNews =
-  /** For a deletion, `expiresAtMs` is the deadline at which the value expired, or 0 if it was deleted. */
+  /** For a deletion, `expiresAtMs` is the time at which the value expired, or 0 if it was deleted. */
   | (WatchedVersion & { readonly kind: 'put' | 'delete'; readonly token: string })
   | { readonly kind: 'gap' | 'synced'; readonly token: string };
 
 /** `start` begins with a gap and a listing of all keys; `now` skips both. */
 const FROM_START = 'start';
 const FROM_NOW = 'now';
-/** The longest token of a cluster has 11,000 characters. */
+/** A valid token has at most 11,000 characters. */
 const TOKEN = /^[\w-]{1,12000}$/;
 
-/** An idle watch polls this often, which keeps its token far younger than the minute that nodes keep deletions. */
+/** An idle watch polls this often, so its token stays well within the minute for which nodes keep deletions. */
 const WAIT_MS = 10_000;
-/** Least number of keys whose stamps are kept to drop duplicates: replicas may report a change in separate replies. */
+/** Stamps of at least this many keys are kept to drop duplicates: replicas may report a change in separate replies. */
 const TOLD_KEYS = 4096;
-/** Memory limit for remembered deadlines. Each counts as 64 bytes plus its key. */
+/** Memory limit for tracked expiry times. Each counts as 64 bytes plus its key. */
 const DEADLINES_BYTES_MAX: number = 4 * 1024 * 1024;
 const DEADLINE_BYTES = 64;
-/** Shortest interval between two scans of the deadlines. */
+/** Shortest interval between two scans for expired keys. */
 const DUE_EVERY_MS = 200;
 const NO_BYTES = new Uint8Array(0);
 
@@ -48,12 +48,12 @@ export class WatchState {
   /** The last reported version of recent keys, in two generations; the older one is dropped as a whole. */
   #told: Map<string, Told> = new Map();
   #toldBefore: Map<string, Told> = new Map();
-  /** An expiry writes no record, so the watch asks for keys again whose deadlines have come. */
+  /** An expiry writes no record, so the watch tracks expiry times and requests each key again when it is due. */
   readonly #deadlines: Map<string, number> = new Map();
   #deadlinesBytes = 0;
   #nextDueMs: number = Number.POSITIVE_INFINITY;
   #due: Uint8Array[] = [];
-  /** By the clock of the last node that answered. */
+  /** The time reported by the last node that answered. */
   #nowMs = 0;
 
   /** `from`: a token, `start` or `now`. Throws MemDbError. */
@@ -84,7 +84,7 @@ export class WatchState {
     return { namespace, prefix, token, isFromNow: this.#isFromNow, waitMs, due: this.#due };
   }
 
-  /** The new events in a reply, in order. */
+  /** Consumes a reply and returns its new events, in order. */
   take(reply: WatchReply): WatchNews[] {
     const isSynced = (this.#isListing || this.#isFromNow || reply.isGap) && !reply.isListing;
     const before = reply.isGap ? FROM_START : this.token;
@@ -114,7 +114,7 @@ export class WatchState {
   #newsOf({ key, value, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
     const hasValue = value !== undefined;
     const kind = hasValue ? 'put' : 'delete';
-    // Counters have no stamps, and no deadlines.
+    // Counters have no stamps and never expire.
     if (this.#namespace === Namespace.counter) return { kind, key, value, stamp, expiresAtMs, token };
     const name = byteText(key);
     const deadlineMs = this.#noteDeadline(name, expiresAtMs);
@@ -128,7 +128,7 @@ export class WatchState {
     return { kind, key, value, stamp, expiresAtMs: endMs, token };
   }
 
-  /** Returns the deadline that the key had; 0 for none. */
+  /** Records a key's expiry and returns its previous one; 0 for none. */
   #noteDeadline(name: string, expiresAtMs: number): number {
     const before = this.#deadlines.get(name) ?? 0;
     const bytes = DEADLINE_BYTES + name.length;
@@ -148,7 +148,7 @@ export class WatchState {
     for (const [name, deadlineMs] of this.#deadlines) {
       soonestMs = Math.min(soonestMs, deadlineMs);
       if (deadlineMs > this.#nowMs) continue;
-      // The rest is asked for with the next request.
+      // The remaining keys go in the next request.
       if (this.#due.length === WATCH_DUE_MAX || bytes > WATCH_DUE_BYTES) return;
       this.#due.push(textBytes(name));
       bytes += name.length;

@@ -4,7 +4,7 @@ import { FakeWorld } from '../harness/support/fake-world.js';
 
 const names = Array.from({ length: 300 }, (_, index) => `key:${index}`);
 
-test('many keys are stored and read with a few requests, and come back in the order they were asked', async (t) => {
+test('many keys are stored and read with a few requests, and come back in the order given', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const stored = await fake.settle(db.setMany(names.map((key) => [key, `value of ${key}`] as const)));
@@ -82,7 +82,7 @@ test('only the keys that were refused are sent again', async (t) => {
   t.deepEqual([...fake.cluster.written].sort(), [...names].sort());
 });
 
-test('a connection that breaks: a getMany fails over, the keys of a setMany on it are unknown and are not sent again', async (t) => {
+test('on a lost connection a getMany fails over, and the keys of a setMany fail as unknown without a retry', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.setMany(names.map((key) => [key, 'old'] as const)));
@@ -106,7 +106,7 @@ test('a connection that breaks: a getMany fails over, the keys of a setMany on i
   t.is(sentKeys.length, names.length);
 });
 
-test('a batch is cut so that every node accepts its frames, and a value that fills a frame travels alone', async (t) => {
+test('a batch is split into frames that every node accepts, and a value that fills a frame is sent alone', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect({ timeoutMs: 20_000 });
   const entries = names.map((key, index) => [key, 'v'.repeat(index % 50 === 0 ? 100_000 : 1000)] as const);
@@ -120,7 +120,7 @@ test('a batch is cut so that every node accepts its frames, and a value that fil
   t.is(fake.cluster.values.get('key:50')?.length, 100_000);
 });
 
-test('keys whose values do not fit into one reply are asked for one by one', async (t) => {
+test('keys whose values do not fit into one reply are requested one by one', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.setMany(names.map((key) => [key, key] as const)));
@@ -144,10 +144,10 @@ test('keys whose values do not fit into one reply are asked for one by one', asy
   t.is(fake.cluster.requests.filter(({ opcode }) => opcode === Opcode.get).length, 240);
 });
 
-test('large values that wait for room on a connection are stored and read under their own keys', async (t) => {
+test('large values that are queued on a connection are stored and read under their own keys', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect({ maxInFlight: 2 });
-  // Each fills a frame by itself, so it travels alone; all but two wait until others are answered.
+  // Each fills a frame by itself, so it is sent alone; all but two wait until others are answered.
   const entries = names.slice(0, 20).map((key) => [key, key.padEnd(100_000, '.')] as const);
   const others = names.slice(20, 40);
   const results = db.setMany(entries);
@@ -161,7 +161,7 @@ test('large values that wait for room on a connection are stored and read under 
   await fake.settle(db.close());
 });
 
-test('the same key twice in one setMany: the later value stays', async (t) => {
+test('the later value wins if a setMany has the same key twice', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const results = await fake.settle(
@@ -175,7 +175,7 @@ test('the same key twice in one setMany: the later value stays', async (t) => {
   t.is(await fake.settle(db.get('a')), 'second');
 });
 
-test('without an answer every key has its error at the deadline: unknown for writes, not-applied for reads', async (t) => {
+test('every key of an unanswered batch fails at the deadline: unknown for writes, not-applied for reads', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) server.script = ({ key }) => (key === '' ? undefined : 'handled');
@@ -191,7 +191,7 @@ test('without an answer every key has its error at the deadline: unknown for wri
   t.is(db.stats.inProgress, 0);
 });
 
-test('an aborted batch gives every open key its error and frees what it held', async (t) => {
+test('an aborted batch fails every unfinished key and releases its resources', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) server.script = ({ key }) => (key === '' ? undefined : 'handled');

@@ -8,7 +8,7 @@ import { TEST_KEYS } from '../harness/support/test-keys.js';
 const WRITERS = 10;
 const WRITES = 60;
 
-test('through the client, a node killed in mid-load loses no acknowledged write, and only writes it had are unknown', async (t) => {
+test('a client loses no acknowledged write when a node is killed under load, and only writes at that node are unknown', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
       const world = new SimWorld(seed);

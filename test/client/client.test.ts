@@ -4,7 +4,7 @@ import { FakeWorld } from '../harness/support/fake-world.js';
 
 const text = new TextEncoder();
 
-test('what is set is got, as text and as bytes', async (t) => {
+test('get returns the value that was set, as text and as bytes', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.set('user:1', 'Ada é 漢 🙂'));
@@ -51,7 +51,7 @@ test('a key means the same as text and as its UTF-8 bytes', async (t) => {
   t.is(await fake.settle(db.get(text.encode('schlüssel'))), '1');
 });
 
-test('a value of several MiB travels whole', async (t) => {
+test('a value of several MiB round-trips through the client', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const large = new Uint8Array(5 * 1024 * 1024).map((_, at) => (at * 31) & 0xff);
@@ -66,7 +66,7 @@ test('a value of several MiB travels whole', async (t) => {
   t.is(await fake.settle(db.get('ascii', { timeoutMs: 30_000 })), ascii);
 });
 
-test('bytes that were handed out are the caller’s own', async (t) => {
+test('returned bytes belong to the caller and are not reused', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.set('a', 'first'));
@@ -76,7 +76,7 @@ test('bytes that were handed out are the caller’s own', async (t) => {
   t.deepEqual(bytes, text.encode('first'));
 });
 
-test('quorumGet tells the newest version and what every replica answered', async (t) => {
+test('quorumGet returns the newest version and the answer of every replica', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.set('a', 'new'));
@@ -137,7 +137,7 @@ test('a request goes to the first replica of its key', async (t) => {
   t.is(new Set(owners.values()).size, 3);
 });
 
-test('a key that is empty or too long, a value that is too long: not-applied, with the limit in the sentence', async (t) => {
+test('an empty or oversized key and an oversized value fail as not-applied, with the limit in the message', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const cases: [Promise<unknown>, MemDbError['code'], RegExp][] = [
@@ -158,7 +158,7 @@ test('a key that is empty or too long, a value that is too long: not-applied, wi
   t.is(fake.cluster.requests.length, 1);
 });
 
-test('a time to live travels with set and setMany, and with a value that travels alone', async (t) => {
+test('a time to live is sent with set, setMany, and a batch value that is sent alone', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect();
   await fake.settle(db.set('a', '1', { ttlMs: 10_000 }));
@@ -204,7 +204,7 @@ test('a time to live is a whole number of milliseconds up to ten years; anything
   t.is(fake.cluster.requests.length, 0);
 });
 
-test('a deadline is a Date after 1970, and no time to live stands beside it', async (t) => {
+test('expiresAt must be a Date after 1970, and cannot be combined with ttlMs', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const wrong = [new Date(0), new Date(Number.NaN), 1_800_000_000_000, '2027-01-31T12:00Z', null] as Date[];
@@ -219,7 +219,7 @@ test('a deadline is a Date after 1970, and no time to live stands beside it', as
   t.is(fake.cluster.requests.length, 0);
 });
 
-test('what cannot be meant is refused with a sentence: wrong types, levels, times', async (t) => {
+test('invalid types, consistency levels and timeouts are refused without being sent', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const wrong = <Wrong>(value: unknown): Wrong => value as Wrong;
@@ -238,11 +238,11 @@ test('what cannot be meant is refused with a sentence: wrong types, levels, time
     t.is(error.outcome, 'not-applied');
   }
   t.is(fake.cluster.requests.length, 0);
-  // Nothing of them is under way (seed 1921055787: `close` waited for a quorumGet that had been refused).
+  // Refused calls must not count as in flight, or `close` would wait for them.
   await fake.settle(db.close());
 });
 
-test('what is called in one turn leaves in one write per node', async (t) => {
+test('calls made in one event loop turn are sent in one write per node', async (t) => {
   const fake = new FakeWorld(1);
   fake.world.network.behaviour.splitChance = 0;
   fake.world.network.behaviour.retainChance = 0;

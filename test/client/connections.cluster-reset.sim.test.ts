@@ -31,7 +31,7 @@ async function connected(options: SimClusterOptions) {
   return { world, cluster, db, settle, events, replace };
 }
 
-test('a client follows a cluster without disks through restarts, and repeats no serial operation in the new one', async (t) => {
+test('a client follows a cluster without disks through restarts, and retries no serial operation in the new one', async (t) => {
   for (const seed of [1, 2, 3]) t.deepEqual((await simulateResets({ seed })).broken, [], `seed ${seed}`);
 });
 
@@ -42,12 +42,12 @@ const PINNED: Record<string, readonly [SimClusterOptions, SimClusterOptions]> = 
   'a cluster without disks, replaced by one with disks': [DISKLESS, { nodes: 1 }],
   'a cluster without disks, replaced by one of another name': [DISKLESS, { ...DISKLESS, name: 'other' }],
   'a cluster with a node that does not say that it has no disk': [{ ...DISKLESS, features: older }, DISKLESS],
-  // The first founder waits for the second, and takes connections meanwhile.
-  'a cluster with disks whose nodes come back unfounded': [{ nodes: 2 }, { nodes: 2 }],
+  // The first initial member waits for the second, and accepts connections meanwhile.
+  'a cluster with disks whose nodes come back empty': [{ nodes: 2 }, { nodes: 2 }],
 };
 
 for (const [title, [before, after]] of Object.entries(PINNED)) {
-  test(`a client stays pinned: ${title}`, async (t) => {
+  test(`a client does not switch clusters: ${title}`, async (t) => {
     const { world, db, settle, events, replace } = await connected(before);
     if (after.nodes > 1) {
       world.cut('n1', 'n2');
@@ -60,7 +60,7 @@ for (const [title, [before, after]] of Object.entries(PINNED)) {
   });
 }
 
-test('a client stays with its cluster when a restarted node founds another one of the same name', async (t) => {
+test('a client stays with its cluster when a restarted node bootstraps another one of the same name', async (t) => {
   const { world, cluster, db, settle, events } = await connected({ ...DISKLESS, nodes: 3, initialMembers: 1 });
   const { clusterId } = db.topology ?? {};
   cluster.crash('n1');
@@ -68,7 +68,7 @@ test('a client stays with its cluster when a restarted node founds another one o
   cluster.start(['n1']);
   world.run(world.nowMs + 6000);
   t.is(cluster.node('n1').topology?.nodes.length, 1);
-  // Nor is a moment without any connection a reason to leave.
+  // Briefly losing all connections does not make it switch either.
   for (let count = 0; count < 20; count++) {
     for (const name of ['n2', 'n3']) world.reset('program', name);
     world.run(world.nowMs + 1100);
@@ -78,7 +78,7 @@ test('a client stays with its cluster when a restarted node founds another one o
   t.deepEqual([...new Set(events)], ['wrong-cluster']);
 });
 
-test('a scan, a snapshot and a change of the nodes do not go on in the new cluster; calls that were never sent do', async (t) => {
+test('a cluster reset fails a scan, a snapshot and a reconfiguration, but unsent calls continue', async (t) => {
   const { db, settle, replace } = await connected(DISKLESS);
   await settle(db.setMany(Array.from({ length: 100 }, (_, index) => [`${index}`.padEnd(500), ''] as const)));
   const timeoutMs = 10_000;

@@ -5,7 +5,7 @@ import { FakeWorld } from '../harness/support/fake-world.js';
 
 const OTHER = new Uint8Array(16).fill(5);
 
-/** A cluster beside that of `fake`, with the same keys, whose value of `who` is B; that of `fake` has A. */
+/** A second cluster with the same access keys. Its key `who` has the value B, and that of `fake` has A. */
 function anotherCluster(fake: FakeWorld): FakeCluster {
   const other = new FakeCluster();
   other.clusterId = OTHER;
@@ -24,7 +24,7 @@ function takeOver(fake: FakeWorld, cluster: FakeCluster, number: number): FakeSe
   return server;
 }
 
-test('a client leaves a node of another cluster alone that took over an address, says so, and goes on', async (t) => {
+test('a client reports and ignores a node of another cluster that took over an address', async (t) => {
   const fake = new FakeWorld();
   const other = anotherCluster(fake);
   const db = await fake.connect();
@@ -54,7 +54,7 @@ test('a client reads no other cluster when all its nodes are gone, and finds its
   t.is(await fake.settle(db.get('who')), 'A');
 });
 
-test('a node that took over an address and is founded only afterwards does not lead a client astray', async (t) => {
+test('a client does not use a node that took over an address and bootstraps another cluster afterwards', async (t) => {
   const fake = new FakeWorld();
   const other = anotherCluster(fake);
   const db = await fake.connect();
@@ -69,7 +69,7 @@ test('a node that took over an address and is founded only afterwards does not l
   t.is(await fake.settle(db.get('who')), 'A');
 });
 
-test('a new client takes the cluster that most of its contacts belong to, whoever answers first', async (t) => {
+test('a new client picks the cluster that most of its seeds belong to, regardless of which answers first', async (t) => {
   const fake = new FakeWorld();
   takeOver(fake, anotherCluster(fake), 9);
   const db = await fake.connect({ seeds: ['n9:10000', 'n1:10000', 'n2:10000'] });
@@ -77,7 +77,7 @@ test('a new client takes the cluster that most of its contacts belong to, whoeve
   t.is(db.stats.connections, 3);
 });
 
-test('when there is no telling which cluster is meant, a new client reads neither, and names the addresses of both', async (t) => {
+test('a new client whose seeds are tied between two clusters uses neither, and names the addresses of both', async (t) => {
   const fake = new FakeWorld();
   const other = anotherCluster(fake);
   takeOver(fake, other, 9);
@@ -90,7 +90,7 @@ test('when there is no telling which cluster is meant, a new client reads neithe
   t.deepEqual(other.requests, []);
 });
 
-test('contacts under other names than in the topology are one cluster, and their connections are kept', async (t) => {
+test('seeds that are aliases of advertised addresses count as one cluster, and their connections are kept', async (t) => {
   const fake = new FakeWorld();
   for (const number of [1, 2, 3]) fake.server(number).listen({ host: `alias${number}`, port: 10_000 });
   for (const server of fake.cluster.servers) server.address = { host: `n${server.number}`, port: 10_000 };
@@ -98,7 +98,7 @@ test('contacts under other names than in the topology are one cluster, and their
   t.is(db.stats.connections, 3);
 });
 
-/** Three nodes that listen at alias1 to alias3, and advertise names at which nobody answers. */
+/** Three nodes that listen at alias1 to alias3, and advertise unreachable addresses. */
 function behindAliases(): { fake: FakeWorld; seeds: string[] } {
   const fake = new FakeWorld();
   for (const server of fake.cluster.servers) {
@@ -123,7 +123,7 @@ test('a client that cannot reach the advertised addresses uses those of its seed
   t.deepEqual(taken(), [2, 4, 2]);
 });
 
-test('a node that only its seed leads to is found when it answers late, and the others are not dialled meanwhile', async (t) => {
+test('a node reachable only through its seed is found when it answers late, without dialling the others meanwhile', async (t) => {
   const { fake, seeds } = behindAliases();
   fake.server(3).refusesKeys = true;
   const db = await fake.connect({ seeds });

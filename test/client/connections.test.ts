@@ -22,7 +22,7 @@ test('connectionsPerNode connections go to each node, and reads and writes use t
   t.is(new Set(fake.cluster.requests.map((request) => request.session)).size, 6);
 });
 
-test('a seed that accepts and says nothing does not hold up the others', async (t) => {
+test('a seed that accepts a connection but stays silent does not delay the others', async (t) => {
   const fake = new FakeWorld(3);
   fake.server(1).isMute = true;
   const startMs = fake.world.nowMs;
@@ -30,7 +30,7 @@ test('a seed that accepts and says nothing does not hold up the others', async (
   t.true(fake.world.nowMs - startMs < 1000, `${fake.world.nowMs - startMs} ms`);
 });
 
-test('a node that takes connections and is slow to answer is given more time with each dial', async (t) => {
+test('the handshake timeout for a slow node grows with each dial', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const server = fake.server(2);
@@ -45,7 +45,7 @@ test('a node that takes connections and is slow to answer is given more time wit
   t.is(db.stats.connections, 3);
 });
 
-test('a client that lost its only node dials it once at a time', async (t) => {
+test('a client that lost its only node has one dial to it in progress at a time', async (t) => {
   const fake = new FakeWorld(1);
   await fake.connect();
   const server = fake.server(1);
@@ -56,7 +56,7 @@ test('a client that lost its only node dials it once at a time', async (t) => {
   t.is(server.connectionsTaken, 1);
 });
 
-test('nobody answers: unavailable after connectTimeoutMs, naming the seeds and the cause', async (t) => {
+test('connect fails as unavailable after connectTimeoutMs if no seed answers, naming the seeds and the cause', async (t) => {
   const fake = new FakeWorld(0);
   const db = fake.create({ seeds: ['gone:1', 'lost:2'], connectTimeoutMs: 700 });
   const write = db.set('a', '1');
@@ -77,7 +77,7 @@ test('a key that every seed refuses is reported at once', async (t) => {
   t.true(fake.world.nowMs - startMs < 1000);
 });
 
-test('a key that is refused by all who answer is reported soon, whoever else is away', async (t) => {
+test('a key that all reachable seeds refuse is reported quickly, even if other seeds are down', async (t) => {
   const fake = new FakeWorld();
   for (const server of fake.cluster.servers) server.refusesKeys = true;
   const startMs = fake.world.nowMs;
@@ -88,13 +88,13 @@ test('a key that is refused by all who answer is reported soon, whoever else is 
     t.is((await fake.failure(fake.create({ seeds }).ready())).code, 'authentication-failed');
   }
   t.true(fake.world.nowMs - startMs < 2000);
-  // One that accepts and says nothing keeps the round from ending: then the deadline does.
+  // A silent seed keeps the round of dials open, so the connect timeout reports the refusal.
   fake.server(2).isMute = true;
   const mute = fake.create({ seeds: ['n1:10000', 'n2:10000'], connectTimeoutMs: 700 });
   t.is((await fake.failure(mute.ready())).code, 'authentication-failed');
 });
 
-test('a cluster that is not founded yet is asked until it is', async (t) => {
+test('a client retries until the cluster is bootstrapped', async (t) => {
   const fake = new FakeWorld();
   let isBootstrapped = false;
   for (const server of fake.cluster.servers) {
@@ -112,7 +112,7 @@ test('a cluster that is not founded yet is asked until it is', async (t) => {
   await fake.settle(db.set('a', '1'));
 });
 
-test('and when it never is, the error says so', async (t) => {
+test('the connect error says so if the cluster is never bootstrapped', async (t) => {
   const fake = new FakeWorld();
   for (const server of fake.cluster.servers) {
     server.script = (request) => {
@@ -125,7 +125,7 @@ test('and when it never is, the error says so', async (t) => {
   t.is((error.cause as { code?: string }).code, 'not-founded');
 });
 
-test('a connection that breaks is made again, and the node is used again', async (t) => {
+test('a client reconnects after a lost connection and uses the node again', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const events: string[] = [];
@@ -138,7 +138,7 @@ test('a connection that breaks is made again, and the node is used again', async
   t.is(db.stats.connectionsLost, 1);
 });
 
-test('dials to a node that stays away become rare, and it is found when it returns', async (t) => {
+test('dials to a node that stays down back off, and the node is found when it returns', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   fake.world.crash('n2');
@@ -154,7 +154,7 @@ test('dials to a node that stays away become rare, and it is found when it retur
   t.is(server.connectionsTaken, 1);
 });
 
-test('what only one node can answer names that node when it is away', async (t) => {
+test('a request to a specific node that is down fails with an error that names the node', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   fake.world.crash('n2');
@@ -178,7 +178,7 @@ test('a node that restarts at another address is found there', async (t) => {
   t.is(db.stats.connections, 3);
 });
 
-test('when every node has moved, the seeds are asked again', async (t) => {
+test('when every node has moved, the seeds are dialled again', async (t) => {
   const fake = new FakeWorld(2);
   const db = await fake.connect({ seeds: ['n1:10000', 'n2:10000', 'entry:5'] });
   await fake.settle(db.set('a', '1'));
@@ -194,7 +194,7 @@ test('when every node has moved, the seeds are asked again', async (t) => {
   t.is(db.stats.connections, 2);
 });
 
-test('a newer topology is followed: new nodes are connected and used, removed ones are left', async (t) => {
+test('a client follows a newer topology: it uses new nodes and disconnects from removed ones', async (t) => {
   const fake = new FakeWorld(2);
   const db = await fake.connect();
   const epochs: number[] = [];
@@ -213,7 +213,7 @@ test('a newer topology is followed: new nodes are connected and used, removed on
   t.is(fake.cluster.requests.at(-1)?.epoch, 2);
 });
 
-test('a client that closes dials no node of which it hears only then, and ends', async (t) => {
+test('a closing client does not dial nodes that it learns of meanwhile, and finishes closing', async (t) => {
   const fake = new FakeWorld(2);
   const db = await fake.connect();
   const asked: FakeRequest[] = [];
@@ -236,7 +236,7 @@ test('a client that closes dials no node of which it hears only then, and ends',
   t.is(newcomer.connectionsTaken, 0);
 });
 
-test('bytes that are no reply close the connection, and the client goes on', async (t) => {
+test('a malformed reply closes the connection, and the client keeps working', async (t) => {
   const garbage: Uint8Array[] = [
     new Uint8Array(64).fill(0xff),
     new Uint8Array(64),
@@ -260,7 +260,7 @@ test('bytes that are no reply close the connection, and the client goes on', asy
   }
 });
 
-test('a reply to nothing, twice, or of another kind closes the connection', async (t) => {
+test('an unsolicited, duplicate or mismatched reply closes the connection', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect();
   const server = fake.server(1);
@@ -290,7 +290,7 @@ test('a reply to nothing, twice, or of another kind closes the connection', asyn
   await fake.settle(db.set('b', '1'));
 });
 
-test('a connection whose other end is gone without a word is given up', async (t) => {
+test('a client closes a connection whose peer has vanished silently', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   fake.world.network.behaviour.stallTimeoutMsMin = 600_000;
@@ -309,7 +309,7 @@ test('idle connections stay open', async (t) => {
   t.is(db.stats.connections, 3);
 });
 
-test('a watch ends within seconds once no node takes its key, and goes on while one does', async (t) => {
+test('a watch ends within seconds once no node accepts its key, and continues while one does', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) {
@@ -331,7 +331,7 @@ test('a watch ends within seconds once no node takes its key, and goes on while 
   t.true(fake.world.nowMs - removedMs < 3000);
 });
 
-test('a key that is revoked later is an error event, and without a listener nothing happens', async (t) => {
+test('a revoked key causes an error event, which is ignored without a listener', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const quiet = await fake.connect();

@@ -8,7 +8,7 @@ import { FakeWorld } from '../harness/support/fake-world.js';
 const decoder = new TextDecoder();
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 
-/** What became of every write, by its value, which is unique. */
+/** The outcome of every write, keyed by its unique value. */
 class Ledger {
   readonly received: Map<string, number> = new Map();
   readonly refused: Map<string, number> = new Map();
@@ -16,7 +16,7 @@ class Ledger {
   readonly applied: string[] = [];
 }
 
-/** Misbehaves at random, but never lies: what it refuses is not applied, and it applies in the order of arrival. */
+/** Misbehaves at random, but never lies: refused writes are not applied, and the others apply in arrival order. */
 function misbehave(fake: FakeWorld, server: FakeServer, ledger: Ledger, random: SimRandom, badness: number): void {
   const note = (map: Map<string, number>, value: string): void => {
     map.set(value, (map.get(value) ?? 0) + 1);
@@ -79,7 +79,7 @@ interface Outcome {
   readonly result: 'done' | MemDbError;
 }
 
-test('whatever servers and network do: errors tell the truth, no sent write is repeated, order is kept, all is freed', async (t) => {
+test('under random faults a client reports true outcomes, repeats no sent write, keeps order and leaks nothing', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
       const fake = new FakeWorld(3, seed);
@@ -160,7 +160,7 @@ test('whatever servers and network do: errors tell the truth, no sent write is r
   );
 });
 
-test('batches under the same faults: a result for every key, and what failed without effect had none', async (t) => {
+test('under random faults a batch has a result for every key, and not-applied keys have no effect', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
       const fake = new FakeWorld(3, seed);

@@ -11,7 +11,7 @@ interface Call {
   readonly tookMs: number;
 }
 
-/** One node that does `perSecond` operations a second, one after the other, and refuses what is beyond `most` at once. */
+/** A node that serves `perSecond` operations a second in sequence, and refuses more than `most` waiting ones. */
 class SlowNode {
   readonly fake = new FakeWorld(1);
   readonly calls: Call[] = [];
@@ -52,7 +52,7 @@ class SlowNode {
     );
   }
 
-  /** Calls `operation` so many times a second, without waiting. */
+  /** Calls `operation` `perSecond` times a second, without awaiting it. */
   async ask(perSecond: number, ms: number, operation: (index: number) => Promise<unknown>): Promise<void> {
     const startMs = this.fake.world.nowMs;
     let called = 0;
@@ -64,7 +64,7 @@ class SlowNode {
   }
 }
 
-test('what would wait for too long is refused within milliseconds, and the node is kept busy with the rest', async (t) => {
+test('operations that would queue too long are refused within milliseconds, and the rest keep the node busy', async (t) => {
   const node = new SlowNode(200, 20);
   const db = await node.fake.connect();
   await node.ask(600, 4000, (index) => db.set(`key:${index}`, VALUE));
@@ -78,11 +78,11 @@ test('what would wait for too long is refused within milliseconds, and the node 
   t.true(refused.every(({ error }) => error?.code === 'overloaded' && error.outcome === 'not-applied'));
   const quick = refused.filter(({ tookMs }) => tookMs < 20);
   t.true(quick.length > 0.9 * refused.length, `${quick.length} of ${refused.length}`);
-  // The values that it had no time for stayed with the client.
+  // The client shed the excess writes without sending them.
   t.true(node.refused < 0.1 * done.length, `${node.refused} refused by the node`);
 });
 
-test('long values are asked for a few at a time once it is known how long they are', async (t) => {
+test('reads of large values are limited to a few in flight once their size is known', async (t) => {
   const node = new SlowNode(100);
   const db = await node.fake.connect();
   await node.fake.settle(db.set('long', 'v'.repeat(400_000)));
@@ -95,7 +95,7 @@ test('long values are asked for a few at a time once it is known how long they a
   t.true(node.calls.every(({ error }) => error === undefined || error.code === 'overloaded'));
 });
 
-test('however much is called at once, nothing of it is refused that can be done in time', async (t) => {
+test('no operation of a large burst is refused if it can finish in time', async (t) => {
   const node = new SlowNode(10_000);
   const db = await node.fake.connect();
   for (let index = 0; index < 15_000; index++) node.note(db.set(`key:${index}`, 'x'));
@@ -107,7 +107,7 @@ test('however much is called at once, nothing of it is refused that can be done 
   );
 });
 
-test('a caller that tries again at once leaves the event loop its turns', async (t) => {
+test('a caller that retries at once does not starve the event loop', async (t) => {
   const node = new SlowNode(100);
   const db = await node.fake.connect();
   let isOver = false;
@@ -121,7 +121,7 @@ test('a caller that tries again at once leaves the event loop its turns', async 
   t.true(node.fake.cluster.written.length > 150, `${node.fake.cluster.written.length}`);
 });
 
-test('a node that is far away and quick refuses nobody, however many callers wait for it', async (t) => {
+test('no call to a fast but distant node is refused, however many callers wait for it', async (t) => {
   const fake = new FakeWorld(1);
   const { world } = fake;
   const server = fake.server(1);
@@ -146,7 +146,7 @@ test('a node that is far away and quick refuses nobody, however many callers wai
   t.true(answered > 10_000, `${answered}`);
 });
 
-test('reads that wait for their turn at a node that stands still go to another one', async (t) => {
+test('reads queued for a stalled node fail over to another one', async (t) => {
   const fake = new FakeWorld(3);
   const db = await fake.connect();
   fake.server(1).script = () => 'handled';
@@ -155,7 +155,7 @@ test('reads that wait for their turn at a node that stands still go to another o
   t.deepEqual([...new Set(results.map(({ status }) => status))], ['fulfilled']);
 });
 
-test('a long write that takes its time does not end the connection: its node is asked for a sign of life', async (t) => {
+test('a slow, large write does not close the connection, because its node answers pings', async (t) => {
   const fake = new FakeWorld(1);
   const { world } = fake;
   const server = fake.server(1);

@@ -22,7 +22,7 @@ function state(accepted: number, promised: number, value: string | undefined, is
   };
 }
 
-/** As `explain` tells it when the replicas are in those states; the read before saw `read`. */
+/** The result of `explain` for replicas in these states, after a plain read that returned `read`. */
 async function explained(states: readonly (SerialState | undefined)[], read = 'read') {
   const result = { bytes: Buffer.from(read), stamp: { counter: 3, node: 1 }, agreed: true, responses: [] };
   return await explain(
@@ -36,7 +36,7 @@ async function explained(states: readonly (SerialState | undefined)[], read = 'r
   );
 }
 
-test('a ballot that a majority accepted by vote is decided, whoever is behind or has promised more', async (t) => {
+test('explain reports a ballot with a majority of votes as decided, despite stale replicas or higher promises', async (t) => {
   const { isSerial, agreed, bytes, why, owners } = await explained([
     state(7, 9, 'new'),
     state(7, 7, 'new'),
@@ -52,7 +52,7 @@ test('a ballot that a majority accepted by vote is decided, whoever is behind or
   );
 });
 
-test('what was streamed to a joining replica is no vote, and what no majority accepted is not said to be decided', async (t) => {
+test('explain counts no vote for a state streamed to a joining replica, and no decision without a majority', async (t) => {
   const { why, bytes, owners } = await explained([state(7, 7, 'new'), state(7, 9, 'new', false), undefined]);
   t.regex(why, /accepted by 1 of the 3 owners, which is no majority/);
   t.is(`${bytes}`, 'read');
@@ -91,7 +91,7 @@ test('a replica that holds nothing is behind only if the key has a version', asy
   t.regex(lagging.why, /Node 3 is behind/);
 });
 
-test('a plain version that a replica lacks is not said to be held by all', async (t) => {
+test('explain does not claim that all replicas hold a plain version that one lacks', async (t) => {
   const stamp = { counter: 3, node: 1 };
   const responses = [1, 2, 3].map((node) => ({ node, stamp: node === 2 ? { counter: 0, node: 0 } : stamp }));
   const result = { bytes: Buffer.from('v'), stamp, agreed: false, responses } as unknown as QuorumGetResult;

@@ -2,7 +2,7 @@ import { Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { FakeWorld } from '../harness/support/fake-world.js';
 
-/** Every server keeps requests for data without answering. */
+/** Makes every server hold data requests without answering. */
 function holdAll(fake: FakeWorld): void {
   for (const server of fake.cluster.servers) {
     server.script = ({ opcode }) => (opcode >= Opcode.get && opcode <= Opcode.setMany ? 'handled' : undefined);
@@ -51,7 +51,7 @@ test('a write whose connection breaks is unknown at once, and is never sent agai
   t.is(fake.cluster.requests.length, 1);
 });
 
-test('a write answered unknown is not sent again, whatever the answer says of trying again', async (t) => {
+test('a write answered unknown is not sent again, even if the error is retryable', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) {
@@ -66,7 +66,7 @@ test('a write answered unknown is not sent again, whatever the answer says of tr
   t.is(fake.cluster.requests.length, 1);
 });
 
-test('a late answer to a write that was given up is not taken for the answer to another request', async (t) => {
+test('a late reply to an abandoned write is not matched to another request', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect();
   const server = fake.server(1);
@@ -85,7 +85,7 @@ test('a late answer to a write that was given up is not taken for the answer to 
   t.is(db.stats.connectionsLost, 0);
 });
 
-test('aborted before it was sent: not-applied, and nothing is sent', async (t) => {
+test('an operation aborted before it is sent fails as not-applied, and nothing is sent', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const error = await fake.failure(db.set('a', '1', { signal: AbortSignal.abort('no longer needed') }));
@@ -103,7 +103,7 @@ test('aborted before it was sent: not-applied, and nothing is sent', async (t) =
   t.is(fake.cluster.requests.length, 0);
 });
 
-test('what is no signal is refused at once, and leaves nothing behind', async (t) => {
+test('a signal option that is not an AbortSignal is refused at once, and leaks nothing', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const wrong of [new AbortController(), null, 'now', {}]) {
@@ -126,7 +126,7 @@ test('what is no signal is refused at once, and leaves nothing behind', async (t
   await fake.settle(db.close());
 });
 
-test('aborted after it was sent: a write is unknown, a read is not-applied', async (t) => {
+test('an abort after sending fails a write as unknown and a read as not-applied', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   holdAll(fake);
@@ -163,7 +163,7 @@ test('an abort stops the retries', async (t) => {
   t.is(fake.cluster.requests.length, count);
 });
 
-test('an operation that settles lets go of its signal', async (t) => {
+test('a settled operation stops listening to its signal', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   let listeners = 0;
@@ -206,7 +206,7 @@ test('one signal for many operations has one listener, and ends all of them', as
   await fake.settle(db.close());
 });
 
-test('after close every call is refused as not-applied, and what was under way has ended', async (t) => {
+test('after close every call is refused as not-applied, and calls in flight have ended', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const write = db.set('a', '1');

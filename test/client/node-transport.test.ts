@@ -3,7 +3,7 @@ import test from 'ava';
 import { FAKE_KEY } from '../harness/support/fake-server.js';
 import { exercise, startServers, urlOf } from '../harness/support/fake-servers.js';
 
-test('a URL is all it takes: three nodes on loopback, thousands of operations, large values', async (t) => {
+test('a client connected by URL runs thousands of operations and large values against three loopback nodes', async (t) => {
   const cluster = await startServers(t, 3);
   const db = await connect(urlOf(cluster), { timeoutMs: 20_000 });
   t.is(db.stats.connections, 3);
@@ -23,7 +23,7 @@ test('`await using` closes the client', async (t) => {
   t.is(error.code, 'client-closed');
 });
 
-test('nobody listens: unavailable, not-applied, with an address in the sentence', async (t) => {
+test('connecting to a closed port fails as unavailable and not-applied, with the address in the message', async (t) => {
   const key = { id: FAKE_KEY.id, secret: FAKE_KEY.secret };
   const error = await t.throwsAsync(() => connect({ seeds: ['127.0.0.1:1'], key, connectTimeoutMs: 3000 }), {
     instanceOf: MemDbError,
@@ -33,7 +33,7 @@ test('nobody listens: unavailable, not-applied, with an address in the sentence'
   t.regex(error.message, /127\.0\.0\.1:1.*ECONNREFUSED/);
 });
 
-test('a URL or option that cannot be is refused before anything is dialled', async (t) => {
+test('an invalid URL or option is refused before anything is dialled', async (t) => {
   const cluster = await startServers(t, 1);
   const url = urlOf(cluster);
   const attempts: (() => Promise<unknown>)[] = [
@@ -56,7 +56,7 @@ test('a URL or option that cannot be is refused before anything is dialled', asy
   t.is(cluster.servers[0]?.connectionsTaken, 0);
 });
 
-test('options beside the URL win over what the URL says', async (t) => {
+test('connect options override the parameters of the URL', async (t) => {
   const cluster = await startServers(t, 1);
   await using db = await connect(`${urlOf(cluster)}?timeout=1234&consistency=all`, { consistency: 'one' });
   await db.set('a', '1');

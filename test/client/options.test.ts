@@ -2,7 +2,7 @@ import { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { FakeWorld } from '../harness/support/fake-world.js';
 
-test('an option that does not exist is refused, and the one that is meant is named', async (t) => {
+test('an unknown option is refused with a suggestion of the nearest name', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const refused = async (options: unknown, pattern: RegExp): Promise<void> => {
@@ -31,7 +31,7 @@ test('an option that does not exist is refused, and the one that is meant is nam
   t.is(await fake.settle(db.get('k')), undefined);
 });
 
-test('options of other methods, and such as ask for nothing, are accepted: programs share one object', async (t) => {
+test('options of other methods and undefined options are accepted, so programs can share one object', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const shared = { ttlMs: 60_000, prefix: 'a', replies: 'all', connectTimeoutMs: 1000, ttl: undefined } as object;
@@ -39,7 +39,7 @@ test('options of other methods, and such as ask for nothing, are accepted: progr
   t.is(await fake.settle(db.get('k', shared)), 'v');
 });
 
-test('connecting knows its options too', (t) => {
+test('an unknown connect option is refused with a suggestion', (t) => {
   const fake = new FakeWorld();
   t.throws(() => fake.create({ timeout: 1 } as object), {
     message: /there is no option timeout; did you mean timeoutMs\?/,

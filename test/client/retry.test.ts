@@ -57,7 +57,7 @@ test('unavailable from every replica fails fast, long before the deadline', asyn
   t.is(fake.cluster.requests.length, 6);
 });
 
-test('what stays refused ends at the deadline with the last refusal, not-applied', async (t) => {
+test('an operation that is always refused fails at its deadline with the last refusal, as not-applied', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) refuse(server, 'overloaded');
@@ -70,7 +70,7 @@ test('what stays refused ends at the deadline with the last refusal, not-applied
   t.true(tookMs > 500 && tookMs <= 1010, `${tookMs} ms`);
 });
 
-test('what no other node would answer differently is not tried again', async (t) => {
+test('an error that every node would repeat is not retried', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) refuse(server, 'value-too-large');
@@ -93,7 +93,7 @@ test('a read fails over when its connection breaks', async (t) => {
   t.true((await fake.settle(db.quorumGet('a'))).value === '1');
 });
 
-test('a read fails over from a node that has gone silent, well inside its time', async (t) => {
+test('a read fails over from a node that has gone silent, well within its timeout', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.set('a', '1'));
@@ -111,7 +111,7 @@ test('a read fails over from a node that has gone silent, well inside its time',
   t.is(await coordinatorOf(fake, db, 'a'), first, 'it is asked first again once it speaks');
 });
 
-test('a slow answer is waited for: a node that speaks is not silent', async (t) => {
+test('a client waits for a slow reply while the node keeps sending other data', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const first = await coordinatorOf(fake, db, 'a');

@@ -3,7 +3,7 @@ import test from 'ava';
 import { FAKE_PORT, FakeWorld } from '../harness/support/fake-world.js';
 import { writeFrame } from '../harness/support/wire.js';
 
-test('a stranger at the address of a seed cannot move the clock of a client', async (t) => {
+test('an unauthenticated peer at a seed address cannot advance the Lamport clock of a client', async (t) => {
   const fake = new FakeWorld();
   const address = { host: 'stranger', port: FAKE_PORT };
   let greeted = 0;
@@ -13,7 +13,7 @@ test('a stranger at the address of a seed cannot move the clock of a client', as
       onData: () => {
         greeted++;
         const out = new OutgoingBuffer();
-        // Nodes refuse whoever claims to have seen so much, for good.
+        // Nodes would permanently refuse a client with such a high counter.
         writeFrame(out, Opcode.welcome, Flag.reply, 0, 0, 2 ** 53 - 1, 0, new Uint8Array(8));
         flushTo(out, connection);
       },

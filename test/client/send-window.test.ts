@@ -56,7 +56,7 @@ test('operations called while no node is connected wait, are bounded, and end no
   t.is(db.stats.queued, 0);
 });
 
-test('a node that does not read is not sent more than maxRetainedBytes, and others are not held up', async (t) => {
+test('a node that does not read is not sent more than maxRetainedBytes, and other nodes are not delayed', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect({ maxRetainedBytes: 65_536 });
   fake.world.pause('n1');
@@ -76,7 +76,7 @@ test('a node that does not read is not sent more than maxRetainedBytes, and othe
   t.is(outcomes.filter((outcome) => outcome === 'stored').length, 600);
 });
 
-test('close waits for what is queued', async (t) => {
+test('close waits for queued operations', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect({ maxInFlight: 1 });
   const calls = Array.from({ length: 20 }, (_, index) => db.set(`key:${index}`, 'x'));

@@ -12,7 +12,7 @@ import { exercise, startServers, urlOf } from '../harness/support/fake-servers.j
 import { TlsAuthority } from '../harness/support/tls-authority.js';
 import type { Pair } from '../harness/support/tls-pair.js';
 
-/** A machine that does much else may take its time; what is refused is refused at once all the same. */
+/** Long timeouts for a busy machine. Refusals do not wait for them. */
 const PATIENT = { connectTimeoutMs: 60_000, timeoutMs: 60_000 };
 
 interface Certified {
@@ -20,7 +20,7 @@ interface Certified {
   readonly transport: (pair: Pair) => Transport;
 }
 
-/** What nodes with TLS are made of; undefined, and the test is over, where there is no openssl. */
+/** A certificate authority and a TLS transport factory. Without openssl it passes the test and returns undefined. */
 async function certificates(t: ExecutionContext): Promise<Certified | undefined> {
   const authority = await TlsAuthority.make('authority of the test');
   if (authority === undefined) {
@@ -36,7 +36,7 @@ async function certificates(t: ExecutionContext): Promise<Certified | undefined>
   return { authority, transport };
 }
 
-test.serial('over TLS the same', async (t) => {
+test.serial('a client runs its operations against three nodes over TLS', async (t) => {
   const certified = await certificates(t);
   if (certified === undefined) return;
   const { authority, transport } = certified;
@@ -46,7 +46,7 @@ test.serial('over TLS the same', async (t) => {
   await db.close();
 });
 
-test.serial('the file of authorities that a URL names is read again for new connections', async (t) => {
+test.serial('the CA file that a URL names is read again for new connections', async (t) => {
   const certified = await certificates(t);
   const other = await TlsAuthority.make('other');
   if (certified === undefined || other === undefined) return;
@@ -67,7 +67,7 @@ test.serial('the file of authorities that a URL names is read again for new conn
   t.regex(error.message, /who signs\.pem, cannot be used: it holds no certificate/);
 });
 
-test.serial('what TLS refuses fails at once, and says what to do', async (t) => {
+test.serial('a TLS failure is reported at once, with advice', async (t) => {
   const certified = await certificates(t);
   if (certified === undefined) return;
   const { authority, transport } = certified;

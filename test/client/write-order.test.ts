@@ -24,7 +24,7 @@ test('writes to one key that were called without waiting arrive in the order of 
   }
 });
 
-test('they keep it when some of them have to wait for room', async (t) => {
+test('writes to one key keep their order when some of them are queued', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect({ maxInFlight: 2 });
   const calls = Array.from({ length: 100 }, (_, index) => db.set('a', `${index}`));
@@ -36,7 +36,7 @@ test('they keep it when some of them have to wait for room', async (t) => {
   );
 });
 
-test('and when they were called before any node was connected', async (t) => {
+test('writes to one key keep their order when they were called before any node was connected', async (t) => {
   const fake = new FakeWorld();
   const db = fake.create();
   const calls = Array.from({ length: 50 }, (_, index) => db.set('a', `${index}`));
@@ -66,7 +66,7 @@ test('a refused write is not sent again once a later one to its key was called',
   t.is(refusals, 1);
 });
 
-test('reads and writes wait behind the writes to its key that their node still owes an answer to, also when that node is going away', async (t) => {
+test('reads and writes wait for unanswered writes to their key, even when that node is shutting down', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const order: string[] = [];
@@ -119,7 +119,7 @@ test('replies may come in any order: each goes to its own request', async (t) =>
   );
 });
 
-test('a client’s requests carry all that it has seen, from any node, and its token only grows', async (t) => {
+test('a client’s requests carry the highest counter seen from any node, and its token only grows', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   let seen = 0;
@@ -134,7 +134,7 @@ test('a client’s requests carry all that it has seen, from any node, and its t
   t.true(last.length === 30 && Math.max(...last) <= seen);
 });
 
-test('a token carries causality to another client, as number or text; nonsense is refused', async (t) => {
+test('a token carries causality to another client, as number or text; an invalid token is refused', async (t) => {
   const fake = new FakeWorld();
   for (const token of [123_456_789_012, '123456789012']) {
     const db = await fake.connect({ token });

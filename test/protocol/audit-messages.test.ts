@@ -37,7 +37,7 @@ interface Codec<T> {
 }
 
 function roundTrips<T>({ name, value, encode, decode }: Codec<T>): void {
-  test(`${name} is read back as it was written, and refused when it is cut or has bytes behind it`, (t) => {
+  test(`${name} round-trips, and is refused when truncated or followed by extra bytes`, (t) => {
     const property = fc.property(value, fc.nat(7), (written, before) => {
       const body = encode(written);
       const bytes = new Uint8Array(before + body.length + 1);

@@ -42,7 +42,7 @@ function listOf(
   return list;
 }
 
-/** Every cut of `bytes`, and one byte more, is refused. */
+/** Checks that every truncation of `bytes` is refused, and so is one extra byte. */
 function refusesOtherLengths(
   t: { throws: (run: () => unknown, expected: { instanceOf: typeof ProtocolError }) => unknown },
   bytes: Uint8Array,
@@ -56,7 +56,7 @@ function refusesOtherLengths(
   }
 }
 
-test('a counterAdd is read back as it was written, and refused when it is cut or has bytes behind it', (t) => {
+test('a counterAdd round-trips, and is refused when truncated or followed by extra bytes', (t) => {
   const amounts = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n });
   const property = fc.property(name, amounts, (written, amount) => {
     const body = encodeCounterAdd(Consistency.one, written, amount);
@@ -78,7 +78,7 @@ test('an amount beyond the 64-bit range is refused before anything is sent', (t)
   t.throws(() => decodeCounterAdd(viewOf(body), 0, body.length), { instanceOf: ProtocolError });
 });
 
-test('a list of entries is read back as it was written, and refused when it is cut or has bytes behind it', (t) => {
+test('a list of counter entries round-trips, and is refused when truncated or followed by extra bytes', (t) => {
   const property = fc.property(entries, name, (states, written) => {
     const list = listOf(states);
     const read = new CounterEntryList();
@@ -100,7 +100,7 @@ test('a list of entries is read back as it was written, and refused when it is c
   fc.assert(property, { numRuns: 60 });
 });
 
-test('entries that no node sends are refused', (t) => {
+test('malformed counter entries are refused', (t) => {
   const refused = (states: Parameters<typeof listOf>[0], spoil?: (bytes: Uint8Array) => void): void => {
     const list = listOf(states);
     const bytes = new Uint8Array(counterListBytes(list, 0));
@@ -123,7 +123,7 @@ test('entries that no node sends are refused', (t) => {
   refused(many);
 });
 
-test('a value and a name are read back, and refused at any other length', (t) => {
+test('a counter value and a counter name round-trip, and are refused at any other length', (t) => {
   for (const value of [0n, 1n, -1n, 2n ** 63n - 1n, -(2n ** 63n)]) {
     const body = new Uint8Array(8);
     viewOf(body).setBigInt64(0, value, true);

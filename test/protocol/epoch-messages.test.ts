@@ -41,7 +41,7 @@ import { placed } from '../harness/support/protocol-frames.js';
 
 const text = fc.stringMatching(/^[a-z0-9.:-]{0,40}$/);
 
-/** Every prefix of a valid body, and the body with a byte too many, is refused as malformed and nothing else. */
+/** Whether every truncation of a valid body, and the body with an extra byte, is refused as malformed. */
 function refusesCuts(bytes: Uint8Array, decode: (bytes: Uint8Array) => unknown): boolean {
   const broken = [...Array.from({ length: bytes.length }, (_, end) => bytes.slice(0, end)), Uint8Array.of(...bytes, 0)];
   return broken.every((cut) => {
@@ -54,7 +54,7 @@ function refusesCuts(bytes: Uint8Array, decode: (bytes: Uint8Array) => unknown):
   });
 }
 
-test('pledges and founders round-trip, and every cut of one is refused', (t) => {
+test('bootstrap pledges and initial members round-trip, and truncated pledges are refused', (t) => {
   const pledge = fc.record({
     leader: text,
     clusterId: fc.uint8Array({ minLength: 16, maxLength: 16 }),
@@ -71,7 +71,7 @@ test('pledges and founders round-trip, and every cut of one is refused', (t) => 
   t.deepEqual(decodeInitialMember(encodeInitialMember(initialMember)), initialMember);
 });
 
-test('what nodes send each other to decide an epoch round-trips, and every cut of it is refused', (t) => {
+test('the Paxos messages for an epoch round-trip, and truncated ones are refused', (t) => {
   const ballot = fc.record({
     counter: fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     node: fc.integer({ min: 0, max: 65_535 }),
@@ -112,7 +112,7 @@ test('what nodes send each other to decide an epoch round-trips, and every cut o
   );
 });
 
-test('what moves a partition, and what asks for a change, round-trips, and every cut of it is refused', (t) => {
+test('transfer messages and reconfiguration requests round-trip, and truncated ones are refused', (t) => {
   const u32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
   const u16 = fc.integer({ min: 0, max: 65_535 });
   const counter = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
@@ -177,7 +177,7 @@ test('what moves a partition, and what asks for a change, round-trips, and every
   );
 });
 
-test('traces round-trip, and every cut of one is refused', (t) => {
+test('trace messages round-trip, and truncated ones are refused', (t) => {
   const decode = (bytes: Uint8Array): unknown =>
     decodeTrace(bytes, new DataView(bytes.buffer, bytes.byteOffset), 0, bytes.length);
   const traces = fc.record({
@@ -200,7 +200,7 @@ test('traces round-trip, and every cut of one is refused', (t) => {
   );
 });
 
-test('kills round-trip, and every cut of one is refused', (t) => {
+test('kill requests round-trip, and truncated ones are refused', (t) => {
   const decode = (bytes: Uint8Array): unknown =>
     decodeKill(bytes, new DataView(bytes.buffer, bytes.byteOffset), 0, bytes.length);
   fc.assert(

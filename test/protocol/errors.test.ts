@@ -15,7 +15,7 @@ function roundTrip(error: MemDbError): MemDbError {
   return decodeErrorBody(bytes, view, start, end);
 }
 
-test('an error has the outcome of its code unless somebody knows better', (t) => {
+test('an error has the default outcome of its code unless its options override it', (t) => {
   const refused = new MemDbError('overloaded', 'Later.');
   t.is(refused.outcome, 'not-applied');
   t.true(refused.retryable);
@@ -29,7 +29,7 @@ test('an error has the outcome of its code unless somebody knows better', (t) =>
   t.false('cause' in new MemDbError('aborted', 'x'));
 });
 
-test('every code with every outcome survives the wire', (t) => {
+test('every error code round-trips with every outcome', (t) => {
   for (const code of Object.keys(ErrorCode) as ErrorCodeName[]) {
     for (const outcome of ['not-applied', 'unknown'] as const) {
       for (const retryable of [false, true]) {
@@ -43,12 +43,12 @@ test('every code with every outcome survives the wire', (t) => {
   }
 });
 
-test('only a node number travels', (t) => {
+test('an error body carries a node number, but not an address', (t) => {
   t.is(roundTrip(new MemDbError('timeout', 'x', { node: 'host:1' })).node, undefined);
   t.is(roundTrip(new MemDbError('timeout', 'x')).node, undefined);
 });
 
-test('a long sentence is cut between characters', (t) => {
+test('a long error message is truncated at a character boundary', (t) => {
   for (const letter of ['a', 'ä', '€', '😀']) {
     for (const before of ['', 'x', 'xx', 'xxx']) {
       const body = encodeErrorBody({ code: 'timeout', message: before + letter.repeat(600) });
@@ -59,7 +59,7 @@ test('a long sentence is cut between characters', (t) => {
   }
 });
 
-test('what a later version may send is understood as far as it can be', (t) => {
+test('an error body from a later version decodes despite an unknown code, outcome and extra bytes', (t) => {
   const body = new Uint8Array([
     ...encodeErrorBody({ code: 'timeout', message: 'Later.', outcome: 'not-applied' }),
     1,
@@ -74,12 +74,12 @@ test('what a later version may send is understood as far as it can be', (t) => {
   t.is(error.message, 'Later. (error code 999)');
 });
 
-test('control characters of a peer do not reach a terminal', (t) => {
+test('control characters are removed from a received error message', (t) => {
   const error = roundTrip(new MemDbError('timeout', 'a\u001b[2Jb\r\nc\u009b'));
   t.is(error.message, 'a [2Jb  c ');
 });
 
-test('an error body cut anywhere is refused', (t) => {
+test('an error body truncated at any offset is refused', (t) => {
   const body = encodeErrorBody({ code: 'timeout', message: 'sentence' });
   for (let length = 0; length < body.length; length++) {
     const { bytes, view, start } = placed(body);

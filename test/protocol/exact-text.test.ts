@@ -16,7 +16,7 @@ import fc from 'fast-check';
 
 const NOON_MS = Date.UTC(2027, 0, 31, 12);
 
-test('a point in time is read as programs and people write it', (t) => {
+test('an expiry time is parsed in the common date formats', (t) => {
   for (const text of [
     '2027-01-31T12:00:00Z',
     ' 2027-01-31t12:00z ',
@@ -47,13 +47,13 @@ test('a point in time is read as programs and people write it', (t) => {
   t.is(parseExpiresAtMs('2027-01-31T12:00:00.123001Z'), NOON_MS + 124, 'no value expires early');
 });
 
-test('every deadline is read back from the text that an export has for it', (t) => {
+test('every expiry time round-trips through the text format of exports', (t) => {
   const isReadBack = (ms: number) => parseExpiresAtMs(new Date(ms).toISOString()) === ms;
   fc.assert(fc.property(fc.integer({ min: 1, max: EXPIRES_AT_MS_MAX }), isReadBack));
   t.true(isReadBack(EXPIRES_AT_MS_MAX));
 });
 
-test('a time that does not exist, or may mean several moments, is refused with the reason', (t) => {
+test('an invalid or ambiguous expiry time is refused with the reason', (t) => {
   for (const [reason, ...texts] of [
     ['is not in the calendar', '2027-02-30T00:00:00Z', '2027-02-29 00:00Z', '2027-13-01T00:00Z', '2027-01-31T24:01Z'],
     ['is not in the calendar', '2027-01-31T12:60Z', '2027-01-31 13:00 PM UTC', '2027-01-31T12:00+25:00'],
@@ -65,7 +65,7 @@ test('a time that does not exist, or may mean several moments, is refused with t
   }
 });
 
-test('a length of time may have capitals, weeks and several units', (t) => {
+test('a duration may have capitals, weeks and several units', (t) => {
   t.deepEqual(
     ['1h30m', '1 h 30 min', '90 Minutes', '1.5H', '2hrs', '2w'].map(parseDurationMs),
     [5_400_000, 5_400_000, 5_400_000, 5_400_000, 7_200_000, 1_209_600_000],
@@ -75,7 +75,7 @@ test('a length of time may have capitals, weeks and several units', (t) => {
   }
 });
 
-test('a life that is too long for a time to live becomes a deadline', (t) => {
+test('a time to live above the maximum becomes an absolute expiry', (t) => {
   t.deepEqual(lifetimeFor(TTL_MS_MAX, NOON_MS), { ttlMs: TTL_MS_MAX });
   t.deepEqual(lifetimeFor(TTL_MS_MAX + 1, NOON_MS), { expiresAt: new Date(NOON_MS + TTL_MS_MAX + 1) });
   t.deepEqual(lifetimeFor(2 ** 63, NOON_MS), { expiresAt: new Date(EXPIRES_AT_MS_MAX) });
@@ -89,7 +89,7 @@ test('text and bytes are converted exactly, or not at all', (t) => {
   for (const text of ['QUJDR', 'QQ==QQ==', 'a b', 'QQ===', 'QUJD!']) t.is(bytesOfBase64(text), undefined, text);
 });
 
-test('the parts of a JSON text are cut out as they are written', (t) => {
+test('jsonParts returns the source text of each part unchanged', (t) => {
   t.deepEqual(jsonParts(String.raw` { "a\"" : 1.50 , "b":{"c":[1, "]\\"]},"b":"x,\":y"} `), [
     { name: 'a"', source: '1.50' },
     { name: 'b', source: String.raw`{"c":[1, "]\\"]}` },
@@ -105,7 +105,7 @@ test('the parts of a JSON text are cut out as they are written', (t) => {
   fc.assert(fc.property(fc.array(fc.jsonValue()), isCutRight));
 });
 
-test('a JSON number survives if parsing and printing give the same number', (t) => {
+test('a JSON number counts as exact if parsing and printing give the same number', (t) => {
   t.is(inexactNumber('[0, -0.0, 0.1, 1.50, 100, 1E3, 6.02e23, 5e-324, 9007199254740992, true, "1e400"]'), undefined);
   for (const number of ['9007199254740993', '-12345678901234567890', '0.10000000000000000001', '1e400', '1e-400']) {
     t.is(inexactNumber(`{"a\\"1e400":[1,${number}]}`), number);

@@ -26,7 +26,7 @@ const chunkSizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer
 });
 const headrooms = fc.constantFrom(0, 3, 28, 100, 4096, 16_384);
 
-test('frames come out as they went in, however the stream is cut', (t) => {
+test('frames are delivered unchanged however the stream is split into chunks', (t) => {
   const bodies = fc.array(
     fc.oneof(fc.uint8Array({ maxLength: 60 }), fc.uint8Array({ minLength: 3000, maxLength: 4900 })),
     {
@@ -55,11 +55,11 @@ test('frames come out as they went in, however the stream is cut', (t) => {
   );
 });
 
-test('garbage is refused by ProtocolError or waited for, within twice what arrived', (t) => {
+test('garbage causes a ProtocolError or is buffered in at most twice its size', (t) => {
   const header = fc
     .tuple(fc.integer({ min: 0, max: 6000 }), fc.uint8Array({ minLength: 200, maxLength: 8000 }))
     .map(([length, rest]) => {
-      // Half way to a frame, so that the deeper paths are reached.
+      // A partly valid header, so that the deeper paths are reached.
       const frame = new Uint8Array(5 + rest.length);
       viewOf(frame).setUint32(0, length, true);
       frame[4] = 1;

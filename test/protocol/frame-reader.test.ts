@@ -17,7 +17,7 @@ function joined(...parts: readonly Uint8Array[]): Uint8Array {
 interface Collected {
   readonly reader: FrameReader;
   readonly frames: Uint8Array[];
-  /** The array in which each frame was handed out. */
+  /** The array in which each frame was delivered. */
   readonly places: Uint8Array[];
 }
 
@@ -34,7 +34,7 @@ function collect(maxFrameBytes = MAX): Collected {
   return { reader, frames, places };
 }
 
-/** Pushes `chunk` with so much headroom in front of it; returns the array that the reader saw. */
+/** Pushes `chunk` with `headroom` free bytes before it; returns the array that the reader saw. */
 function push(reader: FrameReader, chunk: Uint8Array, headroom: number): Uint8Array {
   const bytes = new Uint8Array(headroom + chunk.length);
   bytes.set(chunk, headroom);
@@ -42,7 +42,7 @@ function push(reader: FrameReader, chunk: Uint8Array, headroom: number): Uint8Ar
   return bytes;
 }
 
-test('whole frames are handed out in place, in order', (t) => {
+test('whole frames are delivered in place, in order', (t) => {
   const { reader, frames, places } = collect();
   const stream = [ping('one', 1), ping('', 2), ping('three', 3)];
   const chunk = push(reader, joined(...stream), 0);
@@ -53,7 +53,7 @@ test('whole frames are handed out in place, in order', (t) => {
 });
 
 for (const headroom of [0, 10, 64, 4096]) {
-  test(`two frames survive a cut at every offset, with ${headroom} bytes of headroom`, (t) => {
+  test(`two frames survive a split at every offset, with ${headroom} bytes of headroom`, (t) => {
     const stream = [ping('a'.repeat(100), 1), ping('b'.repeat(50), 2)];
     const whole = joined(...stream);
     for (let at = 0; at <= whole.length; at++) {
@@ -73,7 +73,7 @@ for (const headroom of [0, 10, 64, 4096]) {
   });
 }
 
-test('a cut frame that fits into the headroom is completed there, not copied elsewhere', (t) => {
+test('a partial frame that fits into the headroom is completed there, not copied elsewhere', (t) => {
   const { reader, frames, places } = collect();
   const frame = ping('x'.repeat(200));
   push(reader, frame.subarray(0, 100), 256);
@@ -83,7 +83,7 @@ test('a cut frame that fits into the headroom is completed there, not copied els
   t.is(places[0], second);
 });
 
-test('a peer that announces a large frame and sends little holds little', (t) => {
+test('a large frame uses memory only as its bytes arrive', (t) => {
   const { reader } = collect(64 * 1024 * 1024);
   const header = ping(new Uint8Array(0));
   viewOf(header).setUint32(0, 64 * 1024 * 1024 - 4, true);
@@ -95,7 +95,7 @@ test('a peer that announces a large frame and sends little holds little', (t) =>
   }
 });
 
-test('memory of a large frame is let go after it', (t) => {
+test('the buffer of a large frame is released after delivery', (t) => {
   const { reader, frames } = collect(2_000_000);
   const frame = ping(new Uint8Array(1_000_000).fill(7));
   for (let at = 0; at < frame.length; at += 65_536) push(reader, frame.subarray(at, at + 65_536), 4096);
@@ -103,7 +103,7 @@ test('memory of a large frame is let go after it', (t) => {
   t.is(reader.heldBytes, 0);
 });
 
-test('a longest frame passes and one byte more is refused', (t) => {
+test('a frame of the maximum length passes, and one byte more is refused', (t) => {
   const { reader, frames } = collect(FRAME_HEADER_BYTES + 100);
   push(reader, ping(new Uint8Array(100)), 0);
   t.is(frames.length, 1);
@@ -111,7 +111,7 @@ test('a longest frame passes and one byte more is refused', (t) => {
   t.is(error?.code, 'frame-too-large');
 });
 
-test('an over-long frame is refused as soon as its length is there, and nothing is held for it', (t) => {
+test('an oversized frame is refused as soon as its length arrives, and nothing is buffered', (t) => {
   const { reader } = collect();
   push(reader, Uint8Array.of(0xff, 0xff, 0xff), 0);
   const error = t.throws(() => push(reader, Uint8Array.of(0x7f), 16), { instanceOf: ProtocolError });
@@ -140,7 +140,7 @@ test('HTTP, TLS and zeros are refused', (t) => {
   }
 });
 
-test('a frame of another version names both versions', (t) => {
+test('the error for a frame of another protocol version names both versions', (t) => {
   const frame = ping('x');
   frame[4] = 9;
   const error = t.throws(() => push(collect().reader, frame, 0), { instanceOf: ProtocolError });
@@ -158,7 +158,7 @@ test('a counter of 2^53 or more is refused, and one below passes', (t) => {
   t.throws(() => push(reader, frame, 0), { instanceOf: ProtocolError, message: /counter/ });
 });
 
-test('a reader that refused or was stopped hands out nothing more', (t) => {
+test('a frame reader delivers nothing after an error or a stop', (t) => {
   const { reader, frames } = collect();
   t.throws(() => push(reader, new Uint8Array(64), 0), { instanceOf: ProtocolError });
   push(reader, ping('x'), 0);
@@ -192,7 +192,7 @@ test('a handler may raise the limit for the next frame of the same chunk', (t) =
 });
 
 for (const headroom of [0, 64]) {
-  test(`an over-long frame is announced once and skipped, cut anywhere, with ${headroom} bytes of headroom`, (t) => {
+  test(`an oversized frame is reported once and skipped, split anywhere, with ${headroom} bytes of headroom`, (t) => {
     const large = ping(new Uint8Array(300), 9);
     const whole = joined(ping('a', 1), large, ping('b', 3));
     for (let cut = 0; cut <= whole.length; cut++) {
@@ -211,7 +211,7 @@ for (const headroom of [0, 64]) {
   });
 }
 
-test('a frame beyond what is skipped is refused', (t) => {
+test('a frame above skipFrameBytesMax is refused', (t) => {
   const reader = new FrameReader({
     maxFrameBytes: 128,
     skipFrameBytesMax: 256,
@@ -222,7 +222,7 @@ test('a frame beyond what is skipped is refused', (t) => {
   t.is(error?.code, 'frame-too-large');
 });
 
-test('whoever looks ahead sees what has arrived before its frames are handed out, and is asked again behind that', (t) => {
+test('onAhead sees received frames before their delivery, and is called again from the offset it returned', (t) => {
   const stream = [ping('one', 1), ping('two', 2), ping('three', 3)];
   const seen: string[] = [];
   const reader = new FrameReader({
@@ -245,7 +245,7 @@ test('whoever looks ahead sees what has arrived before its frames are handed out
   ]);
 });
 
-test('a look ahead begins with a frame that was kept from the chunk before', (t) => {
+test('onAhead includes a frame that began in the previous chunk', (t) => {
   const frame = ping('kept', 1);
   const seen: number[] = [];
   const reader = new FrameReader({

@@ -58,7 +58,7 @@ function roundTrips<T>(
   encode: (value: T) => Uint8Array,
   decode: Decode<T>,
 ): void {
-  test(`${name} is read back as it was written, and refused when it is cut or has bytes behind it`, (t) => {
+  test(`${name} round-trips, and is refused when truncated or followed by extra bytes`, (t) => {
     const property = fc.property(value, fc.nat(7), (written, before) => {
       const body = encode(written);
       const bytes = new Uint8Array(before + body.length + 1);
@@ -116,7 +116,7 @@ test('gossip arrives whole however its frames are split', (t) => {
   fc.assert(property, { numRuns: 25 });
 });
 
-test('what a member takes in a list is known before it is written', (t) => {
+test('memberBytes predicts the encoded size of a member', (t) => {
   const property = fc.property(members, (list) => {
     t.is(encodeMembers(list).length, 2 + list.reduce((sum, member) => sum + memberBytes(member), 0));
   });
@@ -124,7 +124,7 @@ test('what a member takes in a list is known before it is written', (t) => {
   t.pass();
 });
 
-test('more members than any cluster has, unknown states and reserved bytes are refused before anything is made of them', (t) => {
+test('gossip with too many members, an unknown state or nonzero reserved bytes is refused', (t) => {
   const many = new Uint8Array(2);
   viewOf(many).setUint16(0, GOSSIP_MEMBERS_MAX + 1, true);
   t.throws(() => decodeMembers(many, viewOf(many), 0, 2), { instanceOf: ProtocolError, message: /2050 members/ });

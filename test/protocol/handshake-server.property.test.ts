@@ -62,7 +62,7 @@ test('a ready with any bit flipped is refused', (t) => {
   }
 });
 
-test('a message cut at any length is refused', (t) => {
+test('a handshake message truncated at any length is refused', (t) => {
   for (let length = 0; length < recording.hello.length; length++) {
     t.is(toServer(serverHandshake(), cut(recording.hello, length)).step.kind, 'failed', `hello of ${length} bytes`);
   }
@@ -77,7 +77,7 @@ test('a message cut at any length is refused', (t) => {
   t.is(toServer(server, cut(recording.proof, recording.proof.length - 1)).step.kind, 'failed');
 });
 
-test('whatever is sent instead, neither side throws or succeeds', (t) => {
+test('a corrupted handshake message makes neither side throw or succeed', (t) => {
   const opcodes = fc.constantFrom(Opcode.hello, Opcode.welcome, Opcode.proof, Opcode.ready, Opcode.get);
   const flags = fc.constantFrom(0, 0, 0, 1, 2, 3);
   const random = fc

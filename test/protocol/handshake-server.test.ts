@@ -63,7 +63,7 @@ test('a client and a node that share a key learn who the other is', (t) => {
   });
 });
 
-test('a node tells its generation, boot nonce and address', (t) => {
+test('a dialing node announces its generation, boot nonce and address', (t) => {
   const peer = clientHandshake({
     role: Role.node,
     keyId: 'peer',
@@ -102,7 +102,7 @@ test('several keys of one role are valid at once', (t) => {
   }
 });
 
-test('a wrong secret, a wrong role and an unknown key id end alike for the client', (t) => {
+test('a wrong secret, a wrong role and an unknown key id look the same to the client', (t) => {
   const wrong = [
     clientHandshake({ secret: new Uint8Array(32).fill(0x12) }),
     clientHandshake({ role: Role.admin }),
@@ -121,7 +121,7 @@ test('a wrong secret, a wrong role and an unknown key id end alike for the clien
   }
 });
 
-test('whoever sends a proof with a wrong secret, role or key id is told the same, byte for byte', (t) => {
+test('a proof with a wrong secret, role or key id gets the same refusal, byte for byte', (t) => {
   const guesses = [
     clientHandshake({ secret: new Uint8Array(32).fill(0x12) }),
     clientHandshake({ role: Role.admin }),
@@ -144,13 +144,13 @@ test('whoever sends a proof with a wrong secret, role or key id is told the same
   t.deepEqual(reasons, ['wrong proof', 'no key app for role admin', 'no key nobody for role client']);
 });
 
-test('a server that does not know the key cannot pass for the node', (t) => {
+test('a server that does not know the key cannot impersonate the node', (t) => {
   const impostor = serverHandshake({ keys: () => new Uint8Array(32).fill(0x77) });
   const client = clientHandshake();
   const welcome = toServer(impostor, hello(client));
   const answer = toClient(client, welcome.sent);
   t.is(answer.step.kind, 'failed');
-  // It learns that it was refused, and no proof.
+  // The impostor gets a refusal, not the client's proof.
   t.is(errorIn(answer.sent).code, 'authentication-failed');
 });
 
@@ -165,7 +165,7 @@ test('the reason why a client gave up reaches the log of the server', (t) => {
   t.like(unknown.server, { kind: 'failed', reason: 'no key nobody for role client' });
 });
 
-test('another cluster is refused and named by both sides, an unfounded one is not', (t) => {
+test('both sides refuse and name another cluster, but accept a peer that is not bootstrapped', (t) => {
   const refused = converse(clientHandshake({ clusterId: otherCluster }), serverHandshake());
   t.like(refused.client, { kind: 'failed', error: { code: 'wrong-cluster', outcome: 'not-applied' } });
   t.like(refused.server, { kind: 'failed', code: 'wrong-cluster' });
@@ -179,7 +179,7 @@ test('another cluster is refused and named by both sides, an unfounded one is no
   t.is(converse(clientHandshake({ clusterId: new Uint8Array(16) }), serverHandshake()).client.kind, 'done');
 });
 
-test('the highest common version is chosen, and none names both ranges', (t) => {
+test('the highest common version is chosen; without one, the error names both ranges', (t) => {
   const both = converse(
     clientHandshake({ versions: { min: 1, max: 4 } }),
     serverHandshake({ versions: { min: 2, max: 3 } }),
@@ -238,7 +238,7 @@ test('public keys of low order are refused by both sides', (t) => {
   }
 });
 
-test('a recorded handshake convinces nobody a second time', (t) => {
+test('replaying the frames of a recorded handshake does not authenticate', (t) => {
   const recording = converse(clientHandshake(), serverHandshake());
   t.is(recording.server.kind, 'done');
 
@@ -251,7 +251,7 @@ test('a recorded handshake convinces nobody a second time', (t) => {
   t.like(toClient(client, recording.welcome).step, { kind: 'failed', error: { code: 'authentication-failed' } });
 });
 
-test('messages sent back to their sender convince it of nothing', (t) => {
+test('handshake messages reflected to their sender are refused', (t) => {
   const server = serverHandshake();
   const welcome = toServer(server, hello(clientHandshake())).sent;
   // The server's own proof in the place of the client's.
@@ -264,7 +264,7 @@ test('messages sent back to their sender convince it of nothing', (t) => {
   t.is(toClient(client, hello(client)).step.kind, 'failed');
 });
 
-test('a node that is led to itself finds out, and tells that from a copy of its data directory', (t) => {
+test('a node distinguishes dialing itself from dialing a node on a copy of its data directory', (t) => {
   const self = { role: Role.node, keyId: 'peer', secret: nodeSecret, identity: parseUuid(serverIdentity) } as const;
   for (const [bootNonce, code] of [
     [0xb7, 'same-node'],
@@ -277,7 +277,7 @@ test('a node that is led to itself finds out, and tells that from a copy of its 
   }
 });
 
-test('a node that is refused once both sides are proven knows who refused it, and anybody else does not count', (t) => {
+test('a refused node learns the identity of its peer only if that peer is authenticated', (t) => {
   const node = { role: Role.node, keyId: 'peer', secret: nodeSecret } as const;
   const message = 'this directory is a copy';
   const { client, server } = converse(clientHandshake(node), serverHandshake({ refuses: () => message }));
@@ -294,7 +294,7 @@ test('a node that is refused once both sides are proven knows who refused it, an
   t.like(toClient(dialing, forged).step, { kind: 'failed', error: { code: 'duplicate-node' }, peer: undefined });
 });
 
-test('frames out of turn end the handshake', (t) => {
+test('frames out of order end the handshake', (t) => {
   const recording = converse(clientHandshake(), serverHandshake());
   const early = serverHandshake();
   t.is(toServer(early, recording.proof).step.kind, 'failed');
@@ -318,7 +318,7 @@ test('a data frame before authentication is refused', (t) => {
   t.is(errorIn(sent).code, 'bad-request');
 });
 
-test('a key that cannot be one is refused before anything is sent', (t) => {
+test('a malformed access key is refused before anything is sent', (t) => {
   const short = t.throws(() => clientHandshake({ secret: new Uint8Array(31) }), { instanceOf: MemDbError });
   t.is(short?.code, 'bad-request');
   t.throws(() => clientHandshake({ keyId: '' }), { instanceOf: MemDbError });
@@ -327,7 +327,7 @@ test('a key that cannot be one is refused before anything is sent', (t) => {
   t.notThrows(() => clientHandshake({ keyId: 'x'.repeat(64), secret: clientSecret }));
 });
 
-test('hmacSha512 is that of OpenSSL', (t) => {
+test('hmacSha512 matches OpenSSL', (t) => {
   for (const keyBytes of [0, 1, 31, 32, 64, 127, 128]) {
     for (const messageBytes of [0, 1, 70, 111, 112, 128, 1000]) {
       const key = Uint8Array.from({ length: keyBytes }, (_, index) => index * 7);

@@ -30,11 +30,11 @@ test('nodes that all answer, but cannot reach each other, are not healthy', (t) 
   t.like(healthOf(three, { missing: [3] }, { missing: [3] }, undefined), { level: 'degraded', problems: [] });
 });
 
-test('a node that answers without serving counts for no quorum', (t) => {
+test('a node that answers without serving does not count towards a quorum', (t) => {
   t.like(healthOf(topologyOf([1, 2, 3]), {}, { serves: false }, undefined), { level: 'critical', unavailable: 1 });
 });
 
-test('during a change, a quorum needs a majority of the future replicas too', (t) => {
+test('health during a reconfiguration needs a majority of the new replicas too', (t) => {
   const growing = topologyOf([1], [1, 2]);
   t.is(healthOf(growing, {}, { serves: false }).level, 'ok');
   t.is(healthOf(growing, {}, undefined).level, 'critical');
@@ -53,7 +53,7 @@ test('a limit is critical once it is reached at a majority of the replicas, and 
   t.like(healthOf(three, at('reached', 99), undefined, {}), { level: 'critical', unwritable: 1 });
 });
 
-test('the headroom that is shown is that for data, unless connections run out', (t) => {
+test('tightestLimit prefers a limit on data, unless connections are running out', (t) => {
   const disk = { name: 'disk', unit: 'bytes', used: 1, max: 100, state: 'ok', evicts: false, message: '' } as const;
   const connections = { ...disk, name: 'max_connections', unit: 'connections', used: 50 } as const;
   t.is(tightestLimit<LimitReport>([connections, disk, { ...disk, name: 'log', used: 2 }])?.name, 'log');
@@ -66,7 +66,7 @@ test('the headroom that is shown is that for data, unless connections run out', 
   );
 });
 
-test('a warning names the nodes that hold the format back, and why, while some node knows a higher one', (t) => {
+test('a warning names the nodes that block a format upgrade, and why', (t) => {
   const four = topologyOf([1, 2, 3], [1, 2, 4]);
   const old = { release: '0.1.0' };
   const upgraded = { release: '0.3.0', formats: { known: 2, offered: 2 } };

@@ -9,7 +9,7 @@ function hashOf(key: string | Uint8Array, seed: number, before = 0): number {
   return keyHash(bytes, viewOf(bytes), before, body.length, seed);
 }
 
-// Vectors that circulate for MurmurHash3_x86_32, among them those of Appleby's own verification (0xb0f57ee3 below).
+// Published test vectors for MurmurHash3_x86_32, among them those of Appleby's own verification (0xb0f57ee3 below).
 const vectors: readonly (readonly [key: string | Uint8Array, seed: number, hash: number])[] = [
   ['', 0, 0],
   ['', 1, 0x514e28b7],

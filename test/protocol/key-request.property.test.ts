@@ -56,7 +56,7 @@ const error = fc
   .tuple(fc.constantFrom('timeout' as const, 'bad-request' as const), fc.string({ maxLength: 30 }))
   .map(([code, message]) => new MemDbError(code, message, { node: 7 }));
 
-test('requests about one key read back as they were written, whether from strings or bytes', (t) => {
+test('single-key requests round-trip, from strings or bytes', (t) => {
   fc.assert(
     fc.property(
       wire,
@@ -100,7 +100,7 @@ test('requests about one key read back as they were written, whether from string
   );
 });
 
-test('a value reply reads back as it was written', (t) => {
+test('a value reply round-trips', (t) => {
   fc.assert(
     fc.property(bytes, stamp, u32, (value, version, correlation) => {
       const source = placed(value);
@@ -127,7 +127,7 @@ test('a value reply reads back as it was written', (t) => {
   );
 });
 
-test('batches read back as they were written', (t) => {
+test('batch requests round-trip', (t) => {
   fc.assert(
     fc.property(fc.array(fc.tuple(wire, wire), { maxLength: 20 }), consistency, (entries, level) => {
       const gets = placed(
@@ -163,14 +163,14 @@ test('batches read back as they were written', (t) => {
   );
 });
 
-/** What of an error travels, comparable. */
+/** Reduces an item's error to the fields that are sent, so that items can be compared. */
 function plain(item: object): object {
   if (!('error' in item) || !(item.error instanceof MemDbError)) return item;
   const { code, outcome, retryable, node, message } = item.error;
   return { ...item, error: { code, outcome, retryable, node, message: message.replace(/\p{Cc}/gu, ' ') } };
 }
 
-test('batch replies read back as they were written', (t) => {
+test('batch replies round-trip', (t) => {
   const failed = error.map((failure) => ({ kind: 'error' as const, error: failure }));
   const absent = stamp.map((version) => ({ kind: 'absent' as const, stamp: version }));
   const value = fc
@@ -190,7 +190,7 @@ test('batch replies read back as they were written', (t) => {
   check(Opcode.setMany, fc.oneof(stored, absent, failed));
 });
 
-test('quorumGet replies read back as they were written', (t) => {
+test('quorumGet replies round-trip', (t) => {
   const response = fc.oneof(
     nodeNumber.map((node) => ({ node, kind: 'same' as const })),
     fc.tuple(nodeNumber, stamp, bytes).map(([node, version, found]) => ({
@@ -263,7 +263,7 @@ for (const [name, decode] of Object.entries(decoders)) {
   });
 }
 
-test('whatever is given as a URL, it is read or refused by MemDbError', (t) => {
+test('any text given as a URL is parsed or refused with a MemDbError', (t) => {
   const parts = fc.constantFrom(
     'memdb://',
     'app',
@@ -297,7 +297,7 @@ test('whatever is given as a URL, it is read or refused by MemDbError', (t) => {
   );
 });
 
-test('an outgoing buffer holds what was appended, in whatever way', (t) => {
+test('an outgoing buffer holds the bytes of any sequence of appends', (t) => {
   fc.assert(
     fc.property(fc.array(wire, { maxLength: 60 }), (parts) => {
       const out = new OutgoingBuffer();

@@ -42,7 +42,7 @@ type Decoder = (bytes: Uint8Array, view: DataView, frame: number, end: number) =
 interface Message {
   readonly write: (out: OutgoingBuffer) => void;
   readonly decode: Decoder;
-  /** Shorter frames may be sound as well: the value is the rest of the frame. Bytes that the least of them has. */
+  /** The shortest valid length, if the value is the rest of the frame and so a truncated frame may be valid. */
   readonly leastBytes?: number;
 }
 
@@ -128,7 +128,7 @@ const messages: Readonly<Record<string, Message>> = {
 for (const [name, { write, decode, leastBytes }] of Object.entries(messages)) {
   const frame = written(write);
 
-  test(`a ${name} is the same where it makes the buffer grow, at any of its bytes`, (t) => {
+  test(`a ${name} is encoded the same if the buffer grows at any of its bytes`, (t) => {
     for (let before = OUTGOING_START_BYTES - frame.length - 1; before <= OUTGOING_START_BYTES; before++) {
       const out = new OutgoingBuffer();
       out.reserve(before);
@@ -137,7 +137,7 @@ for (const [name, { write, decode, leastBytes }] of Object.entries(messages)) {
     }
   });
 
-  test(`a ${name} is a whole frame and decodes wherever it stands`, (t) => {
+  test(`a ${name} is a whole frame and decodes at any position in a buffer`, (t) => {
     t.true(isWholeFrame(frame));
     for (const filler of [0, 0xee, 0xff]) {
       const { bytes, view, start, end } = placed(frame, filler);
@@ -145,7 +145,7 @@ for (const [name, { write, decode, leastBytes }] of Object.entries(messages)) {
     }
   });
 
-  test(`a ${name} cut at any offset is refused`, (t) => {
+  test(`a ${name} truncated at any offset is refused`, (t) => {
     for (let length = 0; length < (leastBytes ?? frame.length); length++) {
       for (const filler of [0, 0xee]) {
         const { bytes, view, start, end } = placed(cut(frame, length), filler);
@@ -169,7 +169,7 @@ test('options and consistencies that do not exist are refused', (t) => {
     [28, 0],
     [28, 5],
   ]) {
-    // Those of a request on one key are for the node to refuse.
+    // For single-key requests the node checks these, not the decoder.
     for (const name of ['getMany', 'setMany']) {
       const { write, decode } = messages[name];
       const frame = written(write);
@@ -180,7 +180,7 @@ test('options and consistencies that do not exist are refused', (t) => {
   }
 });
 
-test('a batch that claims more items than its bytes can hold makes nothing', (t) => {
+test('a batch that claims more items than its bytes can hold is refused', (t) => {
   for (const name of ['getMany', 'setMany']) {
     const { write, decode } = messages[name];
     const frame = written(write);
@@ -198,7 +198,7 @@ test('a stamp with a counter of 2^53 or more is refused', (t) => {
   t.throws(() => checkStampReply(viewOf(reply), 0, reply.length, true), { instanceOf: ProtocolError });
 });
 
-test('keys and values that no node accepts are not-applied errors with the limit, and leave nothing behind', (t) => {
+test('oversized keys and values fail as not-applied, name the limit, and leave the buffer unchanged', (t) => {
   const out = new OutgoingBuffer();
   writeKeyRequest(out, Opcode.get, 1, 0, 0, 0, Consistency.one, 'first');
   const before = out.end;

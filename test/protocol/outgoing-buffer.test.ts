@@ -2,7 +2,7 @@ import { copyBytes, flushTo, OutgoingBuffer } from '@memdb/protocol';
 import test from 'ava';
 import { viewOf } from '../harness/support/protocol-frames.js';
 
-/** A connection that keeps a copy of what it was given, and says whether it took it. */
+/** A connection that records a copy of each write, and returns `takes` from `write`. */
 function sink(takes: boolean): {
   readonly sent: Uint8Array[];
   write(bytes: Uint8Array, start: number, end: number): boolean;
@@ -17,7 +17,7 @@ function sink(takes: boolean): {
   };
 }
 
-test('what was appended stays when the buffer grows', (t) => {
+test('an outgoing buffer keeps its content when it grows', (t) => {
   const out = new OutgoingBuffer();
   const parts: Uint8Array[] = [];
   for (let index = 0; index < 200; index++) {
@@ -29,7 +29,7 @@ test('what was appended stays when the buffer grows', (t) => {
   t.is(out.view.buffer, out.bytes.buffer);
 });
 
-test('text is written as UTF-8, whatever its length and letters', (t) => {
+test('text is written as UTF-8, whatever its length and characters', (t) => {
   for (const letter of ['a', 'ä', '€', '😀', '\ud800', '\0']) {
     for (const length of [0, 1, 13, 14, 15, 100, 1023, 1024, 1025, 5000]) {
       for (const value of [letter.repeat(length), `${'x'.repeat(length)}${letter}`]) {
@@ -56,7 +56,7 @@ test('ranges of any length and alignment are copied exactly', (t) => {
   }
 });
 
-test('a buffer that the connection took is used again', (t) => {
+test('a buffer is reused if the connection did not retain it', (t) => {
   const out = new OutgoingBuffer();
   out.append(Uint8Array.of(1, 2, 3));
   const before = out.bytes;
@@ -69,7 +69,7 @@ test('a buffer that the connection took is used again', (t) => {
   t.is(connection.sent.length, 1, 'nothing to send is not sent');
 });
 
-test('a buffer that the connection kept is never written again', (t) => {
+test('a buffer that the connection retained is never written again', (t) => {
   const out = new OutgoingBuffer();
   out.append(new Uint8Array(5000).fill(1));
   const kept = out.bytes;
@@ -80,7 +80,7 @@ test('a buffer that the connection kept is never written again', (t) => {
   t.true(kept.slice(0, 5000).every((byte) => byte === 1));
 });
 
-test('a buffer that one burst made large shrinks: at once from megabytes, else after quiet flushes', (t) => {
+test('a buffer that grew in a burst shrinks: at once from megabytes, otherwise after several small flushes', (t) => {
   const out = new OutgoingBuffer();
   out.append(new Uint8Array(3_000_000));
   flushTo(out, sink(true));
@@ -96,7 +96,7 @@ test('a buffer that one burst made large shrinks: at once from megabytes, else a
   t.true(out.bytes.length <= 65_536);
 });
 
-test('clear keeps the bytes where they are: they may be moved down before they are reserved again', (t) => {
+test('clear keeps the buffer and its bytes, so that they can be moved down and reserved again', (t) => {
   const out = new OutgoingBuffer();
   out.append(new Uint8Array(3_000_000).fill(9));
   const before = out.bytes;

@@ -91,7 +91,7 @@ const states: fc.Arbitrary<SerialState> = fc
     };
   });
 
-test('a serial state is read back as it was written, whole and field by field', (t) => {
+test('a serial state round-trips, whole and field by field', (t) => {
   fc.assert(
     fc.property(states, fc.nat(7), (state, before) => {
       const body = encodeSerialState(state);
@@ -110,7 +110,7 @@ test('a serial state is read back as it was written, whole and field by field', 
   );
 });
 
-test('packed operations are those that were packed, and found by their ids', (t) => {
+test('packed operations round-trip and are found by their ids', (t) => {
   const several = fc.uniqueArray(operation, { minLength: 1, maxLength: 9, selector: ({ id }) => JSON.stringify(id) });
   const property = fc.property(several, fc.nat(9), (operations, seed) => {
     const last = operations[operations.length - 1];
@@ -127,7 +127,7 @@ test('packed operations are those that were packed, and found by their ids', (t)
   fc.assert(property);
 });
 
-test('a serial state with something in the spare byte of an operation is refused', (t) => {
+test('a serial state with a nonzero reserved byte in an operation is refused', (t) => {
   const id = operationIdOfStamp({ counter: 7, node: 1 });
   const operations = packOperations([{ id, stamp: { counter: 7, node: 1 }, verdict: SerialVerdict.applied }]);
   const bytes = encodeSerialState({ ...FRESH_SERIAL_STATE, content: SerialContent.tombstone, operations });
@@ -136,7 +136,7 @@ test('a serial state with something in the spare byte of an operation is refused
   t.false(isSerialState(viewOf(bytes), 0, bytes.length, 0));
 });
 
-test('a serial state that is cut in front of its value is refused', (t) => {
+test('a serial state truncated before its value is refused', (t) => {
   fc.assert(
     fc.property(states, (state) => {
       const bytes = encodeSerialState(state);
@@ -150,7 +150,7 @@ test('a serial state that is cut in front of its value is refused', (t) => {
   );
 });
 
-test('the state of a register is told from any other, read or in its bytes', (t) => {
+test('a counter register is distinguished from other serial states, decoded or encoded', (t) => {
   const property = fc.property(states, fc.integer({ min: -1, max: 1 }), (state, more) => {
     const length = REGISTER_NUMBER_BYTES * (1 + countOperations(state.operations)) + more;
     const isValue = state.content === SerialContent.value;
@@ -167,13 +167,13 @@ const key = fc.uint8Array({ minLength: 1, maxLength: 20 });
 const id = fc.record({ sequence: counter.map((value) => value || 1), sessionLow: u32, sessionHigh: u32 });
 const decided = states.filter(({ accepted }) => accepted.counter !== 0);
 
-/** The memory that requests share (`briefBytes`) holds ones wherever it is handed out next. */
+/** Fills the unused part of the `briefBytes` pool with 0xff, to expose uninitialised bytes. */
 function soilMemory(): void {
   const { buffer, byteOffset } = Buffer.allocUnsafe(8);
   new Uint8Array(buffer, byteOffset).fill(255);
 }
 
-/** Read back at any place, whole; refused when it is cut anywhere in front of `tail` bytes that may be fewer. */
+/** Tests a round trip at any offset, and that truncation before the variable-length `tail` is refused. */
 function roundTrips<T>(
   name: string,
   value: fc.Arbitrary<T>,
@@ -181,7 +181,7 @@ function roundTrips<T>(
   decode: (bytes: Uint8Array, view: DataView, start: number, end: number) => unknown,
   tail: (value: T) => number,
 ): void {
-  test(`${name} is read back as it was written, and refused when it is cut`, (t) => {
+  test(`${name} round-trips, and is refused when truncated`, (t) => {
     const property = fc.property(value, fc.nat(7), (written, before) => {
       soilMemory();
       const body = encode(written);

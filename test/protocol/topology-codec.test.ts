@@ -61,7 +61,7 @@ function decode(bytes: Uint8Array): WireTopology {
   return decodeTopology(bytes, viewOf(bytes), 0, bytes.length);
 }
 
-test('a topology survives the wire and keeps nothing of the buffer', (t) => {
+test('a topology round-trips and keeps no reference to the buffer', (t) => {
   for (const topology of [valid, pending]) {
     const { bytes, view, start, end } = placed(encodeTopology(topology));
     const back = decodeTopology(bytes, view, start, end);
@@ -70,7 +70,7 @@ test('a topology survives the wire and keeps nothing of the buffer', (t) => {
   }
 });
 
-test('a topology cut at any offset, or with a byte too many, is refused', (t) => {
+test('a topology truncated at any offset, or with a byte too many, is refused', (t) => {
   const bytes = encodeTopology(pending);
   for (let length = 0; length < bytes.length; length++) {
     t.throws(() => decode(bytes.slice(0, length)), { instanceOf: ProtocolError }, `at ${length}`);
@@ -126,7 +126,7 @@ for (const [what, change] of Object.entries(contradictions)) {
   });
 }
 
-test('a topology that contradicts itself on the wire is refused', (t) => {
+test('an inconsistent encoded topology is refused', (t) => {
   const edits: readonly (readonly [at: number, byte: number])[] = [
     [0, 0],
     [24, 5],
@@ -176,7 +176,7 @@ test('the largest topology fits into its limit', (t) => {
   t.is(bytes.length, TOPOLOGY_BYTES_MAX);
 });
 
-test('1000 nodes and 4096 partitions take less than 256 KiB, while a change is pending too', (t) => {
+test('1000 nodes and 4096 partitions take less than 256 KiB, even during a reconfiguration', (t) => {
   const nodes = Array.from({ length: 1000 }, (_, index) => ({
     ...node(index + 1),
     address: `10.100.${index >> 8}.${index & 255}:10000`,
@@ -202,7 +202,7 @@ test('1000 nodes and 4096 partitions take less than 256 KiB, while a change is p
   t.true(bytes.length <= 256 * 1024);
 });
 
-test('a UUID is written as usual and read back, and nothing else is one', (t) => {
+test('a UUID round-trips in the standard format, and other text is refused', (t) => {
   const text = '01234567-89ab-cdef-fedc-ba9876543210';
   t.is(formatUuid(parseUuid(text)), text);
   t.is(formatUuid(parseUuid(text.toUpperCase())), text);

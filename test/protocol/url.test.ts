@@ -13,7 +13,7 @@ import test from 'ava';
 const secret = Uint8Array.from({ length: 32 }, (_, index) => 255 - index);
 const text = formatSecret(secret);
 
-test('a connection URL says key, seeds and options', (t) => {
+test('a connection URL holds the key, seeds and options', (t) => {
   t.deepEqual(
     parseUrl(
       `memdb://app:${text}@10.0.0.1:10000,node-2.example:10001,[::1]:7/?timeout=2000&consistency=quorum&tls=true`,
@@ -41,7 +41,7 @@ test('options, the slash and the port may be left out', (t) => {
   t.is(parseUrl(`memdb://app:${text}@h?tls=false`).tls, false);
 });
 
-test('a URL is taken as shells, variable files and programs hand it on', (t) => {
+test('a URL is accepted with quotes, whitespace, percent-encoding and any encoding of the secret', (t) => {
   const wanted = parseUrl(`memdb://app:${text}@h:1,g:2/`);
   const encoded = (part: string): string => Buffer.from(part).toString('hex').replace(/../g, '%$&');
   const plain = Buffer.from(secret).toString('base64');
@@ -61,13 +61,13 @@ test('a URL is taken as shells, variable files and programs hand it on', (t) => 
   t.is(parseUrl(`memdb://app:${text}@[fe80::1%25eth0]:1`).seeds[0]?.host, 'fe80::1%eth0');
 });
 
-test('a file of authorities means TLS', (t) => {
+test('a CA file in a URL implies TLS', (t) => {
   const url = parseUrl(`memdb://app:${text}@h?ca=/etc/memdb/my%20ca%26co.pem`);
   t.is(url.tls, true);
   t.is(url.caFile, '/etc/memdb/my ca&co.pem');
 });
 
-test('a URL that was written reads back to the same', (t) => {
+test('a formatted URL round-trips', (t) => {
   const urls: readonly ConnectionUrl[] = [
     { keyId: 'a.b-c_D', secret, seeds: [{ host: '::1', port: 1 }] },
     {
@@ -115,7 +115,7 @@ const wrong: readonly (readonly [url: string, says: RegExp])[] = [
 ];
 
 for (const [url, says] of wrong) {
-  test(`a URL that is wrong says what to change: ${url.replace(text, 'SECRET').replace(text.slice(1), 'SECRE')}`, (t) => {
+  test(`the error for an invalid URL says what to change: ${url.replace(text, 'SECRET').replace(text.slice(1), 'SECRE')}`, (t) => {
     const error = t.throws(() => parseUrl(url), { instanceOf: MemDbError, message: says });
     t.is(error?.code, 'bad-request');
     t.is(error?.outcome, 'not-applied');
@@ -123,7 +123,7 @@ for (const [url, says] of wrong) {
   });
 }
 
-test('secrets and seeds stand for themselves too', (t) => {
+test('secrets and seeds can be parsed and formatted on their own', (t) => {
   t.deepEqual(parseSecret(text), secret);
   t.is(text.length, 43);
   t.throws(() => formatSecret(new Uint8Array(31)), { instanceOf: RangeError });

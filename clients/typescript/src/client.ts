@@ -86,7 +86,7 @@ export function createClient(options: CreateClientOptions): Client {
 export class Client {
   /** The client's position in the cluster's logical time. Pass `session.token` to continue in another process. */
   readonly session: Session;
-  /** Operator requests: status, metrics, stopping nodes and changing the cluster. */
+  /** Operator requests: status, metrics, stopping nodes and reconfiguring the cluster. */
   readonly admin: Admin;
   readonly #ports: ClientPorts;
   readonly #statistics: Statistics = createStatistics();
@@ -267,7 +267,7 @@ export class Client {
   }
 
   /**
-   * `change` with the protocol's own types, for gateways such as the Redis endpoint. `ttlMs` replaces the deadline in
+   * `change` with the protocol's own types, for gateways such as the Redis endpoint. `ttlMs` replaces the expiry in
    * `change` and is measured by the nodes' clocks.
    */
   async relayChange(key: Key, change: KeyChange, options?: CasOptions): Promise<ChangeReply> {
@@ -427,8 +427,8 @@ export class Client {
   }
 
   /**
-   * Changes to another access key of the same role, for a key rotation. Each connection serves until its successor is
-   * ready, and stays if its node refuses the key.
+   * Switches to another access key of the same role, for a key rotation. Each connection stays in use until its
+   * replacement is ready, and is kept if its node refuses the new key.
    */
   useKey(key: ConnectOptions['key']): void {
     if (!isKeyId(key.id)) throw badArgument('The key id must be 1 to 64 of A-Z a-z 0-9 . _ -.');

@@ -14,9 +14,9 @@ import type { Stamp } from '../request/quorum-result.js';
 import { readText } from '../request/text.js';
 import type { Calls } from './calls.js';
 
-/** A request to add, remove or reweigh a node, to change a setting, or to pause, resume or abort a running change. */
+/** A request to add, remove or reweigh a node, to change a setting, or to pause, resume or abort a reconfiguration. */
 export type ClusterChange = WireRequest;
-/** Everything that the nodes of a cluster agree on: members, replicas, settings and the pending change. */
+/** Everything that the nodes of a cluster agree on: members, replicas, settings and the pending reconfiguration. */
 export type ClusterTopology = WireTopology;
 
 /** One of the two versions of a conflict. */
@@ -108,18 +108,18 @@ export class Admin {
   }
 
   /**
-   * Requests a change of the cluster. Resolves when the request is accepted, not when the change is done; follow its
+   * Requests a reconfiguration of the cluster. Resolves when the request is accepted, not when it is done; follow its
    * progress with `topology`.
    *
    * @example await db.admin.change({ kind: 'remove', node: 3 });
    */
   async change(change: ClusterChange, { node, ...options }: ChangeOptions = {}): Promise<void> {
-    // A change names nodes by number, and in a new cluster those numbers mean other nodes.
+    // The request names nodes by number, and after a cluster reset those numbers mean other nodes.
     const request = nodeRequest(node, Opcode.epochChange, encodeRequest(change), readNothing);
     await this.#calls.prepared({ ...request, acts: true, era: this.#calls.era }, options);
   }
 
-  /** Describes what data a change would move, as a JSON object. Changes nothing. */
+  /** Describes what data a reconfiguration would move, as a JSON object. Changes nothing. */
   async preview(change: ClusterChange, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
     const request = nodeRequest(undefined, Opcode.epochPreview, encodeRequest(change), readJson);
     return this.#calls.prepared(request, options);

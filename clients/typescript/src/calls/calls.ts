@@ -92,12 +92,12 @@ export class Calls {
 
   async prepared<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {
     const operation = this.#prepare(options);
-    // In a new cluster the number of a node means another node.
+    // After a cluster reset, the same number means another node.
     operation.prepared = request.target.kind === 'node' ? { ...request, era: request.era ?? this.era } : request;
     return this.#launch(operation, request.opcode, Form.prepared, '', '');
   }
 
-  /** Sends requests that build on each other, such as the pages of a scan: all go to the cluster of the first answer. */
+  /** Returns a sender for dependent requests, such as a scan's pages. After the first reply, a reset fails them. */
   series(
     options: OperationOptions | undefined,
     firstEra?: number,
@@ -112,7 +112,7 @@ export class Calls {
     };
   }
 
-  /** A new cluster knows nothing of what the former one applied, so it is not asked. */
+  /** Returns `unknown` for an operation from before a cluster reset, of which the new cluster knows nothing. */
   async resolve(operationId: string, options: OperationOptions | undefined): Promise<Settlement> {
     const named = parseOperation(operationId);
     const { era } = this;
@@ -125,14 +125,14 @@ export class Calls {
     }
   }
 
-  /** The long poll of a watch; `isNew` for its first one. `stopper` ends it, and so does `close`. */
+  /** Sends a watch's long poll; `isNew` marks the first. `stopper` or `close` cancels it. */
   async held<Result>(
     request: PreparedRequest<Result>,
     timeoutMs: number,
     stopper: AbortController,
     isNew: boolean,
   ): Promise<Result> {
-    // Long polls must leave room for other requests on a connection. A running watch is never refused.
+    // Long polls must leave capacity for other requests on a connection. A running watch is never refused.
     const most = Math.floor(this.#settings.maxInFlight / 2);
     if (isNew && this.#held.size >= most) throw tooManyWatchesError(most);
     this.#held.add(stopper);

@@ -36,7 +36,7 @@ export interface Change {
     | { readonly add: bigint | number; readonly min?: bigint | number; readonly max?: bigint | number };
   /**
    * When the value expires. Default: `never` with `set`, otherwise `keep`. With `unlessSet`, a value that already has
-   * a deadline keeps it.
+   * an expiry keeps it.
    */
   readonly expiry?:
     | 'keep'
@@ -86,7 +86,7 @@ export function changeAsk(name: Key, change: Change): SerialAsk {
   return wireChangeAsk(name, wire, { ttlMs });
 }
 
-/** The operation for a change in protocol terms. An `expiry` above 0 replaces its deadline. */
+/** Builds the operation for a protocol-level change. A nonzero `expiry` overrides the change's own. */
 export function wireChangeAsk(
   name: Key,
   change: KeyChange,
@@ -146,7 +146,7 @@ function expiryOf(expiry: NonNullable<Change['expiry']>): ChangeExpiry {
   if (expiry === 'keep' || expiry === 'never') return { kind: expiry };
   if (typeof expiry === 'object' && expiry !== null) {
     const unlessSet = expiry.unlessSet === true;
-    // The node that receives the change turns the time to live into a deadline.
+    // The node that receives the change turns the time to live into an absolute expiry.
     if ('ttlMs' in expiry) return { kind: 'at', ms: 0, unlessSet };
     const ms = expiry.at instanceof Date ? expiry.at.getTime() : Number.NaN;
     if (ms > 0) return { kind: 'at', ms, unlessSet };

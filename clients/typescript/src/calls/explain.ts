@@ -123,7 +123,7 @@ function versionOf(node: number, place: number, result: QuorumGetResult): OwnerV
   return { node, place, holds, stamp, bytes: response?.bytes, error: undefined, consensus: undefined };
 }
 
-/** A replica that lacks a key answers with its purge watermark, which no node has stamped. */
+/** A replica that lacks a key answers with its purge watermark, a stamp with node number 0. */
 function isWatermark({ node }: WireStamp): boolean {
   return node === 0;
 }
@@ -241,7 +241,7 @@ function serialWhy(top: SerialState, votes: number, isDecided: boolean, versions
   return `${decisionOf(top)}: this is a serial key, and ${lowerFirst(accepted)}, a majority, so every later round starts from it.${behind}${next}`;
 }
 
-/** A tombstone need not come from a deletion: a round stores any absence as one. */
+/** A tombstone need not come from a deletion: a Paxos round stores any absent value as one. */
 function decisionOf({ content }: SerialState): string {
   if (content === SerialContent.never) return 'The key has no value, and no write to it was applied';
   return content === SerialContent.value ? 'This value is decided' : 'That the key has no value is decided';

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { MemDbError, type ScanPlace, type ScanReply } from '@memdb/protocol';
 
-/** Asks for the page that begins at a place. */
+/** Fetches the page that begins at a cursor. */
 export type AskPage = (place: ScanPlace) => Promise<ScanReply>;
 
 const NO_BYTES = new Uint8Array(0);

@@ -22,7 +22,7 @@ import { eventOf, type WatchEvent } from './watch-event.js';
 
 /** How long a node may take to answer, beyond the `waitMs` of the request. */
 const ANSWER_MS = 5000;
-/** Pauses after a failure: the first, and the longest. */
+/** The initial and the maximum back-off after a failure. */
 const PAUSE_FIRST_MS = 20;
 const PAUSE_MAX_MS = 1000;
 const DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
@@ -139,7 +139,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     }
   }
 
-  /** Asks one node after the other until one answers, or the watch is stopped. */
+  /** Polls one node after another until one answers, or the watch is stopped. */
   async #ask(): Promise<WatchNews[]> {
     const { clock, timers, random } = this.#ports;
     const { signal } = this.#stopper;

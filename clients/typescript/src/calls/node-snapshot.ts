@@ -12,7 +12,7 @@ import {
 } from '@memdb/protocol';
 import { nodeRequest, type PreparedRequest, readNothing } from '../request/prepared-request.js';
 
-/** Sends a request to the node that the snapshot is of. */
+/** Sends a request to the node that holds the snapshot. */
 export type AskNode = <Result>(request: PreparedRequest<Result>) => Promise<Result>;
 
 /** One segment of the log in a `NodeSnapshot`. */

@@ -12,7 +12,7 @@ import { type OperationIds, type SerialAsk, withId } from './serial-operation.js
 /** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
 const HEDGE_PART = 0.4;
 const HEDGE_MS_MIN = 100;
-/** How often an operation gets a new id because its id is older than the key's memory. Each costs a round trip. */
+/** How often an operation may get a new id because its id is too old for the key. Each costs a round trip. */
 const FRESH_IDS_MAX = 3;
 
 export interface SerialContext {
@@ -34,7 +34,7 @@ export interface SerialCallOptions<Result> {
 interface Attempt {
   /** Undefined once it has ended, because the pool reuses the object. */
   operation: Operation | undefined;
-  /** `operation.attempts` at the last look. */
+  /** `operation.attempts` at the last hedge check. */
   refusals: number;
 }
 
@@ -43,8 +43,8 @@ interface Attempt {
  * takes effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once). A lost attempt is replaced. A slow
  * one is hedged: it stays open while another goes to the next replica.
  *
- * Invariant: **once an attempt was repeated, the first attempt counts only if it was applied**. Nodes do not remember
- * that a first attempt failed, so a later one could take effect after the caller was told that it had not.
+ * Invariant: **once a retry was sent, the first attempt's result counts only if it was applied**. Nodes do not remember
+ * that a first attempt failed, so the retry could take effect after the failure was reported to the caller.
  */
 export class SerialCall<Result> {
   readonly #context: SerialContext;
@@ -54,7 +54,7 @@ export class SerialCall<Result> {
   readonly #next: Alarm;
   readonly #open: Set<Attempt> = new Set();
   #id: OperationId;
-  /** The id is sent only in this era, because a new cluster would not recognize a repeated attempt. */
+  /** The id is valid only until the next cluster reset, because the new cluster would not recognize a retry. */
   #era: number;
   #freshIds = 0;
   #attempts = 0;
@@ -102,7 +102,7 @@ export class SerialCall<Result> {
     const target = { kind: 'owners', name: ask, skip: this.#attempts++ } as const;
     const operation = dispatcher.operations.pool.take();
     const attempt: Attempt = { operation, refusals: 0 };
-    // The dispatcher is amid a change when it ends an operation, so the call goes on in a microtask.
+    // The dispatcher is in the middle of an update when it ends an operation, so continue in a microtask.
     const later = (goOn: (isOvertaken: boolean) => void): void => {
       attempt.operation = undefined;
       void Promise.resolve().then(() => {
@@ -158,7 +158,7 @@ export class SerialCall<Result> {
   }
 
   #onError(error: MemDbError, isOvertaken: boolean): void {
-    // A repeated add that overflows is remembered as refused, so no other attempt can succeed.
+    // A retried add that overflows is remembered as refused, so no other attempt can succeed.
     const isFinal = error.code === 'aborted' || (error.code === 'counter-overflow' && !isOvertaken);
     const isStale = error.code === 'operation-forgotten' || this.#era !== this.#context.dispatcher.era;
     if (isFinal) this.#fail(error);
@@ -167,7 +167,7 @@ export class SerialCall<Result> {
     else this.#replace(error);
   }
 
-  /** No attempt had an effect, but the id is older than all that the key remembers, or than the cluster. */
+  /** Retries with a new id. No attempt took effect, but the old id predates the key's history or a cluster reset. */
   #renewId(error: MemDbError): void {
     if (this.#leftMs < 1 || ++this.#freshIds > FRESH_IDS_MAX) {
       this.#end();

@@ -50,17 +50,17 @@ export function keyAsk(
   return { opcode, namespace, key, encode };
 }
 
-/** An add to the register of a counter. */
+/** A serial add to a counter. */
 export function addAsk(name: Uint8Array, amount: bigint): SerialAsk {
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
     encodeSerialAdd({ name, amount, id, isRepeated });
   return { opcode: Opcode.counterAdd, namespace: Namespace.counter, key: name, encode };
 }
 
-/** Bytes before the key in the text that names an operation. */
+/** Bytes before the key in a decoded `operationId`. */
 const NAME_BYTES: number = OPERATION_ID_BYTES + 1;
 
-/** The ids of one client's serial operations. Each era has a session of its own, since sequences begin anew in it. */
+/** Generates ids for serial operations. Sequences restart after a cluster reset, so each era has its own session. */
 export class OperationIds {
   readonly #session: Session;
   readonly #low: number;
@@ -72,14 +72,14 @@ export class OperationIds {
     this.#high = random.uint32();
   }
 
-  /** Above every counter seen, so that it is newer than the ids that the key has forgotten, and never repeats. */
+  /** A new id above every counter seen, so that it is newer than the ids that a key has forgotten, and unique. */
   next(era: number): OperationId {
     const sequence = this.#session.counter + 1;
     this.#session.observe(sequence);
     return clientOperationId(sequence, this.#low + era, this.#high);
   }
 
-  /** Whether this client made the id before `era`. */
+  /** Whether this client generated the id in an earlier era, that is, before a cluster reset. */
   isBefore({ sessionLow, sessionHigh }: OperationId, era: number): boolean {
     const first = clientOperationId(1, this.#low, this.#high);
     return sessionHigh === first.sessionHigh && (sessionLow - first.sessionLow) >>> 0 < era;

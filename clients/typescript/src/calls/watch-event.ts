@@ -17,7 +17,7 @@ export interface PutEvent {
   readonly token: string;
 }
 
-/** A key was deleted or has expired. `expiresAt` is the deadline of its last value if the watch saw it expire. */
+/** A key was deleted or has expired. `expiresAt` is the expiry of its last value if the watch saw it expire. */
 export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> {
   readonly kind: 'delete';
   readonly value: undefined;

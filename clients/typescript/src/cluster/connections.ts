@@ -16,7 +16,7 @@ import { TopologyRequest } from './topology-request.js';
 
 /** After the first node answers, `connect` waits this long for the others, so that requests go straight to replicas. */
 const SETTLE_MS = 300;
-/** A failed dial triggers a topology request, since the node may have moved. This is the pause between two such. */
+/** A failed dial triggers a topology request, since the node may have moved, but at most once in this interval. */
 const REFRESH_PAUSE_MS = 1000;
 
 /** The events of `db.on`, and what their listeners receive. */
@@ -26,8 +26,8 @@ export interface ClientEvents {
   /** The first connection to a node came up, or the last one went down. */
   node: NodeEvent;
   /**
-   * The cluster has no disks and has restarted whole. The client now uses the new, empty cluster, whose stamps begin
-   * anew. Listeners are called before any result from it.
+   * All nodes of a diskless cluster have restarted. The client now uses the new, empty cluster, whose stamps start
+   * over. Listeners are called before any result from it.
    */
   reset: ResetEvent;
   /** A problem that retries cannot fix, such as a key that the cluster no longer accepts. */
@@ -49,7 +49,7 @@ export interface NodeEvent {
 
 /**
  * Finds a node through the seeds, learns the topology from it, and keeps connections to every node that it names. A
- * node without a connection is dialled at its advertised address, and sought among the seeds that have other names.
+ * node without a connection is dialled at its advertised address, and through seeds that may be aliases of it.
  */
 export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   readonly #context: LinkContext;
@@ -129,12 +129,12 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     return this.#request.lastError ?? this.#dialError ?? this.#seeds.lastError;
   }
 
-  /** The node behind `link` knows a newer topology. */
+  /** Fetches the topology from the node behind `link`, which knows a newer one. */
   refresh(link: Link): void {
     if (!this.#isClosed) this.#request.send(link);
   }
 
-  /** Replaces each connection by one that proves this key. */
+  /** Replaces each connection by one that authenticates with this key. */
   useKey(keyId: string, secret: Uint8Array): void {
     Object.assign(this.#context.credentials, { keyId, secret });
     if (this.#isClosed) return;
@@ -142,8 +142,8 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   }
 
   /**
-   * Follows a cluster that was founded anew, once every known node was dialled in vain. While one of them answers, the
-   * cluster has split, and the client stays with the part that has the data.
+   * Switches to a cluster that was bootstrapped again, once the last dial to every known node has failed. While one of
+   * them answers, the cluster has split, and the client stays with the part that has the data.
    */
   onSuccessor(address: Address, clusterId: Uint8Array): void {
     if (this.#isClosed) return;
@@ -167,7 +167,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#seeds.start();
   }
 
-  /** Closes every connection once the replies that are due have come. */
+  /** Closes every connection once its outstanding replies have arrived. */
   close(): void {
     this.#isClosed = true;
     this.#seeds.stop();
@@ -207,7 +207,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#endWatchesIfLockedOut(error);
   }
 
-  /** Never called: a guest is ready before this class owns it. */
+  /** Never called: a seed connection is ready before this class owns it. */
   onReady(): void {}
 
   onDraining(): void {}
@@ -219,7 +219,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   onUp(node: NodeEntry, _link: Link, isFirst: boolean): void {
     if (!isFirst) this.#statistics.reconnects++;
-    // First, since a listener may make calls, which must not overtake these.
+    // Before the event, since calls made by a listener must not overtake the parked operations.
     this.#dispatcher.unpark();
     if (node.ready.length === 1) this.#tell(node, 'up', undefined);
     this.#searchIfWanted();
@@ -239,7 +239,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#openIfSettled();
   }
 
-  /** A watch retries for ever, unless a node refuses the client's key and every other one was dialled in vain. */
+  /** Fails watches, which otherwise retry forever, if a node refuses the key and dials to all others have failed. */
   #endWatchesIfLockedOut(error: MemDbError): void {
     if (error.code !== 'authentication-failed') return;
     if ([...this.#dialers.values()].flat().every(({ isRefused }) => isRefused)) this.#dispatcher.failHeld(error);
@@ -322,12 +322,12 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     return this.#dialers.get(node) ?? [];
   }
 
-  /** Gives guests to the dialers of their nodes, and closes those that no dialer needs. */
+  /** Reuses seed connections for the nodes that need one, and closes the rest. */
   #reuseSeedLinks(): void {
     for (const link of [...this.#seedLinks]) if (!this.#adopt(link)) link.drain();
   }
 
-  /** Gives a guest to an unconnected dialer of its node. Returns false if there is none. */
+  /** Reuses a seed connection for its node. Returns false if that node does not need one. */
   #adopt(link: Link): boolean {
     const node = this.#nodes.get(link.peer?.nodeNumber ?? 0);
     const dialer = node && this.#dialersOf(node).find(({ isUp }) => !isUp);

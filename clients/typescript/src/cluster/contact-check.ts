@@ -3,10 +3,10 @@ import { Alarm } from '../connection/alarm.js';
 import { Link, type LinkContext, type LinkOwner } from '../connection/link.js';
 import type { Address } from '../ports.js';
 
-/** Contacts that take longer to answer do not count. */
+/** Contacts (seed addresses) that take longer to answer are ignored. */
 const ANSWER_MS = 300;
 
-/** The cluster that most contacts belong to, or why there is none. */
+/** The cluster that most contacts belong to, or an error if there is a tie. */
 export type Verdict =
   /** `links`: new connections to nodes of that cluster, other than the first contact. */
   { readonly clusterId: Uint8Array; readonly links: readonly Link[] } | { readonly error: MemDbError };
@@ -76,7 +76,7 @@ export class ContactCheck implements LinkOwner {
     ]);
     for (const link of answered) {
       const clusterId = link.peer?.clusterId;
-      if (clusterId === undefined || clusterId.every((byte) => byte === 0)) continue; // Not founded yet.
+      if (clusterId === undefined || clusterId.every((byte) => byte === 0)) continue; // Not bootstrapped yet.
       const name = formatUuid(clusterId);
       const cluster = clusters.get(name) ?? { clusterId, links: [], at: [] };
       clusters.set(name, { ...cluster, links: [...cluster.links, link], at: [...cluster.at, link.address] });

@@ -69,7 +69,7 @@ export class Dialer implements LinkOwner {
     this.#link = new Link(this.#context, this.#node.address, this);
   }
 
-  /** Makes a new connection. The present one serves until that is ready, and stays if it fails. */
+  /** Opens a replacement connection. The current one stays in use until it is ready, and is kept if it fails. */
   renew(): void {
     if (this.#link === undefined) {
       this.dial();

@@ -57,7 +57,7 @@ export class Heartbeat {
     const pulse = this.#pulses.get(link) ?? { chunks: -1, pushedBytes: 0, silentBeats: 0 };
     this.#pulses.set(link, pulse);
     const { pushedBytes } = link;
-    // While a node receives a long value over a slow line, it cannot answer the ping that is queued after it.
+    // While a node receives a long value over a slow link, it cannot answer the ping that is queued after it.
     const isTaking = pulse.pushedBytes !== 0 && pushedBytes > pulse.pushedBytes;
     pulse.pushedBytes = pushedBytes;
     if (link.chunks !== pulse.chunks || isTaking) {

@@ -18,7 +18,7 @@ export interface SeedSearchEvents {
   isWanted(seed: Address): boolean;
   /** A seed answered and the search is over. The listener must take ownership of the link. */
   onFound(link: Link): void;
-  /** Every seed that answers refuses this client for a lasting reason. Others may be unreachable. */
+  /** Every seed that answers refuses this client with a permanent error. Others may be unreachable. */
   onHopeless(error: MemDbError): void;
 }
 
@@ -29,7 +29,7 @@ export interface SeedSearchEvents {
 export class SeedSearch implements LinkOwner {
   /** Why the last seed failed. */
   #lastFailure: MemDbError | undefined = undefined;
-  /** The last lasting refusal by a seed. It is more informative than the failure of an unreachable seed. */
+  /** The last permanent refusal by a seed. It is more informative than the failure of an unreachable seed. */
   #refusal: MemDbError | undefined = undefined;
   readonly #context: LinkContext;
   readonly #seeds: readonly Address[];
@@ -53,7 +53,7 @@ export class SeedSearch implements LinkOwner {
     this.#events = events;
   }
 
-  /** Why there is no connection yet, as far as that is known. */
+  /** Why there is no connection yet, if known. */
   get lastError(): MemDbError | undefined {
     return this.#refusal ?? this.#lastFailure;
   }

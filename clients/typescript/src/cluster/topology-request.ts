@@ -6,7 +6,7 @@ import type { Timers } from '../ports.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 
 const TIMEOUT_MS = 1000;
-/** Pause between two requests. Nodes may still answer with the old topology, or have none before they are founded. */
+/** Pause between two requests. Nodes may still answer with the old topology, or have none before bootstrap. */
 const PAUSE_MS = 100;
 
 const REQUEST: PreparedRequest = {
@@ -30,7 +30,7 @@ export class TopologyRequest {
   #isInFlight = false;
   #isStopped = false;
   readonly #pause: Alarm;
-  /** The connection to ask after the pause. */
+  /** The connection for the next request, which is sent after the pause. */
   #wanted: Link | undefined = undefined;
 
   constructor(dispatcher: Dispatcher, timers: Timers, onTopology: (topology: WireTopology, link: Link) => void) {
@@ -39,7 +39,7 @@ export class TopologyRequest {
     this.#onTopology = onTopology;
   }
 
-  /** Asks at once, or after the request that is under way and a short pause. */
+  /** Sends the request at once, or after the one in flight and a short pause. */
   send(link: Link): void {
     if (this.#isStopped || !link.isReady) return;
     if (this.#isInFlight || this.#pause.isRunning) {

@@ -20,7 +20,7 @@ export class HandshakeTimeouts {
     this.#grown.set(formatSeed(address), Math.min(MOST_MS, 2 * this.with(address)));
   }
 
-  /** A handshake succeeded. */
+  /** Restores the initial timeout after a successful handshake. */
   reset(address: Address): void {
     this.#grown.delete(formatSeed(address));
   }

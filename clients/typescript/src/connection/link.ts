@@ -56,7 +56,7 @@ import type { Turn } from './turn.js';
 const DIAL_MS = 3000;
 /** How long the node may take to close its side after this side was closed. */
 const CLOSE_MS = 1000;
-/** The buffer is flushed before the end of the turn once it holds this much, so that it stays small. */
+/** The buffer is flushed before the end of the event loop turn once it holds this much, so that it stays small. */
 const FLUSH_BYTES = 262144;
 
 /** How this client proves its identity, and the cluster that it expects. */
@@ -67,16 +67,16 @@ export interface Credentials {
   secret: Uint8Array;
   /** 16 random bytes. */
   readonly identity: Uint8Array;
-  /** Undefined until the first topology came. */
+  /** Undefined until the first topology arrives. */
   clusterId: Uint8Array | undefined;
-  /** Set for good once a node with a disk has answered: no other cluster is followed then. */
+  /** Set permanently once a node with a disk has answered. The client then never switches to another cluster. */
   isPinned: boolean;
 }
 
 /** Decides what happens to the operations on a connection; implemented by the dispatcher. */
 export interface OperationHandler {
   readonly turn: Turn;
-  /** `link` has room again. */
+  /** Sends queued operations, now that `link` has capacity again. */
   pump(link: Link): void;
   /**
    * `bytes[frame, end)` is the reply to `operation`. For a malformed body it throws ProtocolError before using any of
@@ -101,7 +101,7 @@ export interface LinkContext {
   onAllClosed(): void;
   /** A frame came from a node that knows a newer topology. */
   onStaleTopology(link: Link): void;
-  /** The node at `address` has proved that it is of a cluster that could be followed. Its link has closed. */
+  /** The authenticated node at `address` belongs to a new run of this diskless cluster. Its link has closed. */
   onSuccessor(address: Address, clusterId: Uint8Array): void;
 }
 
@@ -129,7 +129,7 @@ export class Link implements ConnectionHandler, Carrier {
   owner: LinkOwner;
   /** The node that answered; known once the connection is ready. */
   peer: ClientHandshakeResult | undefined = undefined;
-  /** Chunks received. While the number stays the same, the node is silent. */
+  /** The number of chunks received. If it stops growing, the node is silent. */
   chunks = 0;
   /** The node sent nothing while a reply was due. Cleared by the next chunk. */
   isSilent = false;
@@ -156,7 +156,7 @@ export class Link implements ConnectionHandler, Carrier {
   /** The operation whose reply is being read. */
   #replying: Operation | undefined = undefined;
   #failure: MemDbError | undefined = undefined;
-  /** The node's cluster, if that is a possible successor of the expected one. */
+  /** The node's cluster id, if that is a new run of the expected diskless cluster. */
   #successor: Uint8Array | undefined = undefined;
 
   constructor(context: LinkContext, address: Address, owner: LinkOwner) {
@@ -251,22 +251,22 @@ export class Link implements ConnectionHandler, Carrier {
     this.#onWritten(operation, out.end - start);
   }
 
-  /** A node of an older release takes no deadline, so the frame at `start` gets the time that is left. */
+  /** Rewrites the absolute expiry in the frame at `start` as a time to live, if the node's release needs that. */
   #fitDeadline(operation: Operation, start: number): void {
     const { view } = this.#out;
     const body = start + FRAME_HEADER_BYTES;
     if (this.hasFeature(Feature.expiresAt) || !carriesExpiry(operation.opcode, view, body)) return;
-    // Counted from 1970, it is more than the node accepts.
+    // Without a wall clock the time to live counts from 1970, so the node refuses it as too long.
     replaceExpiryByTtl(operation.opcode, view, body, this.#context.ports.clock.wallMs?.() ?? 0);
   }
 
-  /** The `RequestOption` bits of a single-key request. Older nodes do not know option `deadline`. Hot. */
+  /** The `RequestOption` bits of a single-key request. Older nodes do not know option `deadline` (expiry). Hot. */
   #optionsOf({ form }: Operation): number {
     const tells = form === Form.version || form === Form.quorum;
     return tells && this.hasFeature(Feature.deadline) ? RequestOption.deadline : 0;
   }
 
-  /** Writes what was requested since the last flush. */
+  /** Writes the requests buffered since the last flush. */
   flush(): void {
     this.#isFlushPlanned = false;
     if (this.#state === 'closed') return;
@@ -283,7 +283,7 @@ export class Link implements ConnectionHandler, Carrier {
     this.#restTimer.start(restMs, () => this.#context.dispatcher.pump(this));
   }
 
-  /** The caller does not wait for the reply to this operation any more. */
+  /** Stops waiting for the reply to this operation. */
   abandon(operation: Operation): void {
     this.pending.abandon(operation.correlation);
     if (this.pending.abandoned >= ABANDONED_MAX) {
@@ -303,7 +303,7 @@ export class Link implements ConnectionHandler, Carrier {
     this.#endWhenIdle();
   }
 
-  /** Closes at once. Its operations are handed back now; the replica is told when the transport has closed. */
+  /** Closes at once. Its operations are handed back now; `owner` is notified when the transport has closed. */
   destroy(error: MemDbError): void {
     if (this.#state === 'closed') return;
     this.#failure ??= error;
@@ -397,7 +397,7 @@ export class Link implements ConnectionHandler, Carrier {
         this.#planFlush();
         return;
       case 'failed':
-        // The other side is told why before the connection closes.
+        // Send the reason to the other side before the connection closes.
         this.flush();
         if (step.error.code !== 'wrong-cluster' || !this.#isSuccessor(step.peer)) throw step.error;
         this.#successor = step.peer.clusterId;
@@ -421,7 +421,7 @@ export class Link implements ConnectionHandler, Carrier {
     return (peer.features & Feature.diskless) !== 0 && areNamesakes(clusterId, peer.clusterId);
   }
 
-  /** The handshake lets a node without a cluster pass, but that node may join any cluster while this link lives. */
+  /** Rejects a node without a cluster once the client knows its own: that node could later join any cluster. */
   #admit(peer: ClientHandshakeResult): void {
     const { credentials } = this.#context;
     const { clusterId } = credentials;

@@ -48,7 +48,7 @@ export class PendingReplies {
     return (slot | ((this.#generations[slot] as number) << 16)) >>> 0;
   }
 
-  /** Notes what a request costs until its reply comes. */
+  /** Records the request's `SendWindow` cost, which its reply releases. */
   charge(correlation: number, cost: number): void {
     this.#costs[correlation & 0xffff] = cost;
   }
@@ -75,14 +75,14 @@ export class PendingReplies {
     return operation;
   }
 
-  /** The caller gave up. The slot stays taken until the reply comes. */
+  /** Marks a request whose caller gave up. Its slot stays taken until the reply arrives. */
   abandon(correlation: number): void {
     this.#operations[correlation & 0xffff] = undefined;
     this.inFlight--;
     this.abandoned++;
   }
 
-  /** The connection is gone: hands every operation that waited to `each`, in the order of their slots. */
+  /** Passes every waiting operation to `each`, in slot order, after the connection is lost. */
   drain(each: (operation: Operation) => void): void {
     const operations = this.#operations;
     this.#operations = [];

@@ -2,7 +2,7 @@
 const FIRST_BYTES: number = 1024 * 1024;
 /** The largest window: more than the bytes in flight at 100 MB/s and a 40 ms round trip. */
 const MOST_BYTES: number = 4 * 1024 * 1024;
-/** The smallest window. It has room for one request at a time. */
+/** The smallest window. It allows one request at a time. */
 const LEAST_BYTES = 1;
 /** Overhead counted for each request, in addition to its bytes and those of its answer. */
 const REQUEST_BYTES = 256;
@@ -47,7 +47,7 @@ export class SendWindow {
     return cost;
   }
 
-  /** Accounts for an answer. `hasQueue`: operations are waiting for room. */
+  /** Accounts for an answer. `hasQueue`: operations are queued for this connection. */
   onAnswer(cost: number, hasQueue: boolean): void {
     this.#unanswered -= cost;
     if (this.#outdated > 0) this.#outdated--;
@@ -67,14 +67,14 @@ export class SendWindow {
     this.#bytes = Math.max(LEAST_BYTES, this.#bytes * KEPT_PART);
   }
 
-  /** An operation enters the empty queue, so the pace is measured anew. */
+  /** Restarts the pace measurement when an operation enters the empty queue. */
   onQueue(): void {
     this.#sinceMs = -1;
     this.#begun = 0;
     this.#msEach = 0;
   }
 
-  /** An operation that waited is sent. */
+  /** Updates the pace measurement when a queued operation is sent. */
   onBegun(nowMs: number): void {
     // The measurement starts with the first send, so that the round trip before it does not count.
     if (this.#sinceMs < 0) {

@@ -23,7 +23,7 @@ import type { Operations } from './operations.js';
 import type { Routes } from './routes.js';
 import type { WriteOrder } from './write-order.js';
 
-/** Room for the items of a batch: the frame size that every node accepts, minus header, 4 fixed bytes and a ttlMs. */
+/** Space for the items of a batch: the frame size that every node accepts, minus header, 4 fixed bytes and a ttlMs. */
 const BODY_BYTES_MAX: number = FRAME_BYTES_FLOOR - FRAME_HEADER_BYTES - 4 - TTL_BYTES;
 /** The key and value lengths of a setMany entry; a getMany key needs fewer bytes. */
 const ITEM_FIXED_BYTES = 8;
@@ -114,7 +114,7 @@ export class Batches {
     return refusal;
   }
 
-  /** Loads and hashes a key, and orders a write. Returns the error if the key cannot be sent. */
+  /** Loads and hashes a key, and registers a write with `WriteOrder`. Returns the error if the key cannot be sent. */
   #loadKey(operation: Operation, batch: Batch, index: number, routes: Routes): MemDbError | undefined {
     const length = this.#scratch.load(batch.keys[index] as string | Uint8Array);
     if (!isSoundKeyLength(length, operation.isWrite)) return keyError(length);

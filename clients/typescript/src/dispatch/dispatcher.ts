@@ -47,9 +47,9 @@ export interface DispatcherContext extends OperationsContext {
  * delayed first attempt could overwrite a newer write of another client.
  */
 export class Dispatcher implements OperationHandler {
-  /** Undefined until the first topology came. */
+  /** Undefined until the first topology arrives. */
   routes: Routes | undefined = undefined;
-  /** How often the client has followed a cluster that was founded anew. */
+  /** The number of cluster resets: how often the client has switched to a diskless cluster's new run. */
   era = 0;
   readonly operations: Operations;
   readonly turn: Turn;
@@ -136,13 +136,13 @@ export class Dispatcher implements OperationHandler {
     for (const operation of this.operations.takeParked()) this.dispatch(operation);
   }
 
-  /** The next routes are those of a new cluster, in which keys have other hashes. */
+  /** Called on a cluster reset. Keys have other hashes in the new cluster, so the write order is dropped. */
   beginEra(): void {
     this.era++;
     this.operations.order.forget();
   }
 
-  /** Ends the long polls that wait for a connection. Other operations have short time limits, and go on waiting. */
+  /** Ends the long polls that wait for a connection. Other operations have short time limits, and keep waiting. */
   failHeld(error: MemDbError): void {
     for (const operation of this.operations.takeParked()) {
       if (operation.prepared?.isHeld === true) this.operations.fail(operation, error);
@@ -289,7 +289,7 @@ export class Dispatcher implements OperationHandler {
     this.operations.fail(operation, error);
   }
 
-  /** No node that could have answered was connected in time. */
+  /** The error for an operation for which no suitable node was connected in time. */
   #unroutedError({ prepared, timeoutMs }: Operation): MemDbError {
     const target = prepared?.target;
     if (target?.kind !== 'node' || this.routes === undefined) {

@@ -24,7 +24,7 @@ export class OperationPool {
   #alarmMs: number = NEVER;
   readonly #onDue: (operation: Operation, nowMs: number) => void;
 
-  /** `onDue` must set the operation's next time, or give it back. */
+  /** `onDue` must set the operation's next due time, or return it to the pool. */
   constructor(turn: Turn, timers: Timers, onDue: (operation: Operation, nowMs: number) => void) {
     this.#turn = turn;
     this.#alarm = new Alarm(timers);

@@ -41,7 +41,7 @@ export class Operations {
   #own = 0;
   #whenIdle: (() => void) | undefined = undefined;
 
-  /** `onDue` is called when an operation has to be looked at again, `onAbort` when its signal has fired. */
+  /** `onDue` is called when an operation's timer fires, `onAbort` when its signal has fired. */
   constructor(
     { ports, settings, scratch, statistics }: OperationsContext,
     onDue: (operation: Operation, nowMs: number) => void,
@@ -55,7 +55,7 @@ export class Operations {
     this.#maxQueued = settings.maxQueued;
   }
 
-  /** Operations that wait for a connection, or for room on one. */
+  /** Operations that wait for a connection, or for capacity on one. */
   get queued(): number {
     return this.#queued;
   }
@@ -93,7 +93,7 @@ export class Operations {
     return fork;
   }
 
-  /** Sends an operation, or queues it until `link` has room. Unless it is a batch, its key is in the scratch. Hot. */
+  /** Sends an operation, or queues it while `link` is full. Unless it is a batch, its key is in the scratch. Hot. */
   sendOrQueue(operation: Operation, link: Link): void {
     operation.link = link;
     if (link.hasRoom && link.queue.length === 0) {
@@ -102,7 +102,7 @@ export class Operations {
     } else this.#awaitRoom(operation, link);
   }
 
-  /** Sends what waits for room on `link`. */
+  /** Sends the operations queued on `link` while it has capacity. */
   pump(link: Link): void {
     while (link.hasRoom) {
       const operation = link.queue.shift();
@@ -117,7 +117,7 @@ export class Operations {
     }
   }
 
-  /** No node is connected: the operation waits for one until its deadline. */
+  /** Queues an operation until a node is connected or its deadline passes. */
   park(operation: Operation): void {
     this.#enqueue(operation, this.#parked);
   }
@@ -131,7 +131,7 @@ export class Operations {
     return this.#takeAll(this.#parked);
   }
 
-  /** Removes and returns all operations that wait for room on `link`. */
+  /** Removes and returns all operations that are queued on `link`. */
   takeQueued(link: Link): Operation[] {
     return this.#takeAll(link.queue);
   }
@@ -199,7 +199,7 @@ export class Operations {
 
   /**
    * Queues an operation if it is expected to be sent within half its time limit, and refuses it otherwise. The refusal
-   * is delayed, because a caller that retries at once would starve the event loop. By then there may be room.
+   * is delayed, because a caller that retries at once would starve the event loop. The queue may shrink meanwhile.
    */
   #awaitRoom(operation: Operation, link: Link): void {
     const { queue, window } = link;

@@ -6,7 +6,7 @@ import type { Target } from '../request/prepared-request.js';
 /** A node of the topology, and the connections to it that take requests. */
 export class NodeEntry {
   readonly number: number;
-  /** Where the node listens, by the newest topology. */
+  /** The node's address in the newest topology. */
   address: Address;
   readonly ready: Link[] = [];
 
@@ -110,7 +110,7 @@ export class Routes {
     return Math.min(this.replicas, this.nodes.filter(({ ready }) => ready.length > 0).length);
   }
 
-  /** Not hot. */
+  /** The partition and replicas of a key. Not hot. */
   placeOf(key: Uint8Array): KeyPlace {
     const hash = hashOf({ namespace: Namespace.key, key }, this.hashSeed);
     const partition = partitionOfHash(hash, this.#partitions);

@@ -23,7 +23,7 @@ export function createStatistics(): Statistics {
 export interface ClientStatistics extends Readonly<Statistics> {
   /** Operations that were called and have not ended. */
   readonly inProgress: number;
-  /** The part of `inProgress` that waits in the client for a connection, or for room on one. */
+  /** The part of `inProgress` that waits in the client for a connection, or for capacity on one. */
   readonly queued: number;
   /** Connections that take requests. */
   readonly connections: number;

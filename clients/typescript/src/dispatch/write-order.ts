@@ -1,6 +1,6 @@
 import type { Link } from '../connection/link.js';
 
-/** Buckets of key hashes, 192 KiB in all. A collision costs a detour or a search of the log, but never order. */
+/** Buckets of key hashes, 192 KiB in all. A collision may cost an extra hop or a search, but never reorders writes. */
 const BUCKETS = 16384;
 /** How many recent writes `isLast` can search: 256 KiB, and 50 µs for a full search. */
 const LOG_LENGTH = 65536;
@@ -27,7 +27,7 @@ export class WriteOrder {
     return this.#next;
   }
 
-  /** Whether no later write to this key was called. False if the write is too old to tell. */
+  /** Whether no later write to this key was called. False if the write is too old to check. */
   isLast(hash: number, sequence: number): boolean {
     if (this.#last[hash & (BUCKETS - 1)] === sequence) return true;
     const later = (this.#next - sequence) >>> 0;
@@ -44,26 +44,26 @@ export class WriteOrder {
     this.#next = (this.#next + LOG_LENGTH) >>> 0;
   }
 
-  /** The connection that carries earlier writes to this key, or undefined when none is under way. */
+  /** The connection that carries earlier writes to this key, or undefined when none is in flight. */
   linkInUse(hash: number): Link | undefined {
     const bucket = hash & (BUCKETS - 1);
     return this.#inFlight[bucket] === 0 ? undefined : this.#links[bucket];
   }
 
-  /** The same for a read, which leaves those writes behind if it is repeated or their node is silent. */
+  /** `linkInUse` for a read. A read need not follow those writes if it is a retry or their node is silent. */
   linkForRead(hash: number, attempts: number): Link | undefined {
     const link = this.linkInUse(hash);
     return link === undefined || link.isSilent || attempts > 0 ? undefined : link;
   }
 
-  /** The write was bound to `link`. */
+  /** Records that a write to this key uses `link`. */
   bind(hash: number, link: Link): void {
     const bucket = hash & (BUCKETS - 1);
     (this.#inFlight[bucket] as number)++;
     this.#links[bucket] = link;
   }
 
-  /** A write that was bound was answered, given up, or left its connection. */
+  /** Undoes `bind` when the write is answered, abandoned or taken off its connection. */
   unbind(hash: number): void {
     const bucket = hash & (BUCKETS - 1);
     if (--(this.#inFlight[bucket] as number) === 0) this.#links[bucket] = undefined;

@@ -70,7 +70,7 @@ export function unreachableError(timeoutMs: number, reason: string): MemDbError 
   return new MemDbError('unavailable', `No node of the cluster answered within ${timeoutMs} ms: ${reason}`);
 }
 
-/** The one node that can answer is unreachable or, if `address` is undefined, does not exist. */
+/** The target node is unreachable or, if `address` is undefined, does not exist. */
 export function nodeAwayError(node: number, address: Address | undefined, timeoutMs: number): MemDbError {
   const message =
     address === undefined

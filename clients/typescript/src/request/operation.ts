@@ -33,7 +33,7 @@ export interface Carrier {
   readonly chunks: number;
   /** The node sent nothing while a reply was due. */
   isSilent: boolean;
-  /** The caller does not wait for the reply any more. */
+  /** Stops waiting for the reply to this operation. */
   abandon(operation: Operation): void;
 }
 
@@ -65,7 +65,7 @@ export class Operation {
   deadlineAt = 0;
   timeoutMs = 0;
   hash = 0;
-  /** The place of a write among all writes that were called (`WriteOrder`). 0 before the first attempt. */
+  /** The write's position in call order (`WriteOrder`). 0 before the first attempt. */
   sequence = 0;
   /** The connection it was sent on or waits for. */
   link: Carrier | undefined = undefined;

@@ -35,11 +35,11 @@ export interface PreparedRequest<Result = unknown> {
   readonly target: Target;
   /** True if it changes something. Once sent, such a request is sent again only if it was answered `not-applied`. */
   readonly acts?: boolean;
-  /** True if it has an operation id, so that `resolve` can tell whether it was applied. */
+  /** True if it has an operation id, so that `resolve` can report whether it was applied. */
   readonly hasId?: boolean;
   /** True for a long poll. Waiting for it does not count as silence, and it uses none of the send window. */
   readonly isHeld?: boolean;
-  /** If it is set, the request fails unsent unless this is still the dispatcher's `era`. */
+  /** If set, the request fails without being sent after a cluster reset, which changes the dispatcher's `era`. */
   readonly era?: number | undefined;
   readonly read: ReadBody<Result>;
 }
@@ -55,8 +55,8 @@ export function nodeRequest<Result>(
 }
 
 /**
- * Asks a replica of `place.partition` for one page of keys or counters; a replica can read one replica locally. Throws
- * MemDbError for a cursor that is out of range, since a node would close the connection on it.
+ * Requests one page of keys or counters. It goes to a replica of `place.partition`, so that one of the reads is local.
+ * Throws MemDbError for a cursor that is out of range, since a node would close the connection on it.
  */
 export function scanRequest(opcode: Opcode, place: ScanPlace, prefix: Uint8Array): PreparedRequest<ScanReply> {
   const { partition, position, after } = place;

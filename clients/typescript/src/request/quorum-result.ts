@@ -50,7 +50,7 @@ export interface QuorumGetResult extends Version {
   readonly agreed: boolean;
 }
 
-/** Reads the reply `bytes[frame, end)` to a get that asked for the deadline. Throws ProtocolError. */
+/** Reads the reply `bytes[frame, end)` to a get that requested the expiry. Throws ProtocolError. */
 export function readVersion(bytes: Uint8Array, view: DataView, frame: number, end: number, flags: number): Version {
   const isAbsent = (flags & Flag.absent) !== 0;
   checkStampReply(view, frame, end, isAbsent);

@@ -31,7 +31,7 @@ final class BatchRequests {
     return new Request<>(Wire.SET_MANY, Request.Kind.WRITE, body.finish(), null, frame -> answers(frame, keys.size()));
   }
 
-  /** One key of a batch as a plain get, whose reply has room for the longest value. */
+  /** One key of a batch as a plain get, whose reply can hold the longest value. */
   static Request<List<Answer>> getAlone(int level, byte[] key) {
     return alone(KeyRequests.getBytes(level, key), value -> new Answer(value.orElse(null), null));
   }

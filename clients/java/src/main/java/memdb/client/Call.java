@@ -11,7 +11,7 @@ import java.util.function.Supplier;
  */
 abstract class Call<T> implements Receiver<T> {
   final Engine engine;
-  /** Tells the program that the call has ended. Null if the thread that ends the call does that itself. */
+  /** Notifies the program that the call has ended. Null if the thread that ends the call does that itself. */
   private Runnable delivery;
   private boolean isEnded;
   private T value;

@@ -29,7 +29,7 @@ public final class Change {
   private final Part effect;
   private final Part condition;
   private final Part expiry;
-  /** 0 unless the node is to turn a time to live into the deadline. */
+  /** 0 unless the node is to turn a time to live into an absolute expiry. */
   final long ttlMs;
 
   private Change(Part effect, Part condition, Part expiry, long ttlMs) {
@@ -39,7 +39,7 @@ public final class Change {
     this.ttlMs = ttlMs;
   }
 
-  /** The value stays. Such a change moves the deadline of a value, or only tests a condition. */
+  /** The value stays. Such a change moves the expiry of a value, or only tests a condition. */
   public static Change keep() {
     return of(0, NOTHING, KEEP_EXPIRY);
   }
@@ -137,13 +137,13 @@ public final class Change {
     return new Change(effect, condition, new Part(AT_DEADLINE, bytes), 0);
   }
 
-  /** After {@link #expireAfter} or {@link #expireAt}: a value that has a deadline already keeps that one. */
+  /** After {@link #expireAfter} or {@link #expireAt}: a value that has an expiry already keeps that one. */
   public Change unlessExpiring() {
     if (expiry.bytes().length == 0) throw Failures.badArgument("unlessExpiring() follows expireAfter or expireAt.");
     return new Change(effect, condition, new Part(AT_DEADLINE | UNLESS_SET, expiry.bytes()), ttlMs);
   }
 
-  /** The value keeps the deadline that the key had. That is the default of every change but {@code set}. */
+  /** The value keeps the expiry that the key had. That is the default of every change but {@code set}. */
   public Change keepExpiry() {
     return new Change(effect, condition, KEEP_EXPIRY, 0);
   }

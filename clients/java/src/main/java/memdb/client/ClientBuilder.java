@@ -78,7 +78,7 @@ public final class ClientBuilder {
     return this;
   }
 
-  /** The listener is told of nodes that come and go, from the first connection on. */
+  /** The listener is notified of nodes that come and go, from the first connection on. */
   public ClientBuilder listener(ClusterListener told) {
     listener = Arguments.given("listener", told);
     return this;

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  */
 final class Connections implements Link.Owner {
   /**
-   * How long connect waits for the other nodes after the first one answered, so that requests go straight to owners.
+   * How long connect waits for the other nodes after the first one answered, so that requests go straight to replicas.
    */
   private static final int SETTLE_MS = 300;
   /** Pause between topology requests while a node cannot be dialed, since it may have moved. */
@@ -29,7 +29,7 @@ final class Connections implements Link.Owner {
   private final TopologyRequest request;
   /** Runs from the first topology until the client is open. */
   private final Loop.Timer settleTimer;
-  /** Connections to seeds, until the topology tells which nodes they are. */
+  /** Connections to seeds, until the topology identifies their nodes. */
   private final Set<Link> guests = new LinkedHashSet<>();
   /** The number of the node that last answered at a seed. */
   private final Map<Address, Integer> nodeAt = new HashMap<>();
@@ -112,8 +112,8 @@ final class Connections implements Link.Owner {
   }
 
   /**
-   * Follows a cluster that was founded anew, once every known node was dialed in vain. While one of them answers, the
-   * cluster has split, and the client stays with the part that has the data.
+   * Switches to a cluster that was bootstrapped again, once the last dial to every known node has failed. While one of
+   * them answers, the cluster has split, and the client stays with the part that has the data.
    */
   void onSuccessor(Address address, UUID clusterId) {
     if (isClosed) return;
@@ -136,7 +136,7 @@ final class Connections implements Link.Owner {
     seeds.start();
   }
 
-  /** Called only for the links in {@code guests}. */
+  /** Called only for seed connections ({@code guests}). */
   @Override
   public void onClosed(Link link, MemDbException error) {
     guests.remove(link);
@@ -231,7 +231,7 @@ final class Connections implements Link.Owner {
     searchIfWanted();
   }
 
-  /** Gives guests to the dialers of their nodes, and closes those that no dialer needs. */
+  /** Reuses seed connections for the nodes that need one, and closes the rest. */
   private void seatGuests() {
     for (Link link : List.copyOf(guests)) {
       if (!seat(link)) link.drain();

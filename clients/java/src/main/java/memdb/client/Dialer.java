@@ -62,7 +62,7 @@ final class Dialer implements Link.Owner {
       serve();
       return;
     }
-    // Another node listens at this address now. The newest topology tells where this one went.
+    // Another node listens at this address now. The newest topology has the new address of the expected one.
     engine.connections.refresh(ready);
     ready.drain();
   }

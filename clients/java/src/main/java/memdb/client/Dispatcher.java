@@ -42,7 +42,7 @@ final class Dispatcher {
     operations.takeAll(operations.parked).forEach(this::dispatch);
   }
 
-  /** Ends the long polls that wait for a connection. Other operations have short time limits, and go on waiting. */
+  /** Ends the long polls that wait for a connection. Other operations have short time limits, and keep waiting. */
   void failHeld(MemDbException error) {
     for (Operation<?> operation : operations.takeAll(operations.parked)) {
       if (operation.kind == Request.Kind.HELD) operations.fail(operation, error);

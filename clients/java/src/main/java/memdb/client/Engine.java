@@ -61,7 +61,7 @@ final class Engine {
     if (opened.join() != null) throw opened.join().here();
   }
 
-  /** An interrupt ends the waiting, and the client goes on closing by itself. */
+  /** An interrupt ends the waiting, and the client continues closing by itself. */
   void close() {
     loop.run(this::beginClosing);
     await(closed);
@@ -111,7 +111,7 @@ final class Engine {
 
   private void giveUpOpening() {
     MemDbException last = connections.lastError();
-    // A refusal tells more than a seed that did not answer.
+    // A refusal is more informative than a seed that did not answer.
     if (Failures.isLasting(last)) onOpened(last);
     else onOpened(Failures.connectFailed(settings.connectTimeoutMs(), settings.seeds(), last));
   }

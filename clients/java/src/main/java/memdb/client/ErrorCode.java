@@ -36,7 +36,7 @@ public enum ErrorCode {
   NOT_FOUNDED(25, true),
   /** The node is stopping. */
   SHUTTING_DOWN(26, true),
-  /** The disk of the node has no room. */
+  /** The node's disk is full. */
   STORAGE_FULL(27, true),
   /** The node has reached its {@code storage.max_memory}. */
   MEMORY_FULL(28, true),

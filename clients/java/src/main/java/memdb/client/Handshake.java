@@ -26,7 +26,7 @@ final class Handshake {
   private static final int WELCOME_BYTES_WITHOUT_PROOF = 116;
   private static final byte[] BASE_POINT = Arrays.copyOf(new byte[] {9}, KEY_BYTES);
 
-  /** The authenticated node. Its number is 0, and its cluster is NO_CLUSTER, while the cluster is not founded. */
+  /** The authenticated node. Its number is 0, and its cluster is NO_CLUSTER, until the cluster is bootstrapped. */
   record Peer(int number, int features, UUID clusterId) {
     boolean isDiskless() {
       return (features & Wire.FEATURE_DISKLESS) != 0;
@@ -105,7 +105,7 @@ final class Handshake {
     return frame.body().bytes(frame.body().remaining());
   }
 
-  /** The frame that tells the node, for its log, why the client ends the handshake. */
+  /** The frame that reports to the node, for its log, why the client ends the handshake. */
   static OutgoingFrame refusal(ErrorCode code) {
     byte[] message = "The dialing side refused the handshake.".getBytes(US_ASCII);
     byte[] body =

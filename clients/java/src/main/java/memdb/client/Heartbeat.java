@@ -44,7 +44,7 @@ final class Heartbeat {
 
   private void examine(Link link, Pulse pulse) {
     long pushedBytes = link.pushedBytes();
-    // A node that receives a long value over a slow line cannot answer what was sent after it yet.
+    // A node that receives a long value over a slow link cannot answer what was sent after it yet.
     boolean isTaking = pulse.pushedBytes != 0 && pushedBytes > pulse.pushedBytes;
     pulse.pushedBytes = pushedBytes;
     if (link.chunks != pulse.chunks || isTaking) {

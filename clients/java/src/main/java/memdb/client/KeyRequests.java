@@ -54,7 +54,7 @@ final class KeyRequests {
         frame -> frame.body().finish(frame.body().i64()));
   }
 
-  /** Writes the fields that begin every request about one key, and leaves room for {@code moreBytes}. */
+  /** Writes the fields that begin every request about one key, and leaves space for {@code moreBytes}. */
   static BodyWriter head(int level, int options, byte[] key, int moreBytes) {
     return new BodyWriter(4 + key.length + moreBytes).u8(level).u8(options).u16(key.length).bytes(key);
   }
@@ -103,7 +103,7 @@ final class KeyRequests {
     Stamp stamp = body.stamp();
     byte[] winner = body.bytes(body.u32());
     if (isAbsent && winner.length > 0) throw new MalformedException("an absent winner with a value");
-    // The newest version's deadline comes after the responses that refer to it.
+    // The newest version's expiry comes after the responses that refer to it.
     List<Function<Version, QuorumResult.Response>> responses = new ArrayList<>();
     for (int read = 0; read < count; read++) responses.add(response(body));
     Version newest = new Version(isAbsent ? null : winner, stamp, frame.has(Wire.FLAG_EXPIRES) ? body.u53() : 0);

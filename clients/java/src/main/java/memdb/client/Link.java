@@ -14,7 +14,7 @@ final class Link {
   /** The connection is closed when the node owes so many replies for which no caller waits any more. */
   private static final int ABANDONED_MAX = 32_768;
 
-  /** The creator of a connection, which is told when its state changes. */
+  /** The creator of a connection, which is notified when its state changes. */
   interface Owner {
     default void onReady(Link link) {}
 
@@ -38,7 +38,7 @@ final class Link {
   }
 
   final Address address;
-  /** Operations that wait for room. They were not sent. */
+  /** Unsent operations that wait for capacity on this connection. */
   final OperationList queue = new OperationList();
   final SendWindow window = new SendWindow();
   final Heartbeat.Pulse pulse = new Heartbeat.Pulse();
@@ -156,7 +156,7 @@ final class Link {
     endWhenIdle();
   }
 
-  /** Closes at once. The operations are handed back now, and the owner is told at the end of the step. */
+  /** Closes at once. The operations are handed back now, and {@code owner} is notified at the end of the step. */
   void destroy(MemDbException error) {
     if (state == State.CLOSED) return;
     state = State.CLOSED;

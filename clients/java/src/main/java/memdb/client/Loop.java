@@ -24,7 +24,7 @@ final class Loop {
   private final Thread timerThread = daemon("memdb-timers", this::keepTime);
   private List<Runnable> afterwards = new ArrayList<>();
   private long timersSet;
-  /** Below 0 until the step under way has asked for the time. */
+  /** Below 0 until the current step has read the clock. */
   private double nowMs = -1;
   private volatile double wakeAtMs = NEVER;
   private volatile boolean isStopped;

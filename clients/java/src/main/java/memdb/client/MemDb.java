@@ -148,7 +148,7 @@ public final class MemDb implements AutoCloseable {
     return calls.cas(key, expected, next, options).await();
   }
 
-  /** As {@link #cas(String, String, String, Option...)}, and tells what the key held instead, and its stamp. */
+  /** As {@link #cas(String, String, String, Option...)}, and returns what the key held instead, and its stamp. */
   public CasResult compareAndSet(String key, String expected, String next, Option... options) {
     return compareAndSet(Arguments.bytes(key), Arguments.bytes(expected), Arguments.bytes(next), options);
   }
@@ -159,7 +159,7 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
-   * Changes the key in one linearizable step, and tells what it held before. When the answer is lost and others have
+   * Changes the key in one linearizable step, and returns its previous value. When the answer is lost and others have
    * changed the key since, the failure is {@link ErrorCode#OPERATION_FORGOTTEN}, and {@link #resolve} says that the
    * change was made.
    */
@@ -278,9 +278,9 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
-   * Takes no more calls, ends all watches, waits for the calls under way, and closes the connections. Each of those
+   * Takes no more calls, ends all watches, waits for the calls in flight, and closes the connections. Each of those
    * calls ends by its time limit at the latest. Callbacks of their futures may still run afterwards. An interrupt ends
-   * the waiting, and the client goes on closing by itself.
+   * the waiting, and the client continues closing by itself.
    */
   @Override
   public void close() {

@@ -3,8 +3,8 @@ package memdb.client;
 import java.util.Optional;
 
 /**
- * An expected failure. Programs should branch on {@link #code()} and {@link #outcome()}. The message tells a person
- * what to do, and may change with any release.
+ * An expected failure. Programs should branch on {@link #code()} and {@link #outcome()}. The message gives advice
+ * for people, and may change with any release.
  */
 public final class MemDbException extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -20,7 +20,7 @@ public final class MemDbException extends RuntimeException {
     this(code, message, Outcome.NOT_APPLIED, code.isRetryable, null, null);
   }
 
-  /** Records no stack trace, since that of a client thread would tell a program nothing. */
+  /** Records no stack trace, since that of a client thread is of no use to a program. */
   MemDbException(ErrorCode code, String message, Outcome outcome, boolean isRetryable, String node, Throwable cause) {
     super(message, cause, true, false);
     this.code = code;

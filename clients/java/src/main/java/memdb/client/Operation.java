@@ -51,7 +51,7 @@ abstract class Operation<T> {
   /** Called with a successful reply. */
   abstract void onAnswer(T answer, Link from);
 
-  /** Tells the caller of the failure. The operation is retired already. */
+  /** Reports the failure to the caller. The operation is retired already. */
   abstract void report(MemDbException error);
 
   /** A write leaves its connection, so that later writes to its keys need not follow it there. */

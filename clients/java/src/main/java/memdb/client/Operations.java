@@ -20,7 +20,7 @@ final class Operations {
     this.maxQueued = maxQueued;
   }
 
-  /** Operations that wait for a connection, or for room on one. */
+  /** Operations that wait for a connection, or for capacity on one. */
   int queued() {
     return queued;
   }
@@ -31,7 +31,7 @@ final class Operations {
     else awaitRoom(operation, link);
   }
 
-  /** Sends the link's queued operations while it has room. */
+  /** Sends the link's queued operations while it has capacity. */
   void pump(Link link) {
     while (link.queue.size() > 0 && link.hasRoom()) {
       Operation<?> operation = link.queue.first();
@@ -83,8 +83,8 @@ final class Operations {
   }
 
   /**
-   * Queues an operation if room is expected within half of its timeout, and refuses it otherwise. The refusal is
-   * delayed, since a caller that retries at once would monopolize the lock. There may be room by then.
+   * Queues an operation if it can likely be sent within half of its timeout, and refuses it otherwise. The refusal is
+   * delayed, since a caller that retries at once would monopolize the lock. The queue may shrink meanwhile.
    */
   private void awaitRoom(Operation<?> operation, Link link) {
     int waiting = link.queue.size();

@@ -14,14 +14,14 @@ record Placement(Topology topology, List<Address> addresses, int hashSeed, int[]
   static final Request<Placement> REQUEST =
       new Request<>(Wire.TOPOLOGY, Request.Kind.OWN, new byte[0], null, frame -> read(frame.body()));
 
-  /** Refuses an inconsistent topology. Ignores the fields after the owners, which only nodes need. */
+  /** Refuses an inconsistent topology. Ignores the fields after the replicas, which only nodes need. */
   private static Placement read(BodyReader body) {
     long epoch = body.u32();
     UUID clusterId = body.uuid();
     int hashSeed = (int) body.u32();
     long partitions = body.u32();
     int replicas = body.u8();
-    body.skip(1); // Clients go by the owners, whether a change is pending or not.
+    body.skip(1); // Clients route by the current replicas, even during a reconfiguration.
     int count = body.u16();
     boolean fits = Long.bitCount(partitions) == 1 && partitions <= Wire.PARTITIONS_MAX;
     if (epoch == 0 || !fits || replicas == 0 || replicas > Math.min(count, Wire.REPLICAS_MAX)) {
@@ -45,7 +45,7 @@ record Placement(Topology topology, List<Address> addresses, int hashSeed, int[]
   private static Topology.Member member(BodyReader body) {
     int number = body.u16();
     UUID id = body.uuid();
-    body.skip(4); // Weight and standing are in the owners already.
+    body.skip(4); // Weight and standing are already reflected in the preference lists.
     String address = body.sentence(body.u16());
     body.skip(body.u16()); // The address of HTTP.
     return new Topology.Member(number, id, address, body.sentence(body.u16()), body.sentence(body.u16()));

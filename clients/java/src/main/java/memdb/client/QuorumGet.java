@@ -19,7 +19,7 @@ public final class QuorumGet {
   /**
    * Asks the replicas, and waits up to {@code timeout} for enough of them to answer.
    *
-   * @return their answers, or nothing where too few answered in time; {@link #await} tells why
+   * @return their answers, or nothing where too few answered in time; {@link #await} reports why
    * @throws MemDbException for every failure that is not {@link ErrorCode#TIMEOUT} or {@link ErrorCode#UNAVAILABLE}
    */
   public Optional<QuorumResult> awaitQuorum(Duration timeout) {

@@ -8,7 +8,7 @@ interface Receiver<T> {
 
   void fail(MemDbException error);
 
-  /** A receiver that is told at the end of the step, so that it may start operations and close connections. */
+  /** A receiver that is called at the end of the step, so that it may start operations and close connections. */
   static <T> Receiver<T> soon(Loop loop, Consumer<T> onSuccess, Consumer<MemDbException> onFailure) {
     return new Receiver<>() {
       @Override

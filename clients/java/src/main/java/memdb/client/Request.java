@@ -36,7 +36,7 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
     }
   }
 
-  /** The owners of a key or counter, or of a partition if the name is null. Routing skips the first {@code skip}. */
+  /** The replicas of a key or counter, or of a partition if the name is null. Skips the first {@code skip}. */
   record Target(byte[] name, boolean isCounter, int partition, int skip) {
     static Target key(byte[] key) {
       return new Target(key.clone(), false, 0, 0);
@@ -56,7 +56,7 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
   }
 
   /**
-   * The body for a node with these features. A node of an earlier release does not tell when a value expires, and takes
+   * The body for a node with these features. A node of an earlier release does not return a value's expiry, and takes
    * only a time to live.
    */
   byte[] bodyFor(int features) {

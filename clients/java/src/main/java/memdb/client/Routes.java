@@ -53,8 +53,8 @@ final class Routes {
   }
 
   /**
-   * The first owner that answers, from place {@code skip} of the preference list on. If all connected owners are
-   * silent, it is one of those. If no owner is connected, it is any node, which forwards the request.
+   * The first responsive replica, starting at index {@code skip} of the preference list. It falls back to a silent
+   * replica, and then to any node, which forwards the request.
    */
   private Link owner(int partition, int skip) {
     Link silent = null;

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** Where a scan stands (protocol/PROTOCOL.md#scans), and the bytes of the request for the page that begins there. */
+/** The cursor of a scan (protocol/PROTOCOL.md#scans), and the bytes of the request for the page that begins there. */
 record ScanPlace(int partition, long position, byte[] lastKey) {
   static final ScanPlace START = new ScanPlace(0, 0, new byte[0]);
 

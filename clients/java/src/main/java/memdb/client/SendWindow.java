@@ -9,7 +9,7 @@ final class SendWindow {
   private static final double FIRST_BYTES = 1024 * 1024;
   /** More than is in flight at 100 MB/s to a node that is 40 ms away. */
   private static final double MOST_BYTES = 4 * 1024 * 1024;
-  /** The smallest window has room for one request at a time. */
+  /** The smallest window allows one request at a time. */
   private static final double LEAST_BYTES = 1;
   /** Fixed cost of each request, added to its bytes and those of its answer. */
   private static final double REQUEST_BYTES = 256;
@@ -46,7 +46,7 @@ final class SendWindow {
     return cost;
   }
 
-  /** {@code isWaitedFor} says that operations wait for room. */
+  /** {@code isWaitedFor} says that operations are queued for this connection. */
   void onAnswer(long cost, boolean isWaitedFor) {
     unanswered -= cost;
     if (outdated > 0) outdated--;

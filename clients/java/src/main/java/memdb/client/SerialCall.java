@@ -4,16 +4,15 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Gives a serial operation its id, and sends attempts ("copies") until one is answered. Nodes recognize them by the id,
- * so that the operation has its effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once). A lost copy
- * is replaced. A slow one is hedged: it stays open while another goes to the next owner.
+ * Gives a serial operation its id, and sends attempts until one is answered. Nodes recognize them by the id,
+ * so that the operation has its effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once). A lost one
+ * is replaced. A slow one is hedged: it stays open while another goes to the next replica.
  *
- * <p>The rule that nothing here may break: <b>once a copy was repeated, the first copy counts only if it was
- * applied</b>. Nodes do not remember that a first copy failed, so a later one could take effect after the caller was
- * told that it had not.
+ * <p>Invariant: <b>once a retry was sent, the first attempt's result counts only if it was applied</b>. Nodes do not
+ * remember that a first attempt failed, so the retry could take effect after the failure was reported to the caller.
  */
 final class SerialCall<T> extends Call<T> {
-  /** An unanswered copy is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
+  /** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
   private static final double HEDGE_PART = 0.4;
   private static final double HEDGE_MS_MIN = 100;
   /**
@@ -28,13 +27,13 @@ final class SerialCall<T> extends Call<T> {
   private final List<Copy> open = new ArrayList<>();
   private double endMs;
   private byte[] id;
-  /** The id is sent only in this era, because a new cluster would not recognize a repeated copy. */
+  /** The id is sent only in this era, because a new cluster would not recognize a retry. */
   private int era;
   private int freshIds;
-  /** An earlier copy may have been applied. */
+  /** An earlier attempt may have been applied. */
   private boolean isRepeated;
   private int copies;
-  /** Set once no more copies are sent: the error for the caller, unless an open copy still succeeds. */
+  /** Set once no more attempts are sent: the error for the caller, unless an open attempt still succeeds. */
   private MemDbException failure;
   private boolean isOver;
 
@@ -46,12 +45,12 @@ final class SerialCall<T> extends Call<T> {
     hedge = engine.loop.timer(this::hedgeIfDue);
   }
 
-  /** One attempt. The dispatcher is amid a change when it ends one, so the call goes on at the end of the step. */
+  /** One attempt. The dispatcher is mid-update when it ends one, so the call continues at the end of the step. */
   private final class Copy implements Receiver<SerialRequest.Answer<T>> {
     private final boolean isFirst = !isRepeated;
     /** Null once it has ended. */
     private Operation<?> operation;
-    /** The operation's {@code attempts} at the last look. */
+    /** The operation's {@code attempts} at the last hedge check. */
     private int refusals;
 
     @Override
@@ -111,8 +110,8 @@ final class SerialCall<T> extends Call<T> {
   }
 
   /**
-   * Hedges only while all copies await an answer, and another owner can be asked. A copy that waits in the client or is
-   * being refused has had no effect, and a hedge would make its outcome unknown.
+   * Hedges only while all attempts await an answer, and another replica can be asked. An attempt that waits in the
+   * client or is being refused has had no effect, and a hedge would make its outcome unknown.
    */
   private void hedgeIfDue() {
     Routes routes = engine.dispatcher.routes;
@@ -140,14 +139,14 @@ final class SerialCall<T> extends Call<T> {
 
   private void onFailure(MemDbException error, boolean isOvertaken) {
     boolean isStale = error.code() == ErrorCode.OPERATION_FORGOTTEN || era != engine.session.era;
-    // A repeated add that overflows is remembered as refused, so no other copy can succeed.
+    // A repeated add that overflows is remembered as refused, so no other attempt can succeed.
     if (error.code() == ErrorCode.COUNTER_OVERFLOW && !isOvertaken) failWithId(error);
     else if (isOvertaken || failure != null) failIfAlone();
     else if (isStale && error.outcome() == Outcome.NOT_APPLIED && !isRepeated) renewId(error);
     else replace(error);
   }
 
-  /** No copy had an effect, but the id is older than all that the key remembers, or than the cluster. */
+  /** No attempt had an effect, but the id is older than all that the key remembers, or than the cluster. */
   private void renewId(MemDbException error) {
     if (leftMs() < 1 || ++freshIds > FRESH_IDS_MAX) {
       finish();
@@ -161,7 +160,7 @@ final class SerialCall<T> extends Call<T> {
     hedge.stop();
     pause.stop();
     if (error.outcome() == Outcome.UNKNOWN && error.isRetryable()) isRepeated = true;
-    // The second copy is sent at once. Later ones back off, since without a majority each is refused at once.
+    // The first retry is sent at once. Later ones back off, since without a majority each is refused at once.
     double pauseMs = copies == 1 ? 0 : Retry.backoffMs(copies - 2);
     if (!isRepeated || !error.isRetryable() || leftMs() < Math.max(1, pauseMs)) {
       failure = error;
@@ -177,10 +176,10 @@ final class SerialCall<T> extends Call<T> {
     if (failure != null && open.isEmpty()) failWithId(failure);
   }
 
-  /** If an earlier copy may have been applied, the outcome is unknown, whatever the answer to the last copy was. */
+  /** If an earlier attempt may have been applied, the outcome is unknown, whatever the answer to the last one was. */
   private void failWithId(MemDbException error) {
     finish();
-    // Every copy of an add that overflows is refused, so none can have been applied.
+    // Every attempt of an add that overflows is refused, so none can have been applied.
     Outcome outcome = isRepeated && error.code() != ErrorCode.COUNTER_OVERFLOW ? Outcome.UNKNOWN : error.outcome();
     String earlier = outcome == error.outcome()
         ? ""

@@ -5,7 +5,7 @@ import java.util.Base64;
 import java.util.OptionalLong;
 import java.util.function.Function;
 
-/** An encoded serial operation and its reply reader. Each copy writes the id into the body at {@code idAt}. */
+/** An encoded serial operation and its reply reader. Each attempt writes the id into the body at {@code idAt}. */
 record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt, Function<Frame, T> reader) {
   private static final int SERIAL = Consistency.SERIAL.level;
   private static final int ID_BYTES = Wire.OPERATION_ID_BYTES;
@@ -62,7 +62,7 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return new Request<>(Wire.RESOLVE, Request.Kind.QUESTION, body, target, SerialRequest::resolution);
   }
 
-  /** The request for attempt number {@code copy}. Each attempt goes to the next owner. */
+  /** The request for attempt number {@code copy}. Each attempt goes to the next replica. */
   Request<Answer<T>> copy(byte[] id, boolean isRepeated, int copy) {
     byte[] filled = body.clone();
     System.arraycopy(id, 0, filled, idAt, ID_BYTES);

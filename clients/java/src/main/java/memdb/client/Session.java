@@ -10,12 +10,12 @@ final class Session {
   long counter;
   /** The epoch of the topology that requests are routed by; 0 before the first. */
   long epoch;
-  /** How often the client has followed a cluster that was founded anew. */
+  /** The number of cluster resets: how often the client has switched to a diskless cluster's new run. */
   int era;
 
   Session(long token, long random) {
     counter = token;
-    // The top bit tells the ids of clients from those of nodes.
+    // The top bit distinguishes the ids of clients from those of nodes.
     serialSession = random | Long.MIN_VALUE;
   }
 

@@ -6,7 +6,7 @@ import java.util.UUID;
 /**
  * The cluster as the client last learned it.
  *
- * @param epoch grows with each change of the cluster
+ * @param epoch grows with each reconfiguration of the cluster
  * @param clusterId the id of the cluster, which changes only with a reset
  * @param partitions the number of partitions into which the keys are divided
  * @param replicas how many nodes own each partition

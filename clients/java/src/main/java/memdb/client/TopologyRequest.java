@@ -5,7 +5,7 @@ import java.util.function.BiConsumer;
 /** Asks a node for the topology, one request at a time. */
 final class TopologyRequest {
   private static final int TIMEOUT_MS = 1000;
-  /** Pause between requests, since a node may still answer with the old topology, or have none before founding. */
+  /** Pause between requests, since a node may still answer with the old topology, or have none before bootstrap. */
   private static final int PAUSE_MS = 100;
 
   /** Why the last request failed; null once one succeeded. */
@@ -25,7 +25,7 @@ final class TopologyRequest {
     pause = engine.loop.timer(this::goOn);
   }
 
-  /** Asks at once, or after the request that is under way and a short pause. */
+  /** Sends the request at once, or after the one in flight and a short pause. */
   void send(Link link) {
     if (isStopped || !link.isReady()) return;
     if (asked != null) {

@@ -54,7 +54,7 @@ final class Transport {
     outgoing.add(frame);
   }
 
-  /** Writes the queued frames, and then tells the node that nothing follows. */
+  /** Writes the queued frames, and then signals to the node that nothing follows. */
   void end() {
     outgoing.add(END);
   }
@@ -184,7 +184,7 @@ final class Transport {
     return Failures.connectionLost(address, "it was closed", null);
   }
 
-  /** All requests that were made while the last write was under way leave in the next one. */
+  /** All requests that were made while the last write was in progress leave in the next one. */
   private void write(Socket socket) throws IOException, InterruptedException {
     OutputStream output = new BufferedOutputStream(socket.getOutputStream(), PIECE_BYTES);
     List<OutgoingFrame> frames = new ArrayList<>();

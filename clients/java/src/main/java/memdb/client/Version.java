@@ -4,7 +4,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.Optional;
 
-/** What a key holds at one moment: a value or none, with its stamp and its deadline. */
+/** What a key holds at one moment: a value or none, with its stamp and its expiry. */
 public final class Version {
   /** Null where the key has no value. */
   final byte[] content;
@@ -38,7 +38,7 @@ public final class Version {
     return expiresAtMs == 0 ? Optional.empty() : Optional.of(Instant.ofEpochMilli(expiresAtMs));
   }
 
-  /** Versions are equal when value, stamp and deadline are. */
+  /** Versions are equal when value, stamp and expiry are. */
   @Override
   public boolean equals(Object other) {
     return other instanceof Version version
@@ -53,7 +53,7 @@ public final class Version {
     return stamp.hashCode();
   }
 
-  /** Shows value, stamp and deadline. */
+  /** Shows value, stamp and expiry. */
   @Override
   public String toString() {
     String shown = value().map(text -> "\"" + text + "\"").orElse("absent");

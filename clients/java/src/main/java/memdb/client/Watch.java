@@ -1,7 +1,7 @@
 package memdb.client;
 
 /**
- * The changes of the keys with a prefix; {@link MemDb#watch} makes one. A watch goes on at another node by itself. It
+ * The changes of the keys with a prefix; {@link MemDb#watch} makes one. A watch fails over to another node. It
  * ends without a failure when it is closed, or its client is. A slow program gets the latest versions later, or a gap.
  *
  * <pre>{@code

@@ -58,7 +58,7 @@ public final class WatchEvent {
   }
 
   /**
-   * {@return value, stamp and deadline of a put or a delete} A delete has a deadline where the watch saw the value
+   * {@return value, stamp and expiry of a put or a delete} A delete has an expiry if the watch saw the value
    * expire. Other events throw {@link IllegalStateException}.
    */
   public Version version() {

@@ -10,7 +10,7 @@ final class WatchMessages {
 
   record Entry(byte[] key, Version version) {}
 
-  /** {@code nowMs} is the time by which the node judges deadlines. */
+  /** {@code nowMs} is the node's current time, which it uses for expiry. */
   record Reply(boolean isGap, boolean isListing, long nowMs, byte[] token, List<Entry> entries) {}
 
   private WatchMessages() {}

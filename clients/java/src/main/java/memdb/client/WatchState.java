@@ -22,12 +22,12 @@ final class WatchState {
   private static final Pattern TOKEN = Pattern.compile("[\\w-]{1,12000}");
   /** An idle watch polls this often, so its token stays far younger than the minute for which nodes keep deletions. */
   private static final int WAIT_MS = 10_000;
-  /** Stamps of at least this many keys are remembered, since every owner logs a change and two replies may have it. */
+  /** Stamps of at least this many keys are kept, since every replica logs a change and two replies may have it. */
   private static final int TOLD_KEYS = 4096;
-  /** Memory for remembered deadlines, in bytes. Each takes 64 plus its key. */
+  /** Memory for tracked expiry times, in bytes. Each takes 64 plus its key. */
   private static final int DEADLINES_BYTES_MAX = 4 * 1024 * 1024;
   private static final int DEADLINE_BYTES = 64;
-  /** Shortest interval between two searches for due deadlines. */
+  /** Shortest interval between two scans for expired keys. */
   private static final int DUE_EVERY_MS = 200;
   /** Limits on the due keys of one request, which keep it below the 64 KiB that every node accepts. */
   private static final int DUE_MAX = 1024;
@@ -49,7 +49,7 @@ final class WatchState {
   /** The last reported version of recent keys, in two generations. Keys are their bytes as Latin-1. */
   private Map<String, Told> told = new HashMap<>();
   private Map<String, Told> toldBefore = new HashMap<>();
-  /** An expiry writes no record, so the watch asks for keys again whose deadlines have come. */
+  /** An expiry writes no record, so the watch tracks expiry times and requests each key again when it is due. */
   private final Map<String, Long> deadlines = new LinkedHashMap<>();
   private int deadlinesBytes;
   private long nextDueMs = Long.MAX_VALUE;
@@ -103,7 +103,7 @@ final class WatchState {
       told = new HashMap<>();
     }
     for (WatchMessages.Entry entry : reply.entries()) {
-      // Counters have no stamps, and no deadlines.
+      // Counters have no stamps and never expire.
       Version version = isCounters ? entry.version() : newsOf(new String(entry.key(), ISO_8859_1), entry.version());
       if (version == null) continue;
       WatchEvent.Kind kind = version.content == null ? WatchEvent.Kind.DELETE : WatchEvent.Kind.PUT;
@@ -126,7 +126,7 @@ final class WatchState {
     return next.hasValue() ? version : new Version(null, version.stamp(), deadlineMs <= nowMs ? deadlineMs : 0);
   }
 
-  /** Returns the deadline that the key had; 0 for none. */
+  /** Records a key's expiry and returns its previous one; 0 for none. */
   private long noteDeadline(String name, long expiresAtMs) {
     Long before = deadlines.remove(name);
     int bytes = DEADLINE_BYTES + name.length();
@@ -147,7 +147,7 @@ final class WatchState {
     for (Map.Entry<String, Long> deadline : deadlines.entrySet()) {
       soonestMs = Math.min(soonestMs, deadline.getValue());
       if (deadline.getValue() > nowMs) continue;
-      // The rest is asked for with the next request.
+      // The remaining keys go in the next request.
       if (due.size() == DUE_MAX || bytes > DUE_BYTES) return;
       due.add(deadline.getKey().getBytes(ISO_8859_1));
       bytes += deadline.getKey().length();

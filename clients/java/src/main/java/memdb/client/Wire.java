@@ -70,7 +70,7 @@ final class Wire {
   /** The longest reply: a quorumGet in which every replica holds a different version of the longest value. */
   static final int REPLY_BYTES_MAX = HEADER_BYTES + 20 + REPLICAS_MAX * (20 + VALUE_BYTES_MAX);
   static final long TTL_MS_MAX = 315_360_000_000L;
-  /** The latest deadline in Unix milliseconds, in the year 275760. */
+  /** The latest expiry in Unix milliseconds, in the year 275760. */
   static final long DEADLINE_MS_MAX = 8_640_000_000_000_000L;
   static final long COUNTER_MAX = (1L << 53) - 1;
 

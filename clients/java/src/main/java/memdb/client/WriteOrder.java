@@ -4,7 +4,7 @@ import java.util.Arrays;
 
 /**
  * Keeps writes to one key in the order in which they were called, also when the program did not wait in between. A
- * write follows the connection of those to its key that are still under way. One that was refused is not sent again
+ * write follows the connection of those to its key that are still in flight. One that was refused is not sent again
  * once a later one to its key was called, since it would overwrite what came after it.
  */
 final class WriteOrder {
@@ -28,7 +28,7 @@ final class WriteOrder {
     return called;
   }
 
-  /** Whether no later write to this key was called; false when that is too long ago to tell. */
+  /** Whether no later write to this key was called; false when that is too long ago to check. */
   boolean isLast(int hash, long sequence) {
     if (last[bucket(hash)] == sequence) return true;
     if (called - sequence >= LOG_LENGTH) return false;

@@ -16,7 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.function.Executable;
 
-/** Waiting for events, and looking at failures. */
+/** Helpers that wait for events and check failures. */
 final class Checks {
   /** Far beyond what anything here takes on a busy machine. An event that is missing fails its test after this. */
   static final Duration PATIENCE = Duration.ofSeconds(60);

@@ -20,7 +20,7 @@ class CursorTest extends WithFakeNodes {
     FakeNode.Asked held = asked(1);
     for (int step = 0; step < 40; step++) {
       pass(250);
-      // The one request that a connection has room for is its ping, until that is answered.
+      // A connection allows one request in flight, and its ping occupies that slot until it is answered.
       Checks.until("pings are answered", () -> engine.loop.get(() -> engine.links.stream().allMatch(Link::takesPing)));
     }
     CompletableFuture<Void> write = async.set("k", "v");

@@ -10,9 +10,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Collectors;
 
-/** Fake nodes with one partition, whose owners are all of them in their order. */
+/** Fake nodes with one partition, whose replicas are all the nodes, in order. */
 final class FakeCluster {
-  /** The halves of the cluster's id. Both are 0 while it is not founded. */
+  /** The halves of the cluster's id. Both are 0 until it is bootstrapped. */
   volatile long id;
   volatile long founding;
   volatile boolean hasDisks = true;

@@ -28,7 +28,7 @@ final class FakeNode {
   volatile Semaphore reads = new Semaphore(Integer.MAX_VALUE);
   /** What the topology names instead of its address, unless it is null. */
   volatile String advertised;
-  /** It has founded a cluster of its own, under the same name. */
+  /** It has bootstrapped a cluster of its own, under the same name. */
   volatile boolean hasSplit;
   final AtomicInteger welcomes = new AtomicInteger();
   private volatile ServerSocket listener;

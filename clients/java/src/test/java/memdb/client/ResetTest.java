@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
 
-/** A cluster that is founded anew at the same addresses. */
+/** A cluster that is bootstrapped again at the same addresses. */
 class ResetTest extends WithFakeNodes {
   private final BlockingQueue<List<UUID>> resets = new LinkedBlockingQueue<>();
 

@@ -10,7 +10,7 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 
-/** A client of fake nodes. Its clock stands still until the test moves it, so a busy machine changes nothing. */
+/** A client of fake nodes. Its clock is frozen until the test advances it, so a busy machine changes nothing. */
 abstract class WithFakeNodes {
   FakeCluster cluster;
   MemDb db;
@@ -46,7 +46,7 @@ abstract class WithFakeNodes {
     engine.loop.fireTimers();
   }
 
-  /** Time passes, a millisecond at each look, until this holds. */
+  /** Advances the clock by a millisecond per poll until the condition holds. */
   void passUntil(String what, Supplier<Boolean> holds) {
     Checks.until(what, () -> {
       if (holds.get()) return true;
